@@ -111,7 +111,7 @@ stele_client_test(stele_wire_features_test
 stele_client_test(stele_gateway_uses_test
   /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/gateway_uses_test.py)
 stele_client_test(stele_tls_cross_test
-  ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py)
+  /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py)
 stele_client_test(stele_tls_rotation_test
   ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tls_rotation_test.py)
 stele_client_test(stele_metrics_test

@@ -59,12 +59,15 @@ class Answer:
 
 
 class RawConnection:
-    """One HTTP/2 connection."""
+    """One HTTP/2 connection; over TLS if `tls` is an ssl.SSLContext."""
 
-    def __init__(self, address, settings=None):
+    def __init__(self, address, settings=None, tls=None):
         host, port = address.split(":")
         self.socket = socket.create_connection((host, int(port)), timeout=PATIENCE_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            tls.set_alpn_protocols(["h2"])
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         config = h2.config.H2Configuration(
             client_side=True, header_encoding="utf-8", validate_outbound_headers=False,
             normalize_outbound_headers=False)

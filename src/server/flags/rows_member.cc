@@ -104,7 +104,7 @@ FlagGroup LimitFlags() {
                 "The most calls at a time on one connection. (etcd: no limit)"),
           Works("grpc-keepalive-min-time", FlagKind::kDuration, "5s",
                 &Options::grpc_keepalive_min_time,
-                "Clients that ping more often are disconnected."),
+                "Clients without TLS that ping more often are disconnected."),
           Works("grpc-keepalive-interval", FlagKind::kDuration, "2h",
                 &Options::grpc_keepalive_interval,
                 "How long a connection may be silent before it is asked for a sign of life. "

@@ -283,9 +283,12 @@ int Http2Session::OnFrame(const nghttp2_frame& frame) {
       settings_received_ = true;
       return 0;
     case NGHTTP2_PING:
+      // Over TLS etcd answers any ping, so clients are set up to send them without a call. A flood
+      // of them is one of frames without work.
       if ((frame.hd.flags & NGHTTP2_FLAG_ACK) != 0) {
         FinalGoAway();
-      } else if (!flood_guard_.OnPing(state_->loop.now_ns(), !streams_.empty())) {
+      } else if (!peer()->secure &&
+                 !flood_guard_.OnPing(state_->loop.now_ns(), !streams_.empty())) {
         state_->options.hits->Note(Limit::kPings);
         Terminate(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
         return NGHTTP2_ERR_CALLBACK_FAILURE;
