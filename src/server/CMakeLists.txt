@@ -17,6 +17,9 @@ stele_library(stele_member_files
   LIBS stele_file_system stele_proto absl::status absl::statusor absl::strings fmt::fmt
        OpenSSL::Crypto)
 
+# Which of the members this one is, by the system's resolver: also for the command line.
+stele_library(stele_listed_urls SOURCES membership/listed_urls.cc LIBS stele_member_files stele_socket_address)
+
 # Makes a member of a new cluster of the data of another one: also for the command line.
 stele_library(stele_restore
   SOURCES restore/new_member.cc restore/restore_backup.cc
@@ -64,7 +67,7 @@ stele_library(stele_node
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)
-target_link_libraries(steled PRIVATE stele_node)
+target_link_libraries(steled PRIVATE stele_listed_urls stele_node)
 if(NOT STELE_SANITIZE)
   # Blocks that one thread takes and another gives back cost glibc's allocator a fifth of a put.
   target_link_libraries(steled PRIVATE ${JEMALLOC_LIBRARY})

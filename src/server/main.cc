@@ -21,6 +21,7 @@
 #include "spdlog/spdlog.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/logging.h"
+#include "src/server/membership/listed_urls.h"
 #include "src/server/node.h"
 #include "src/server/open_files.h"
 #include "src/server/service_notify.h"
@@ -194,13 +195,15 @@ int main(int argc, char** argv) {
     std::fputs(command_line->text.c_str(), stdout);
     return 0;
   }
+  stele::server::Options& options = command_line->options;
+  options.initial_advertise_peer_urls = stele::server::AsListed(
+      options.initial_members, options.name, options.initial_advertise_peer_urls);
   umask(077);
   stele::server::RaiseOpenFileLimit();
   std::signal(SIGPIPE, SIG_IGN);
   const sigset_t signals = SetOf({SIGINT, SIGTERM, SIGHUP});
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread; main waits for them
 
-  const stele::server::Options& options = command_line->options;
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
   stele::server::Node node(&options);
   node.set_on_removed([] { kill(getpid(), SIGTERM); });

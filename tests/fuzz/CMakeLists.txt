@@ -35,7 +35,7 @@ target_precompile_headers(stele_decoders PRIVATE
   <absl/time/time.h> <proto/command.pb.h> <proto/peer.pb.h>)
 
 foreach(part gateway front options_parser cli client server requests restore member_files log etcd_data backup store
-             engine_mem sim_file_system crc32c file_system raft tls meters room_thread proto)
+             engine_mem sim_file_system crc32c file_system raft tls meters room_thread listed_urls socket_address proto)
   list(APPEND ready ${release}/lib/libstele_${part}.a)
 endforeach()
 target_link_libraries(stele_decoders PUBLIC

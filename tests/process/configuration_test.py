@@ -232,6 +232,37 @@ client-transport-security:
                 self.assertIn(text, line)
                 self.assertEqual(got_code, code)
 
+    def test_a_name_in_one_flag_and_its_address_in_the_other(self):
+        named = self.peer.replace("127.0.0.1", "localhost")
+        stele = str(pathlib.Path(SERVER).parent / "stele")
+
+        def run(*words):
+            code, text = command_line(stele, ["--endpoints", self.client, *words])
+            self.assertEqual(code, 0, text)
+            return text
+
+        for number, (advertised, listed) in enumerate([(self.peer, named), (named, self.peer)]):
+            flags = ["--name=m", f"--initial-advertise-peer-urls={advertised}", f"--initial-cluster=m={listed}"]
+            founded, restored, backup = (f"{self.directory}/{name}{number}" for name in ("new", "restored", "backup"))
+            for data in (founded, founded, restored):
+                if data == restored:
+                    run("snapshot", "restore", backup, *flags, f"--data-dir={data}")
+                member = self.start([*self.own_arguments(), *flags, f"--data-dir={data}"])
+                self.await_ready(member)
+                self.assertIn(f", m, {listed}, ", run("member", "list"))
+                run("snapshot", "save", backup)
+                member.stop()
+                member.stderr_path.unlink()
+
+    def test_peer_urls_that_lead_elsewhere_are_refused(self):
+        named = self.peer.replace("127.0.0.1", "localhost")
+        for listed in (self.peer.replace("127.0.0.1", "127.0.0.2"), self.http.replace("127.0.0.1", "localhost"),
+                       named.replace("http:", "https:"), f"{named},m={self.http}"):
+            with self.subTest(listed):
+                code, line = self.refusal([*self.own_arguments(), f"--initial-cluster=m={listed}"])
+                self.assertIn("differs from what --initial-cluster says of 'm'", line)
+                self.assertEqual(code, 1)
+
     def test_an_address_in_use_is_named_by_where_it_came_from(self):
         first = self.start(self.own_arguments())
         self.await_ready(first)

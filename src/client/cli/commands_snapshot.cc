@@ -9,6 +9,7 @@
 #include "src/client/cli/kv_requests.h"
 #include "src/client/cli/progress.h"
 #include "src/client/cli/snapshot_download.h"
+#include "src/server/membership/listed_urls.h"
 #include "src/server/restore/restore_backup.h"
 #include "src/server/url.h"
 #include "src/storage/backup/backup_state.h"
@@ -115,8 +116,9 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   auto members = server::ParseInitialCluster(flags.initial_cluster);
   if (!members.ok()) return members.status();
   request.members = *std::move(members);
-  if (absl::Status founder = server::CheckIsFounder(
-          request.members, flags.name, server::SplitList(flags.initial_advertise_peer_urls));
+  const std::vector<std::string> own_urls = server::AsListed(
+      request.members, flags.name, server::SplitList(flags.initial_advertise_peer_urls));
+  if (absl::Status founder = server::CheckIsFounder(request.members, flags.name, own_urls);
       !founder.ok()) {
     return founder;
   }

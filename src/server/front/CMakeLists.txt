@@ -1,3 +1,6 @@
+# Apart, for whoever resolves names and serves nobody.
+stele_library(stele_socket_address SOURCES socket_address.cc LIBS absl::status absl::statusor absl::strings)
+
 # The network front: listener, HTTP/1.1, HTTP/2, gRPC framing.
 stele_library(stele_front
   SOURCES
@@ -25,12 +28,12 @@ stele_library(stele_front
     server_connection.cc
     server_stream.cc
     session_memory.cc
-    socket_address.cc
     socket_stream.cc
     stream_output.cc
   LIBS
     stele_meters
     stele_room_thread
+    stele_socket_address
     absl::any_invocable absl::btree absl::cleanup absl::function_ref absl::inlined_vector
     absl::status absl::statusor absl::strings absl::time
     PkgConfig::NGHTTP2 Threads::Threads ZLIB::ZLIB)
