@@ -81,7 +81,7 @@ struct FrontOptions {
   // The server asks a silent connection for a sign of life, as etcd does.
   absl::Duration keepalive_interval = absl::Hours(2);
   absl::Duration keepalive_timeout = absl::Seconds(20);
-  // Clients that ping more often, or without a call, are sent away with "too_many_pings".
+  // Clients without TLS that ping more often, or without a call, are sent away: "too_many_pings".
   absl::Duration keepalive_min_client_interval = absl::Seconds(5);
 
   // A unary call that took so long from its head to its end is told of, on the loop's thread.
