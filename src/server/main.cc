@@ -196,8 +196,6 @@ int main(int argc, char** argv) {
     return 0;
   }
   stele::server::Options& options = command_line->options;
-  options.initial_advertise_peer_urls = stele::server::AsListed(
-      options.initial_members, options.name, options.initial_advertise_peer_urls);
   umask(077);
   stele::server::RaiseOpenFileLimit();
   std::signal(SIGPIPE, SIG_IGN);
@@ -205,6 +203,9 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread; main waits for them
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
+  // Only now that signals wait: the resolver may take its time.
+  options.initial_advertise_peer_urls = stele::server::AsListed(
+      options.initial_members, options.name, options.initial_advertise_peer_urls);
   stele::server::Node node(&options);
   node.set_on_removed([] { kill(getpid(), SIGTERM); });
   static Replacement replacement(argv);

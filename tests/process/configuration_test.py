@@ -254,6 +254,25 @@ client-transport-security:
                 member.stop()
                 member.stderr_path.unlink()
 
+    def test_a_hangup_while_the_resolver_is_asked_does_not_end_the_member(self):
+        # glibc reads this file before its first answer, so a pipe holds that up until it is closed.
+        pipe = self.directory / "host.conf"
+        os.mkfifo(pipe)
+        named = self.peer.replace("127.0.0.1", "localhost")
+        member = self.start([*self.own_arguments(), f"--initial-cluster=m={named}"], {"RESOLV_HOST_CONF": str(pipe)})
+
+        def hang_up_if_it_waits():
+            try:
+                writer = os.open(pipe, os.O_WRONLY | os.O_NONBLOCK)
+            except OSError:  # nobody reads yet
+                return False
+            member.process.send_signal(signal.SIGHUP)
+            os.close(writer)
+            return True
+
+        self.eventually(hang_up_if_it_waits, member)
+        self.await_ready(member)
+
     def test_peer_urls_that_lead_elsewhere_are_refused(self):
         named = self.peer.replace("127.0.0.1", "localhost")
         for listed in (self.peer.replace("127.0.0.1", "127.0.0.2"), self.http.replace("127.0.0.1", "localhost"),
