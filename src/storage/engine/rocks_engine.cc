@@ -86,11 +86,21 @@ class RocksBatch : public WriteBatch {
     Keep(batch_.Delete(handles_[Slot(family)], ToSlice(key)));
   }
   std::size_t ByteSize() const override { return batch_.GetDataSize(); }
-  void Clear() override { batch_.Clear(); }
+  void Clear() override {
+    if (ByteSize() > kKeptBytesMax) {
+      batch_ = rocksdb::WriteBatch();
+    } else {
+      batch_.Clear();
+    }
+  }
 
   rocksdb::WriteBatch* batch() { return &batch_; }
 
  private:
+  // The store uses one batch all its life, and RocksDB's Clear keeps the buffer. That saves usual
+  // passes an allocation; the buffer of a delete of millions of keys must go.
+  static constexpr std::size_t kKeptBytesMax = std::size_t{16} << 20U;
+
   // Without a size limit, building a batch cannot fail.
   static void Keep(const rocksdb::Status& status) { STELE_CHECK(status.ok()); }
 

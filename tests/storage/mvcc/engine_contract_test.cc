@@ -1,4 +1,6 @@
 // What every engine promises, run against each of them.
+#include <malloc.h>
+
 #include <atomic>
 #include <filesystem>
 #include <memory>
@@ -54,6 +56,25 @@ class EngineContractTest : public ::testing::TestWithParam<EngineKind> {
 
   std::unique_ptr<TestEngine> bench_;
 };
+
+std::size_t AllocatedBytes() {
+  const struct mallinfo2 heap = mallinfo2();
+  return heap.uordblks + heap.hblkhd;
+}
+
+TEST_P(EngineContractTest, ClearedBatchDoesNotKeepTheRoomOfAHugeOne) {
+  constexpr std::size_t kHugeBytes = std::size_t{64} << 20U;
+  const std::unique_ptr<WriteBatch> batch = engine().NewBatch();
+  const std::size_t much = AllocatedBytes() + kHugeBytes / 2;
+  batch->Put(Family::kKey, "huge", std::string(kHugeBytes, 'v'));
+  if (AllocatedBytes() < much) GTEST_SKIP() << "the allocator is a sanitizer's, not glibc's";
+  batch->Clear();
+  EXPECT_LT(AllocatedBytes(), much);
+
+  batch->Put(Family::kKey, "small", "1");
+  ASSERT_TRUE(engine().Write(batch.get()).ok());
+  EXPECT_EQ(Keys(*engine().Snapshot(), Family::kKey, "", ""), "small ");
+}
 
 TEST_P(EngineContractTest, BatchIsAppliedInOrderAndFamiliesAreSeparate) {
   const std::unique_ptr<WriteBatch> batch = engine().NewBatch();
