@@ -252,7 +252,7 @@ void ApplyLoop::ReleaseLogIfDue() {
   // What changes nothing, as transactions whose compares fail, fills the log and no memtable.
   const bool is_heavy =
       flushed == released_index_ && bytes_since_release_ >= 2 * options_.release_bytes;
-  if (applied - flushed > options_.unflushed_max || is_heavy) {
+  if ((applied - flushed > options_.unflushed_max || is_heavy) && !store_->engine().IsFlushing()) {
     if (absl::Status status = store_->engine().StartFlush(); !status.ok()) {
       return outputs_.fail_stop(status);
     }

@@ -19,7 +19,7 @@ stele_test(stele_flags_test
   LIBS stele_options_parser)
 # The disk fills up, goes bad; snapshots arrive on it and crashes interrupt that.
 stele_test(stele_server_disk_test
-  SOURCES data_dir_test.cc disk_space_test.cc renewal_test.cc scrub_test.cc snapshot_install_test.cc
+  SOURCES apply_loop_test.cc data_dir_test.cc disk_space_test.cc renewal_test.cc scrub_test.cc snapshot_install_test.cc
   LIBS stele_server stele_engine_mem stele_sim_file_system)
 add_subdirectory(auth)
 add_subdirectory(watch)

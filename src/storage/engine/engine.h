@@ -96,6 +96,8 @@ class Engine {
 
   // Begins a flush of what is written so far and returns; DurableMeta tells when it is done.
   virtual absl::Status StartFlush() = 0;
+  // One is under way, asked for or not. Beginning another stops all writes until it has ended.
+  virtual bool IsFlushing() = 0;
 
   // A consistent, openable copy of all that is written, in the new directory `dir` (which must not
   // exist); flushes first. Hard links where the file system can.

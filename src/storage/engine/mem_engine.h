@@ -45,6 +45,7 @@ class MemEngine : public Engine {
   std::shared_ptr<const EngineSnapshot> Snapshot() override;
   absl::Status Flush() override;
   absl::Status StartFlush() override { return Flush(); }
+  bool IsFlushing() override { return false; }
   absl::Status Checkpoint(const std::string& dir) override;
   absl::StatusOr<std::optional<std::string>> DurableMeta(std::string_view key) override;
   EngineStats Stats() override;

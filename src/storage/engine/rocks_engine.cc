@@ -1,5 +1,6 @@
 #include "src/storage/engine/rocks_engine.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdarg>
@@ -266,6 +267,12 @@ class RocksEngine : public Engine {
   absl::Status Flush() override { return FlushFamilies(/*wait=*/true); }
 
   absl::Status StartFlush() override { return FlushFamilies(/*wait=*/false); }
+
+  bool IsFlushing() override {
+    return std::ranges::any_of(handles_, [this](rocksdb::ColumnFamilyHandle* handle) {
+      return Property(db_.get(), handle, rocksdb::DB::Properties::kNumImmutableMemTable) > 0;
+    });
+  }
 
   absl::Status Checkpoint(const std::string& dir) override {
     absl::Status flushed = Flush();

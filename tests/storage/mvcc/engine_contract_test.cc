@@ -297,6 +297,17 @@ TEST(RocksEngineTest, ReclaimingSpaceNeverKeepsHalfABatch) {
   }
 }
 
+TEST_P(EngineContractTest, IsFlushingUntilWhatWasAskedForIsDurable) {
+  const std::string large(std::size_t{8} << 20U, 'x');
+  Put(Family::kRev, "large", large);
+  Put(Family::kMeta, "applied", "1");
+  ASSERT_TRUE(engine().StartFlush().ok());
+  EXPECT_TRUE(engine().IsFlushing() || Durable("applied") == "1");
+  ASSERT_TRUE(engine().Flush().ok());
+  Put(Family::kMeta, "applied", "2");
+  EXPECT_FALSE(engine().IsFlushing());
+}
+
 // One flush runs, one waits: writes wait as well, and RocksDB takes no third.
 TEST(RocksEngineTest, StartFlushIsContentWithThoseUnderWay) {
   const std::unique_ptr<TestEngine> bench = MakeTestEngine(EngineKind::kRocks);
