@@ -42,7 +42,7 @@ target_link_libraries(stele_decoders PUBLIC
   stele_options ${ready} absl::any_invocable absl::btree absl::cord absl::flat_hash_map absl::function_ref
   absl::inlined_vector absl::node_hash_map absl::statusor absl::str_format absl::strings absl::time
   crypt fmt::fmt nlohmann_json::nlohmann_json OpenSSL::SSL PkgConfig::NGHTTP2 prometheus-cpp::core
-  protobuf::libprotobuf spdlog::spdlog yaml-cpp ${ISAL_LIBRARY} Threads::Threads ZLIB::ZLIB)
+  protobuf::libprotobuf spdlog::spdlog yaml-cpp ${ISAL_LIBRARY} Threads::Threads PkgConfig::DEFLATE)
 
 foreach(target ${targets})
   add_executable(${target}_fuzz ${target}_fuzz.cc)

@@ -3,6 +3,7 @@ goes on until its process is ended, and adds to `done` what it has got through; 
 when it is sent away, and rests between its blows, so that it uses little of the processor itself."""
 
 import gzip
+import select
 import socket
 import ssl
 import struct
@@ -124,27 +125,31 @@ def _hold(target, done, count, make, at_once=20, **how):
 
 def _is_open(connection):
     """Looks without taking anything: what is unread stays unread."""
-    connection.setblocking(False)
-    try:
-        return connection.recv(1, socket.MSG_PEEK) != b""
-    except BlockingIOError:
-        return True
-    except OSError:
-        return False
-    finally:
-        connection.settimeout(5)
+    ends = select.poll()
+    ends.register(connection, select.POLLRDHUP)
+    return not ends.poll(0)
 
 
-def stalled_handshakes(target, done):
-    """The first half of a ClientHello, and silence."""
+def _client_hello():
     tls = ssl.create_default_context()
     outgoing = ssl.MemoryBIO()
     try:
         tls.wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname="a").do_handshake()
     except ssl.SSLWantReadError:
         pass
-    hello = outgoing.read()
+    return outgoing.read()
+
+
+def stalled_handshakes(target, done):
+    """The first half of a ClientHello, and silence."""
+    hello = _client_hello()
     _hold(target, done, 1000, lambda c: c.sendall(hello[:len(hello) // 2]), port=target.tls_port)
+
+
+def abandoned_handshakes(target, done):
+    """A whole ClientHello, and silence."""
+    hello = _client_hello()
+    _hold(target, done, 1000, lambda c: c.sendall(hello), port=target.tls_port)
 
 
 def slow_headers(target, done):
@@ -343,7 +348,7 @@ def unread_renewals(target, done):
            frame(DATA, 0, 1, renewal * 2000), 2000, 0.02)
 
 
-ATTACKS = [stalled_handshakes, slow_headers, reset_flood, ping_flood, settings_flood,
+ATTACKS = [stalled_handshakes, abandoned_handshakes, slow_headers, reset_flood, ping_flood, settings_flood,
            window_update_flood, empty_data_flood, continuation_flood, header_bomb, compressed_bomb,
            giant_lengths, unfinished_requests, nested_json, idle_connections, shut_windows,
            slow_readers, deaf_watches, many_watches, unread_renewals]

@@ -2,10 +2,12 @@
 memory grows by less than 64 MiB, and the decent client sees no error and hardly a delay.
 
 The decent client reads and writes at a steady rate, and its latencies count from the instant at which
-each request was due. Its p99 may at most double. As the machine may have other things to do, the best of
-some windows counts, and calm is what was measured before or after the attack, whichever was worse.
+each request was due. Its p99 may at most double.
 
-STELE_PROCESS_SCALE: every window lasts so many times longer, for a quiet machine.
+STELE_PROCESS_SCALE: every window lasts so many times longer. From 4 on this is the strict form, for a quiet
+machine: the median of five windows under an attack against that of the three before and the three after it. A
+median, because a disk has its bad moments; reads do not wait for it, and in no window may theirs reach 50 ms.
+The short form meets busy machines: the best of three windows counts, and anything below 250 ms is forgiven.
 usage: --server STELED [ATTACK...]"""
 
 import base64
@@ -15,6 +17,7 @@ import os
 import pathlib
 import resource
 import signal
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -29,7 +32,7 @@ from metrics_page import scrape
 
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
 ATTACK_S = 0.6 * SCALE
-WINDOWS = 3
+STRICT = SCALE >= 4
 RATE = 400
 GROWTH_MAX = 64 << 20
 LIMITS = {  # that an attack meets however busy the machine is
@@ -38,7 +41,8 @@ LIMITS = {  # that an attack meets however busy the machine is
     attacks.empty_data_flood: "control_frames", attacks.continuation_flood: "frames",
     attacks.header_bomb: "header_bytes", attacks.giant_lengths: "message_bytes",
 }
-NOISE_MS = 10 if SCALE >= 4 else 250  # a p99 below it is calm: the short form meets busy machines
+STALL_MS = 50
+FORGIVEN_MS = 0 if STRICT else 250
 
 
 class Member:
@@ -119,6 +123,7 @@ class Report:
         report = json.loads(process.communicate(timeout=PATIENCE_S + 20 * ATTACK_S)[0])
         self.rate = report["ok_per_s"]
         self.p99_ms = max(row["p99_us"] for row in report["operations"].values()) / 1000
+        self.read_p99_ms = report["operations"].get("range", {}).get("p99_us", 0) / 1000
         self.errors = report["errors_by_kind"]
 
 
@@ -166,48 +171,67 @@ class Failures(list):
 
 
 class Calm:
-    """The decent client's p99 while nobody attacks, and what it may be while somebody does."""
+    """The decent client's p99 while nobody attacks, and what it may be while somebody does. `window`, here
+    and below, measures it once."""
 
-    def __init__(self, bench):
-        self.bench, self.p99_ms = bench, 0
+    def __init__(self, window):
+        self.window, self.seen = window, []
         self.look()
 
     def look(self):
-        self.p99_ms = Report(self.bench.decent(ATTACK_S)).p99_ms
+        if STRICT:
+            self.seen = self.seen[-3:] + [self.window() for _ in range(3)]
+        else:
+            self.seen = [self.window()]
+
+    @property
+    def p99_ms(self):
+        return statistics.median(self.seen)
 
     def allows(self, p99_ms):
-        return p99_ms <= max(2 * self.p99_ms, NOISE_MS)
+        return p99_ms <= max(2 * self.p99_ms, FORGIVEN_MS)
+
+
+def disturbed_p99(window, calm):
+    if STRICT:
+        return statistics.median(window() for _ in range(5))
+    seen = [window()]
+    while len(seen) < 3 and not calm.allows(min(seen)):
+        seen.append(window())
+    return min(seen)
 
 
 def under_attack(attack, member, bench, calm, failures):
     """One attack; the line of the table that docs/testing.md shows."""
-    name, p99 = attack.__name__, float("inf")
-    if SCALE >= 4:
-        calm.look()
+    name, reads = attack.__name__, []
+
+    def window():
+        decent = Report(bench.decent(ATTACK_S))
+        failures.expect(not decent.errors, f"{name}: the decent client saw {decent.errors}")
+        reads.append(decent.read_p99_ms)
+        return decent.p99_ms
+
     limit = LIMITS.get(attack)
     hits = member.limit_hits()
     with MemoryPeak(member) as memory, \
             Attacker(attack, attacks.Target(member.port, member.tls_port)) as attacker:
-        for _ in range(WINDOWS):
-            decent = Report(bench.decent(ATTACK_S))
-            failures.expect(not decent.errors, f"{name}: the decent client saw {decent.errors}")
-            p99 = min(p99, decent.p99_ms)
-            if calm.allows(p99):
-                break
+        p99 = disturbed_p99(window, calm)
         if attack == attacks.idle_connections:
             attacker.reach(attacks.IDLE_COUNT)
         deadline = time.monotonic() + PATIENCE_S
         while limit and member.limit_hits()[limit] == hits[limit] and time.monotonic() < deadline:
             time.sleep(0.1)
-    if not calm.allows(p99):
+    if STRICT or not calm.allows(p99):
         calm.look()
-    print(f"{name:22} {attacker.done.value:9} blows   p99 {p99:7.1f} ms (calm {calm.p99_ms:.1f})   "
+    print(f"{name:22} {attacker.done.value:9} blows   p99 {p99:7.1f} ms "
+          f"(calm {calm.p99_ms:.1f}, {p99 / calm.p99_ms:.2f} times)   reads at worst {max(reads):4.1f} ms   "
           f"memory +{memory.growth / 2**20:5.1f} MiB", flush=True)
     failures.expect(attacker.done.value > 0, f"{name}: nothing was done")
     if limit:
         failures.expect(member.limit_hits()[limit] > hits[limit], f"{name}: {limit} was not counted")
     failures.expect(memory.growth < GROWTH_MAX, f"{name}: memory grew by {memory.growth >> 20} MiB")
     failures.expect(calm.allows(p99), f"{name}: p99 {p99:.1f} ms, calm {calm.p99_ms:.1f} ms")
+    failures.expect(not STRICT or max(reads) < STALL_MS, f"{name}: reads took {max(reads):.0f} ms")
     failures.expect(member.process.poll() is None, f"{name}: the server has ended")
 
 
@@ -215,30 +239,41 @@ def overload(member, bench, failures):
     """Four times as many writes as the member can do, against just as many. The generator gets what the
     others leave of the processor, so its latencies are its own affair: the decent client's are the member's."""
     seconds = max(3, ATTACK_S)  # that fill the buffers of the store
+    full_loads, floods = [], []
+
+    def full_window():
+        load = bench.start("put", "--clients=200", "--conns=10", f"--duration={seconds}s", nice=15)
+        decent = Report(bench.decent(seconds))
+        full_loads.append(Report(load))
+        return decent.p99_ms
+
     with MemoryPeak(member) as at_capacity:
-        capacity = bench.start("put", "--clients=200", "--conns=10", f"--duration={seconds}s", nice=15)
-        busy = Report(bench.decent(seconds))
-        capacity = Report(capacity)
-    rate, p99 = 4 * capacity.rate, float("inf")
-    p99_max = max(2 * busy.p99_ms, NOISE_MS)
+        busy = Calm(full_window)
+    capacity = statistics.median(load.rate for load in full_loads)
+
+    def flooded_window():
+        if STRICT and floods:  # in turns, so that both meet a store with as much to compact
+            busy.seen = busy.seen[-4:] + [full_window()]
+        flood = bench.start("put", f"--rate={4 * capacity}", "--clients=50000", "--conns=50",
+                            f"--duration={ATTACK_S + 0.5}s", nice=15)
+        decent = Report(bench.decent(ATTACK_S))
+        if STRICT:  # or it goes on with its backlog, and the store grows four times as much as at capacity
+            flood.send_signal(signal.SIGINT)
+        floods.append(Report(flood))
+        for errors in (floods[-1].errors, decent.errors):
+            failures.expect(all("too many requests" in kind for kind in errors), f"overload: {errors}")
+        return decent.p99_ms
+
     with MemoryPeak(member) as memory:
-        for _ in range(WINDOWS):
-            flood = bench.start("put", f"--rate={rate}", "--clients=50000", "--conns=50",
-                                f"--duration={ATTACK_S + 0.5}s", nice=15)
-            decent = Report(bench.decent(ATTACK_S))
-            flood = Report(flood)
-            for errors in (flood.errors, decent.errors):
-                failures.expect(all("too many requests" in kind for kind in errors), f"overload: {errors}")
-            p99 = min(p99, decent.p99_ms)
-            if p99 <= p99_max:
-                break
+        p99 = disturbed_p99(flooded_window, busy)
+    flood = floods[-1]
     after = Report(bench.decent(1))
     growth = memory.most - at_capacity.most
-    print(f"{'overload':22} {flood.rate:.0f} of {rate:.0f} writes/s done ({capacity.rate:.0f} at capacity), "
+    print(f"{'overload':22} {flood.rate:.0f} of {4 * capacity:.0f} writes/s done ({capacity:.0f} at capacity), "
           f"refused {flood.errors}   p99 {p99:.1f} ms (at capacity {busy.p99_ms:.1f})   "
           f"memory +{growth / 2**20:.1f} MiB", flush=True)
     failures.expect(growth < GROWTH_MAX, f"overload: memory grew by {growth >> 20} MiB")
-    failures.expect(p99 <= p99_max, f"overload: p99 {p99:.1f} ms, at capacity {busy.p99_ms:.1f} ms")
+    failures.expect(busy.allows(p99), f"overload: p99 {p99:.1f} ms, at capacity {busy.p99_ms:.1f} ms")
     failures.expect(not after.errors, f"after the overload: {after.errors}")
 
 
@@ -254,7 +289,7 @@ def main():
         for i in range(24):
             put(member, b"large/%d" % (i % 3), os.urandom(1_000_000))
         Report(bench.decent(1))  # Caches are warm and buffers as large as they get.
-        calm = Calm(bench)
+        calm = Calm(lambda: Report(bench.decent(ATTACK_S)).p99_ms)
         for attack in attacks.ATTACKS:
             if not wanted or attack.__name__ in wanted:
                 under_attack(attack, member, bench, calm, failures)

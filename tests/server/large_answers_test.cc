@@ -111,6 +111,41 @@ TEST_F(LargeAnswersTest, WhileMemoryIsShortThereIsATrickle) {
   EXPECT_THAT(Made(), ElementsAre("c"));
 }
 
+TEST_F(LargeAnswersTest, TheTrickleHoldsHoweverLongTheyHaveWaited) {
+  Ask("first", kMemory);
+  Run();
+  std::shared_ptr<ClientCall> last;
+  for (int i = 0; i < 100; ++i) last = Ask("deaf", kMemory / 10);
+  for (int second = 0; second < 20; ++second) {
+    ASSERT_EQ(Made().size(), 1U) << second;
+    Run(absl::Seconds(1));
+  }
+  EXPECT_EQ(last->finished, std::nullopt);
+}
+
+TEST_F(LargeAnswersTest, WhoeverTakesAnswersDoesNotWaitForASlowReader) {
+  Ask("slow", 2 * kMemory);
+  Run();
+  for (int i = 0; i < 10; ++i) Ask("quick", kMemory);
+  Run(absl::Seconds(1));
+  EXPECT_THAT(Made(), ElementsAre("slow", "quick"));
+  for (int i = 1; i < 10; ++i) {
+    untaken_.pop_back();
+    Run(absl::Milliseconds(5));
+    ASSERT_THAT(Made(), ElementsAre("quick"));
+  }
+}
+
+TEST_F(LargeAnswersTest, HalfOfTheTrickleIsForWhoeverAsksForLeast) {
+  untaken_.push_back(memory_->Hold(std::string(kMemory, 'a')));
+  for (int i = 0; i < 5; ++i) {
+    for (const char* greedy : {"c", "b", "a"}) Ask(greedy, 1);
+  }
+  for (int i = 0; i < 2; ++i) Ask("modest", 1);
+  for (int second = 0; second < 4; ++second) Run(absl::Seconds(1));
+  EXPECT_THAT(Made(), ElementsAre("modest", "c", "modest", "b"));
+}
+
 TEST_F(LargeAnswersTest, WhenMemoryIsFullWhoeverWaitsIsRefusedInTheEnd) {
   Ask("a", 8 * kMemory);
   const auto call = Ask("b", kMemory);

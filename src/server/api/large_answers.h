@@ -1,8 +1,10 @@
 // Makes large answers, one at a time and away from the thread that makes the small ones, which so
 // never wait for them. Clients take turns, however much one of them asks for.
 //
-// While memory is short, because answers made before were not taken yet, there is only a trickle;
-// when it is full, nothing, and whoever has waited too long is refused.
+// While memory is short, because answers made before were not taken yet, another is made
+// for each that is taken, and a trickle besides; when it is full, nothing, and whoever has waited
+// too long is refused.
+// Turns are slow while memory is short, so every second answer is then for whoever asks for least.
 //
 // Thread-safe.
 #pragma once
@@ -10,6 +12,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -54,23 +57,31 @@ class LargeAnswers : public std::enable_shared_from_this<LargeAnswers> {
     Task make;
     absl::Duration since;
   };
-  using Clients = std::map<std::string, std::deque<Waiting>>;
+  struct Client {
+    std::string peer;
+    std::deque<Waiting> queue;  // never empty
+  };
+  using Clients = std::list<Client>;
 
   // Posts Go.
   void GoOn();
   // Makes the next answer if it is time for it. On the thread for large answers.
   void Go();
-  // Whose turn it is, after those whose calls have ended were moved to `ended`; end(): nobody
-  // waits. REQUIRES: mutex_ is held.
-  Clients::iterator Next(std::vector<Waiting>* ended);
+  // Whose turn it is, or who asks for least, after calls that have ended were moved to `ended`;
+  // end(): nobody waits. REQUIRES: mutex_ is held.
+  Clients::iterator Next(bool most_modest, std::vector<Waiting>* ended);
+  // The client's first call; a client that has no other is forgotten. REQUIRES: mutex_ is held.
+  Waiting Take(Clients::iterator client);
   void Refuse(Call* call) const;
 
   const Surroundings surroundings_;
   absl::Duration last_made_ = -absl::InfiniteDuration();  // of Go
+  std::size_t bytes_before_last_ = 0;                     // of Go: the memory just before then
+  bool last_was_for_modest_ = false;                      // of Go
 
   std::mutex mutex_;  // guards all below
-  Clients waiting_;   // no queue is empty
-  std::string last_client_;
+  Clients waiting_;   // in the order of their turns
+  std::map<std::string, Clients::iterator> by_peer_;
   std::size_t count_ = 0;
   bool going_ = false;  // Go is posted or runs
 };

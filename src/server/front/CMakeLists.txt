@@ -36,4 +36,4 @@ stele_library(stele_front
     stele_socket_address
     absl::any_invocable absl::btree absl::cleanup absl::function_ref absl::inlined_vector
     absl::status absl::statusor absl::strings absl::time
-    PkgConfig::NGHTTP2 Threads::Threads ZLIB::ZLIB)
+    PkgConfig::DEFLATE PkgConfig::NGHTTP2 Threads::Threads)

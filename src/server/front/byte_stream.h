@@ -1,6 +1,6 @@
 // The two ends of a connection's transport, below HTTP: a plain socket, or TLS, which wraps a
-// socket and performs its handshake inside Read and Write (both answer kWouldBlock until it is
-// done).
+// socket and performs its handshake in Handshake, or else inside Read and Write (all answer
+// kWouldBlock until it is done). One thread at a time.
 #pragma once
 
 #include <sys/uio.h>
@@ -16,7 +16,7 @@ namespace stele::server {
 
 class ByteStream {
  public:
-  // kRefused, of Read alone: this side breaks off and has told the other why, which gets a moment
+  // kRefused, never of Write: this side breaks off and has told the other why, which gets a moment
   // to read that.
   enum class Outcome : std::uint8_t { kDone, kWouldBlock, kEnd, kError, kRefused };
   struct Transfer {
@@ -41,6 +41,9 @@ class ByteStream {
   virtual bool read_awaits_room() const { return false; }
   // Both sides still agree how to talk; nothing was understood so far.
   virtual bool handshaking() const { return false; }
+  // Goes on with that, which may take milliseconds of the processor, and with nothing else. kDone:
+  // it is over; what the peer has sent behind it may have left the socket, and is there for Read.
+  virtual Outcome Handshake() { return Outcome::kDone; }
   // It took too long: no more of it.
   virtual void GiveUp(std::string_view /*cause*/) {}
   // Why it failed, where the transport knows more than its socket.

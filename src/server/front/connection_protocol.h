@@ -47,6 +47,8 @@ class ConnectionProtocol {
   virtual void OnReadEnd() {}
   // False while input must wait for answers.
   virtual bool WantsInput() const = 0;
+  // The input is that of one request alone, and more of it has come than a message may have.
+  virtual bool HasOversizeRequest() const { return false; }
   // Those that count for RunningCalls.
   virtual std::size_t running_calls() const { return 0; }
   // The peer sent its last byte. False: nobody is left to answer.

@@ -13,6 +13,7 @@
 #include <sys/epoll.h>
 #include <sys/types.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -91,9 +92,9 @@ class EventLoop final : public LoopMailbox::Host {
   // which then does not sleep). The caller avoids asking twice.
   void AtPassEnd(PassEnd* target) { pass_end_.push_back(target); }
   // The same for work that others should not wait for: at the end of this pass or a later one, in
-  // the order of asking. A pass does about a tenth of a millisecond of it. Nobody waits for a
-  // clean-up, so that it comes behind all else, but for one a pass.
-  enum class Leisure { kWork, kCleanUp };
+  // the order of asking. A pass does about a tenth of a millisecond of it, kind after kind, and one
+  // of each at least: however many newcomers wait, those who have begun go on.
+  enum class Leisure { kWork, kNewcomer, kCleanUp };
   void AtLeisure(PassEnd* target, Leisure kind) {
     leisure_[static_cast<std::size_t>(kind)].push_back(target);
   }
@@ -112,7 +113,9 @@ class EventLoop final : public LoopMailbox::Host {
   void RunTimers();
   void RunTasks();
   void RunPassEnds();
-  bool HasLeisure() const { return !leisure_[0].empty() || !leisure_[1].empty(); }
+  bool HasLeisure() const {
+    return std::ranges::any_of(leisure_, [](const auto& list) { return !list.empty(); });
+  }
   void RunLeisure();
 
   const std::string name_;
@@ -132,7 +135,7 @@ class EventLoop final : public LoopMailbox::Host {
   std::int64_t sleeps_until_ns_ = 0;
   std::vector<PassEnd*> pass_end_;
   std::vector<PassEnd*> running_pass_end_;
-  std::array<std::deque<PassEnd*>, 2> leisure_;  // by kind
+  std::array<std::deque<PassEnd*>, 3> leisure_;  // by kind
   const std::unique_ptr<char[]> scratch_;
 };
 

@@ -16,6 +16,13 @@ namespace {
 // One of so many connections is closed when there are too many.
 constexpr std::size_t kConnectionsPerRoom = 128;
 
+void HandOver(FrontLoop* target, std::unique_ptr<ByteStream> stream, std::string peer) {
+  if (target->loop().InLoopThread()) return target->Adopt(std::move(stream), std::move(peer));
+  target->loop().Post([target, stream = std::move(stream), peer = std::move(peer)]() mutable {
+    target->Adopt(std::move(stream), std::move(peer));
+  });
+}
+
 }  // namespace
 
 Front::Front(FrontOptions options) : options_(std::move(options)) {
@@ -37,10 +44,18 @@ absl::Status Front::Bind(const MethodTable* methods, HttpRoutes* routes) {
     loops_.push_back(std::make_unique<FrontLoop>(absl::StrCat("front", i), options_, *methods,
                                                  *routes, &connection_count_));
   }
+  if (!options_.tls_listen_addresses.empty()) {
+    handshakes_ =
+        std::make_unique<FrontLoop>("handshakes", options_, *methods, *routes, &connection_count_,
+                                    [this](std::unique_ptr<ByteStream> stream, std::string peer) {
+                                      HandOver(NextLoop(), std::move(stream), std::move(peer));
+                                    });
+  }
   absl::Status status = BindAll(options_.listen_addresses, nullptr);
   if (status.ok()) status = BindAll(options_.tls_listen_addresses, options_.tls.get());
   if (!status.ok()) {
     listeners_.clear();
+    handshakes_.reset();
     loops_.clear();
   }
   return status;
@@ -50,8 +65,18 @@ bool Front::HasRoom() {
   if (connection_count() < options_.max_connections) return true;
   // The listener looks again in a moment. Many at a time, because each time all are looked at.
   const std::size_t most = options_.max_connections / (kConnectionsPerRoom * loops_.size()) + 1;
-  for (const auto& loop : loops_) {
-    loop->loop().Post([loop = loop.get(), most] { loop->CloseIdle(most); });
+  const auto close_served = [this, most] {
+    for (const auto& loop : loops_) {
+      loop->loop().Post([loop = loop.get(), most] { loop->CloseIdle(most); });
+    }
+  };
+  if (handshakes_ == nullptr) {
+    close_served();
+  } else {
+    // Whoever has not even shown a certificate must not drive out those who have.
+    handshakes_->loop().Post([this, most, close_served] {
+      if (handshakes_->CloseIdle(most) == 0) close_served();
+    });
   }
   return false;
 }
@@ -70,9 +95,9 @@ absl::Status Front::BindAll(const std::vector<std::string>& addresses, StreamLay
 
 absl::Status Front::Serve() {
   STELE_CHECK(!loops_.empty());
-  for (const auto& loop : loops_) {
+  for (FrontLoop* loop : AllLoops()) {
     loop->loop().Start();
-    RunOn(&loop->loop(), [&loop] { loop->Begin(); });
+    RunOn(&loop->loop(), [loop] { loop->Begin(); });
   }
   running_ = true;
   absl::Status status;
@@ -88,15 +113,14 @@ void Front::OnAccepted(int fd, std::string peer, StreamLayer* layer) {
   if (layer != nullptr) stream = layer->Wrap(std::move(stream), peer);
   if (stream == nullptr) return;
   connection_count_.Increment();
-  FrontLoop* target = loops_[next_loop_].get();
-  next_loop_ = (next_loop_ + 1) % loops_.size();
-  if (target->loop().InLoopThread()) {
-    target->Adopt(std::move(stream), std::move(peer));
-  } else {
-    target->loop().Post([target, stream = std::move(stream), peer = std::move(peer)]() mutable {
-      target->Adopt(std::move(stream), std::move(peer));
-    });
-  }
+  HandOver(layer != nullptr ? handshakes_.get() : NextLoop(), std::move(stream), std::move(peer));
+}
+
+std::vector<FrontLoop*> Front::AllLoops() const {
+  std::vector<FrontLoop*> all;
+  if (handshakes_ != nullptr) all.push_back(handshakes_.get());
+  for (const auto& loop : loops_) all.push_back(loop.get());
+  return all;
 }
 
 std::vector<const FrontMeters*> Front::Meters() const {
@@ -126,7 +150,7 @@ void Front::CloseListeners() {
 void Front::GracefulStop(absl::Duration patience) {
   if (!running_) return;
   CloseListeners();
-  for (const auto& loop : loops_) RunOn(&loop->loop(), [&loop] { loop->Drain(); });
+  for (FrontLoop* loop : AllLoops()) RunOn(&loop->loop(), [loop] { loop->Drain(); });
 
   connection_count_.AwaitNone(patience);
   Stop();
@@ -135,8 +159,8 @@ void Front::GracefulStop(absl::Duration patience) {
 void Front::Stop() {
   if (!std::exchange(running_, false)) return;
   CloseListeners();
-  for (const auto& loop : loops_) {
-    RunOn(&loop->loop(), [&loop] { loop->CloseAll(); });
+  for (FrontLoop* loop : AllLoops()) {
+    RunOn(&loop->loop(), [loop] { loop->CloseAll(); });
     loop->loop().Stop();
   }
   listeners_.clear();

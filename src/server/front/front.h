@@ -5,6 +5,7 @@
 // loops and must not block; they may answer from any thread.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -60,6 +61,10 @@ class Front {
   absl::Status BindAll(const std::vector<std::string>& addresses, StreamLayer* layer);
   // `layer` may be null.
   void OnAccepted(int fd, std::string peer, StreamLayer* layer);
+  // The loops that serve, in turn. Any thread.
+  FrontLoop* NextLoop() { return loops_[next_loop_++ % loops_.size()].get(); }
+  // That of the handshakes first, as it feeds the others.
+  std::vector<FrontLoop*> AllLoops() const;
   // Runs `step` on the loop's thread and waits until it ran.
   static void RunOn(EventLoop* loop, const std::function<void()>& step);
   void CloseListeners();
@@ -69,9 +74,12 @@ class Front {
   FrontOptions options_;
   ConnectionCount connection_count_;
   std::vector<std::unique_ptr<FrontLoop>> loops_;
+  // A handshake takes as long as hundreds of requests, and anybody may ask for one. Null without
+  // TLS.
+  std::unique_ptr<FrontLoop> handshakes_;
   std::vector<std::unique_ptr<Listener>> listeners_;  // all on loops_[0]
   std::vector<std::uint16_t> ports_;
-  std::size_t next_loop_ = 0;  // loops_[0]'s thread
+  std::atomic<std::size_t> next_loop_ = 0;
   bool running_ = false;
 };
 

@@ -11,9 +11,10 @@ namespace stele::server {
 
 FrontLoop::FrontLoop(const std::string& name, const FrontOptions& options,
                      const MethodTable& methods, HttpRoutes& routes,
-                     ConnectionCount* connection_count)
+                     ConnectionCount* connection_count, Secured secured)
     : options_(options),
       connection_count_(connection_count),
+      secured_(std::move(secured)),
       loop_(name),
       state_{options, methods, routes, loop_} {}
 
@@ -46,7 +47,7 @@ void FrontLoop::CloseAll() {
   for (const auto& connection : connections_) connection->Close();
 }
 
-void FrontLoop::CloseIdle(std::size_t most) {
+std::size_t FrontLoop::CloseIdle(std::size_t most) {
   std::vector<std::pair<Idleness, ServerConnection*>> idle;
   // Whoever has just come, or was just served, is about to ask for something.
   const std::int64_t before_ns =
@@ -63,6 +64,7 @@ void FrontLoop::CloseIdle(std::size_t most) {
     since.has_served ? connection->Drain() : connection->Close();
   }
   options_.hits->Note(Limit::kConnections, most);
+  return most;
 }
 
 // Those who keep most and do not move go first, until a quarter is free again.
@@ -102,6 +104,9 @@ void FrontLoop::OnConnectionClosed(ServerConnection* connection) {
     connections_[slot]->slot = slot;
   }
   connections_.pop_back();
+  if (std::unique_ptr<ByteStream> stream = closed->TakeSecuredStream()) {
+    return secured_(std::move(stream), closed->peer()->address);
+  }
   connection_count_->Decrement();
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,8 +18,12 @@ namespace stele::server {
 // Methods are for the loop's thread unless they say otherwise.
 class FrontLoop final : public ServerConnection::Owner {
  public:
+  // Takes a connection whose handshake is done, still counted. Called on the loop's thread.
+  using Secured = std::function<void(std::unique_ptr<ByteStream> stream, std::string peer)>;
+
+  // `secured` may be null for a loop that adopts nobody before a handshake.
   FrontLoop(const std::string& name, const FrontOptions& options, const MethodTable& methods,
-            HttpRoutes& routes, ConnectionCount* connection_count);
+            HttpRoutes& routes, ConnectionCount* connection_count, Secured secured = nullptr);
   ~FrontLoop() override;
 
   EventLoop& loop() { return loop_; }  // any thread
@@ -29,7 +34,8 @@ class FrontLoop final : public ServerConnection::Owner {
   void Drain();
   void CloseAll();
   // Closes up to `most` connections without a call, beginning with those that never had one.
-  void CloseIdle(std::size_t most);
+  // Returns how many.
+  std::size_t CloseIdle(std::size_t most);
   void OnConnectionClosed(ServerConnection* connection) override;
   void Begin();  // once, before all of these
 
@@ -39,6 +45,7 @@ class FrontLoop final : public ServerConnection::Owner {
 
   const FrontOptions& options_;
   ConnectionCount* const connection_count_;
+  const Secured secured_;
   EventLoop loop_;
   FrontLoopState state_;
   std::vector<std::unique_ptr<ServerConnection>> connections_;  // each knows its slot

@@ -1,8 +1,9 @@
 #include "src/server/front/gunzip.h"
 
-#include <zlib.h>
+#include <libdeflate.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
@@ -11,45 +12,36 @@
 namespace stele::server {
 namespace {
 
-constexpr int kGzipWindowBits = 16 + MAX_WBITS;  // "16 +": a gzip header, no other
-constexpr std::size_t kFirstBytes = std::size_t{4} << 10U;
+// Two bits stand for 258 bytes at most (RFC 1951, 3.2.5).
+constexpr std::size_t kRatioMax = 1032;
 
 }  // namespace
 
+// Not by zlib: this runs on a loop, and zlib takes 7 ms for the 2 MiB that 2 KiB may stand for.
 absl::StatusOr<std::string> Gunzip(std::string_view bytes, std::size_t content_bytes_max) {
-  z_stream stream{};
-  STELE_CHECK(inflateInit2(&stream, kGzipWindowBits) == Z_OK);
-  const absl::Cleanup end = [&] { inflateEnd(&stream); };
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));  // only read
-  stream.avail_in = static_cast<uInt>(bytes.size());
-  std::string content;
+  libdeflate_decompressor* const decompressor = libdeflate_alloc_decompressor();
+  STELE_CHECK(decompressor != nullptr);
+  const absl::Cleanup end = [&] { libdeflate_free_decompressor(decompressor); };
+  const std::size_t room = std::min(content_bytes_max, bytes.size() * kRatioMax);
+  const auto content = std::make_unique_for_overwrite<char[]>(room);  // touched as far as needed
   std::size_t size = 0;
-  while (true) {
-    // One byte more than is allowed shows that there is more.
-    if (size == content.size()) {
-      content.resize(std::min(std::max(2 * size, kFirstBytes), content_bytes_max + 1));
-    }
-    stream.next_out = reinterpret_cast<Bytef*>(content.data() + size);
-    stream.avail_out = static_cast<uInt>(content.size() - size);
-    int result = inflate(&stream, Z_NO_FLUSH);
-    size = content.size() - stream.avail_out;
-    if (size > content_bytes_max) {
+  do {  // what follows the end is another one, and belongs to it
+    std::size_t taken = 0;
+    std::size_t made = 0;
+    const libdeflate_result result = libdeflate_gzip_decompress_ex(
+        decompressor, bytes.data(), bytes.size(), content.get() + size, room - size, &taken, &made);
+    if (result == LIBDEFLATE_INSUFFICIENT_SPACE && room == content_bytes_max) {
       return absl::ResourceExhaustedError(
-          absl::StrCat("grpc: received message after decompression larger than max (", size,
-                       " vs. ", content_bytes_max, ")"));
+          absl::StrCat("grpc: received message after decompression larger than max (", room + 1,
+                       " vs. ", room, ")"));
     }
-    if (result == Z_STREAM_END) {
-      if (stream.avail_in == 0) break;
-      result = inflateReset(&stream);  // what follows is another one, and belongs to it
+    if (result != LIBDEFLATE_SUCCESS) {
+      return absl::InternalError("grpc: failed to decompress the received message: invalid gzip");
     }
-    if (result != Z_OK) {
-      return absl::InternalError(
-          absl::StrCat("grpc: failed to decompress the received message: ",
-                       stream.msg == nullptr ? "unexpected EOF" : stream.msg));
-    }
-  }
-  content.resize(size);
-  return content;
+    bytes.remove_prefix(taken);
+    size += made;
+  } while (!bytes.empty());
+  return std::string(content.get(), size);
 }
 
 }  // namespace stele::server

@@ -27,6 +27,9 @@ class Http1Session final : public ConnectionProtocol, public HttpResponder {
 
   bool Receive(std::string_view bytes) override;
   bool WantsInput() const override;
+  bool HasOversizeRequest() const override {
+    return unfinished_.bytes() > state_->options.max_receive_message_bytes;
+  }
   bool OnInputEnd() override;
   bool Produce(OutputBuffer* output) override;
   bool CheckTimeouts(std::int64_t now_ns, std::int64_t output_stalled_ns) override;

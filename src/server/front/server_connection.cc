@@ -18,7 +18,8 @@ namespace {
 constexpr std::size_t kWrittenPerTurn = 128 * 1024;
 constexpr std::int64_t kReadingTurnNs = 50'000;
 constexpr int kTurnsAfterStandstill = 1000;
-constexpr std::size_t kReadPerTurnMin = 1024;  // some ten small requests
+constexpr std::size_t kReadPerTurnMin = 1024;            // some ten small requests
+constexpr absl::Duration kRest = absl::Milliseconds(1);  // after 64 KiB
 constexpr std::int64_t kLingerNs = 1'000'000'000;
 // Until the kernel is asked what became of our bytes.
 constexpr std::int64_t kKernelPatienceNs = 100'000'000;
@@ -38,16 +39,26 @@ ServerConnection::~ServerConnection() {
   if (awaits_room_) state_->running_calls.StopWaiting(*awaits_room_);
   if (protocol_ != nullptr) protocol_->Abandon();
   state_->output_bytes -= counted_output_;
-  state_->loop.Unwatch(stream_->fd(), this);
+  state_->loop.CancelTimer(&rest_timer_);
+  if (stream_ != nullptr) state_->loop.Unwatch(stream_->fd(), this);
   if (pass_end_asked_) state_->loop.ForgetPassEnd(this);
   state_->running_calls.AdmitNext();  // we may have been let in
 }
 
 bool ServerConnection::Start() {
+  // No event tells of what was read with the handshake. The one for room to write comes at once.
+  readable_ = stream_->secure() && !stream_->handshaking();
   return state_->loop.Watch(stream_->fd(), EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, this).ok();
 }
 
+std::unique_ptr<ByteStream> ServerConnection::TakeSecuredStream() {
+  if (!is_secured_) return nullptr;
+  state_->loop.Unwatch(stream_->fd(), this);
+  return std::move(stream_);
+}
+
 void ServerConnection::Drain() {
+  if (phase_ == Phase::kClosed) return;
   draining_ = true;
   if (protocol_ != nullptr) {
     protocol_->Drain();
@@ -145,7 +156,9 @@ void ServerConnection::OnFdEvents(std::uint32_t events) {
     if (read_awaits_room_) readable_ = true;
   }
   // Thousands may come or go at once.
-  if (phase_ == Phase::kSniffing) return WakeAtLeisure();
+  if (phase_ == Phase::kSniffing) {
+    return WakeAtLeisure(is_newcomer_ ? EventLoop::Leisure::kNewcomer : EventLoop::Leisure::kWork);
+  }
   if (readable_ && !waits_for_its_turn) Read(Turn::kFirst);
   if (readable_ || !output_.empty()) WakeAtLeisure();
 }
@@ -193,7 +206,8 @@ bool ServerConnection::MayCallMore(Turn turn) {
 }
 
 void ServerConnection::Read(Turn turn) {
-  if (MayCallMore(turn)) ReadSome();
+  is_newcomer_ = false;
+  if (rest_timer_ == EventLoop::TimerId() && MayCallMore(turn)) ReadSome();
 }
 
 void ServerConnection::ReadSome() {
@@ -207,6 +221,7 @@ void ServerConnection::ReadSome() {
   const bool is_heard = phase_ == Phase::kOpen || phase_ == Phase::kFlushing;
   if (is_heard && protocol_ != nullptr) protocol_->OnReadEnd();
   if (!has_more) return;
+  if (IsWasteful()) return Rest();
   WakeAtLeisure();  // others first
   const std::int64_t took_ns = EventLoop::SteadyNow() - began_ns;
   if (took_ns > kReadingTurnNs) {
@@ -216,16 +231,34 @@ void ServerConnection::ReadSome() {
   }
 }
 
+bool ServerConnection::IsWasteful() const {
+  return phase_ == Phase::kLingering || (phase_ == Phase::kOpen && protocol_->HasOversizeRequest());
+}
+
+// At a gigabyte a second such a client would keep a processor busy, for which others then wait.
+void ServerConnection::Rest() {
+  rest_timer_ = state_->loop.SetTimer(kRest, [this] {
+    rest_timer_ = EventLoop::TimerId();
+    WakeAtLeisure();
+  });
+}
+
 bool ServerConnection::ReadTurn() {
-  std::size_t left = read_per_turn_;
+  std::size_t left = IsWasteful() ? EventLoop::kScratchBytes : read_per_turn_;
   while (left > 0) {
     const bool wanted = phase_ == Phase::kSniffing || phase_ == Phase::kLingering ||
                         (phase_ == Phase::kOpen && protocol_->WantsInput() &&
                          output_.size() < ConnectionProtocol::kOutputHighWater);
     if (!wanted) return false;
-    const ByteStream::Transfer transfer = stream_->Read({state_->loop.scratch(), left});
+    const bool shakes = phase_ == Phase::kSniffing && stream_->handshaking();
+    const ByteStream::Transfer transfer = shakes ? ByteStream::Transfer{stream_->Handshake()}
+                                                 : stream_->Read({state_->loop.scratch(), left});
     switch (transfer.outcome) {
       case ByteStream::Outcome::kDone:
+        if (shakes) {
+          OnSecured();
+          return false;
+        }
         OnBytes({state_->loop.scratch(), transfer.bytes});
         break;
       case ByteStream::Outcome::kWouldBlock:
@@ -252,6 +285,12 @@ bool ServerConnection::ReadTurn() {
     left -= transfer.bytes;
   }
   return true;
+}
+
+void ServerConnection::OnSecured() {
+  is_secured_ = true;
+  phase_ = Phase::kClosed;
+  Wake();
 }
 
 void ServerConnection::OnBytes(std::string_view bytes) {

@@ -1,5 +1,6 @@
 // One accepted connection: moves bytes between its transport and the protocol that its first bytes
-// chose, keeps the time limits, and closes politely.
+// chose, keeps the time limits, and closes politely. Given a transport that has its handshake
+// before it, it goes as far as the end of that, and leaves the transport to its owner.
 #pragma once
 
 #include <cstdint>
@@ -40,6 +41,8 @@ class ServerConnection final : public EventLoop::FdEvents,
   void Drain();
   // Cancels what runs; the connection goes at the end of a pass.
   void Close();
+  // For OnConnectionClosed: the transport if it was its handshake that has ended, well; else null.
+  std::unique_ptr<ByteStream> TakeSecuredStream();
   // Closes if a time limit passed.
   void CheckTimeouts();
   // As ConnectionProtocol's.
@@ -67,10 +70,14 @@ class ServerConnection final : public EventLoop::FdEvents,
   // Reads as much as a turn allows, the first one since everything was read or a later one.
   void Read(Turn turn);
   void ReadSome();
+  // What comes is thrown away, or almost surely will be.
+  bool IsWasteful() const;
+  void Rest();
   // False: there is no more, or no more is wanted.
   bool ReadTurn();
   // False: there are too many calls already, OnRoom follows.
   bool MayCallMore(Turn turn);
+  void OnSecured();
   void OnBytes(std::string_view bytes);
   // Chooses the protocol, as agreed by ALPN or once the first bytes allow it.
   void Sniff();
@@ -84,7 +91,7 @@ class ServerConnection final : public EventLoop::FdEvents,
 
   Owner* const owner_;
   FrontLoopState* const state_;
-  const std::unique_ptr<ByteStream> stream_;
+  std::unique_ptr<ByteStream> stream_;  // null after TakeSecuredStream
   std::shared_ptr<const PeerFacts> peer_;
   std::unique_ptr<ConnectionProtocol> protocol_;
   OutputBuffer output_;
@@ -94,6 +101,9 @@ class ServerConnection final : public EventLoop::FdEvents,
   Phase phase_ = Phase::kSniffing;
   // Bytes of whatever the client sends that take about as long as a turn may.
   std::size_t read_per_turn_ = 4096;
+  EventLoop::TimerId rest_timer_;  // nothing is read while it is set
+  bool is_newcomer_ = true;        // was never read
+  bool is_secured_ = false;
   bool readable_ = false;
   bool read_to_end_ = false;  // the end is in sight: no further event will tell of it
   bool writable_ = true;

@@ -2,6 +2,9 @@
 
 #include <sys/uio.h>
 
+#include <array>
+#include <string_view>
+
 #include "src/raft/check.h"
 
 namespace stele::server {
@@ -31,6 +34,11 @@ int Report(BIO* bio, ByteStream::Outcome outcome, int retry_flag) {
 }
 
 int Read(BIO* bio, char* buffer, std::size_t size, std::size_t* count) {
+  if (std::string& gathered = StateOf(bio)->gathered; !gathered.empty()) {
+    *count = gathered.copy(buffer, size);
+    gathered.erase(0, *count).shrink_to_fit();
+    return Report(bio, ByteStream::Outcome::kDone, BIO_FLAGS_READ);
+  }
   const ByteStream::Transfer transfer = StateOf(bio)->stream->Read({buffer, size});
   *count = transfer.bytes;
   if (transfer.bytes > 0) StateOf(bio)->got_bytes = true;
@@ -62,7 +70,30 @@ const BIO_METHOD* Table() {
   return table;
 }
 
+// A record begins with its type, two bytes of version and two of length (RFC 8446, 5.1).
+bool IsPartOfHandshakeRecord(std::string_view bytes) {
+  if (bytes.size() < SSL3_RT_HEADER_LENGTH) return true;
+  const std::size_t length = std::size_t{static_cast<unsigned char>(bytes[3])} << 8U |
+                             static_cast<unsigned char>(bytes[4]);
+  return bytes[0] == SSL3_RT_HANDSHAKE && length <= SSL3_RT_MAX_PLAIN_LENGTH &&
+         bytes.size() < SSL3_RT_HEADER_LENGTH + length;
+}
+
 }  // namespace
+
+bool GatherFirstRecord(StreamBioState* state) {
+  std::array<char, 2048> buffer{};
+  while (IsPartOfHandshakeRecord(state->gathered)) {
+    const ByteStream::Transfer transfer = state->stream->Read(buffer);
+    if (transfer.outcome == ByteStream::Outcome::kWouldBlock) return false;
+    // A socket tells of an error once, and of its end after that.
+    if (transfer.outcome == ByteStream::Outcome::kError) state->broken = true;
+    if (transfer.outcome != ByteStream::Outcome::kDone) break;
+    state->got_bytes = true;
+    state->gathered.append(buffer.data(), transfer.bytes);
+  }
+  return true;
+}
 
 BioPtr MakeStreamBio(StreamBioState* state) {
   BioPtr bio(BIO_new(Table()));

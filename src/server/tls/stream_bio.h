@@ -1,6 +1,8 @@
 // A ByteStream as OpenSSL's source and sink of bytes.
 #pragma once
 
+#include <string>
+
 #include "src/server/front/byte_stream.h"
 #include "src/server/tls/openssl_types.h"
 
@@ -12,7 +14,12 @@ struct StreamBioState {
   bool ended = false;  // the other side sends no more
   bool broken = false;
   bool got_bytes = false;
+  std::string gathered = {};  // read from the stream, and not yet by OpenSSL
 };
+
+// Reads ahead of OpenSSL. False: what has come is the beginning of a record of a handshake, whose
+// rest may follow. Anything else, an end or an error too, is for OpenSSL to judge.
+bool GatherFirstRecord(StreamBioState* state);
 
 // Null when memory is out.
 BioPtr MakeStreamBio(StreamBioState* state);

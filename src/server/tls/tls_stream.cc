@@ -125,14 +125,18 @@ bool TlsStream::Prepare(const std::string& other) {
          SSL_set_tlsext_host_name(ssl, host.c_str()) == 1;
 }
 
-std::optional<ByteStream::Outcome> TlsStream::Handshake() {
-  if (phase_ == Phase::kOpen) return std::nullopt;
+ByteStream::Outcome TlsStream::Handshake() {
+  if (phase_ == Phase::kOpen) return Outcome::kDone;
   if (phase_ == Phase::kFailed) return Outcome::kError;
+  // From its first step on OpenSSL keeps 60 KiB, which is too much for whoever says next to
+  // nothing.
+  const bool is_first_step = role_ == TlsRole::kListener && SSL_in_before(ssl_.get()) == 1;
+  if (is_first_step && !GatherFirstRecord(&bio_state_)) return Outcome::kWouldBlock;
   ERR_clear_error();
   const int result = SSL_do_handshake(ssl_.get());
   if (result != 1) return StoppedAt(result);
   OnOpen();
-  return std::nullopt;
+  return Outcome::kDone;
 }
 
 void TlsStream::OnOpen() {
@@ -222,7 +226,7 @@ void TlsStream::GiveUp(std::string_view cause) {
 ByteStream::Transfer TlsStream::Read(std::span<char> buffer) {
   if (phase_ == Phase::kFailed) return Discard(buffer);
   if (next_read_) return {*std::exchange(next_read_, std::nullopt), 0};
-  if (const std::optional<Outcome> stopped = Handshake()) return {*stopped, 0};
+  if (const Outcome stopped = Handshake(); stopped != Outcome::kDone) return {stopped, 0};
   std::size_t filled = 0;
   while (filled < buffer.size()) {
     std::size_t count = 0;
@@ -250,9 +254,9 @@ ByteStream::Transfer TlsStream::Discard(std::span<char> buffer) {
 }
 
 ByteStream::Transfer TlsStream::Write(std::span<const iovec> pieces) {
-  if (const std::optional<Outcome> stopped = Handshake()) {
+  if (const Outcome stopped = Handshake(); stopped != Outcome::kDone) {
     // Whoever writes has no use for the difference.
-    return {*stopped == Outcome::kRefused ? Outcome::kError : *stopped, 0};
+    return {stopped == Outcome::kRefused ? Outcome::kError : stopped, 0};
   }
   Records records(pieces);
   std::size_t taken = 0;

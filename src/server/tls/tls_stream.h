@@ -1,4 +1,4 @@
-// TLS over another ByteStream. The handshake happens inside Read and Write; nothing here waits.
+// TLS over another ByteStream. Read and Write do what is left of the handshake; nothing here waits.
 #pragma once
 
 #include <functional>
@@ -34,6 +34,7 @@ class TlsStream final : public ByteStream {
   bool short_read_means_empty() const override { return false; }
   bool read_awaits_room() const override { return read_awaits_room_; }
   bool handshaking() const override { return phase_ == Phase::kHandshake; }
+  Outcome Handshake() override;
   void GiveUp(std::string_view cause) override;
   std::string_view application_protocol() const override { return protocol_; }
   bool secure() const override { return true; }
@@ -47,8 +48,6 @@ class TlsStream final : public ByteStream {
             std::unique_ptr<ByteStream> lower, const std::string& other, HandshakeFailed failed);
   bool Prepare(const std::string& other);
 
-  // Goes on with the handshake; nullopt once it is done.
-  std::optional<Outcome> Handshake();
   void OnOpen();
   // What a call of OpenSSL that returned `result` stopped at.
   Outcome StoppedAt(int result);

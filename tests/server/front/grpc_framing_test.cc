@@ -123,6 +123,17 @@ TEST(GrpcMessageReaderTest, UnpacksGzipWhereItIsAgreed) {
   }
 }
 
+TEST(GrpcMessageReaderTest, UnpacksWhatIsPackedAsTightlyAsCanBe) {
+  const std::string zeros(std::size_t{16} << 20U, '\0');
+  const std::string bytes = FramedGzip(Gzip(zeros));
+  ASSERT_GT(zeros.size() / bytes.size(), 1024U);
+  GrpcMessageReader reader;
+  reader.Reset(2 * zeros.size(), /*takes_gzip=*/true);
+  const Reading reading = Read(&reader, bytes, bytes.size());
+  ASSERT_EQ(reading.messages.size(), 1U) << reading.status;
+  EXPECT_TRUE(reading.messages.front() == zeros);
+}
+
 TEST(GrpcMessageReaderTest, UnpacksNoMoreThanIsAllowed) {
   GrpcMessageReader reader;
   reader.Reset(100'000, /*takes_gzip=*/true);

@@ -215,6 +215,18 @@ TEST_F(TlsStreamTest, ACutHandshakeIsToldOnceAndAProbeNotAtAll) {
   EXPECT_EQ(server_failure_, "too slow");
 }
 
+TEST_F(TlsStreamTest, KeysAreAgreedOnTheCurvesOfEtcdAndNothingCostlier) {
+  for (const std::string group : {"X25519", "P-256", "P-384", "P-521", "ffdhe8192"}) {
+    ASSERT_EQ(SSL_CTX_set1_groups_list(dialer_context_->ssl.get(), group.c_str()), 1);
+    Connect(64 * 1024, 64 * 1024);
+    for (int flight = 0; flight < 2; ++flight) {
+      client_->Handshake();
+      server_->Handshake();
+    }
+    EXPECT_EQ(server_->Handshake() == ByteStream::Outcome::kDone, group != "ffdhe8192") << group;
+  }
+}
+
 TEST_F(TlsStreamTest, DamagedRecordsEndTheConnection) {
   Connect(64 * 1024, 64 * 1024);
   OutputBuffer output;
