@@ -41,6 +41,13 @@ def _leave_network():
         fcntl.ioctl(any_socket, 0x8914, up)  # SIOCSIFFLAGS
 
 
+def _join_network(pid):
+    """Where this process listens from here on, that one sees it."""
+    with open(f"/proc/{pid}/ns/net", "rb") as network:
+        if ctypes.CDLL(None, use_errno=True).setns(network.fileno(), _NEW_NETWORK) != 0:
+            raise OSError(ctypes.get_errno(), "setns")
+
+
 class DebianRoot:
     """REQUIRES: a mount namespace of its own, which takes all mounts with it when it ends."""
 
@@ -157,6 +164,7 @@ class BootedRoot(DebianRoot):
         while "running" not in self.state():
             assert time.monotonic() < deadline, self.state()
             time.sleep(0.1)
+        _join_network(first[0])
 
     def state(self):
         done = subprocess.run([*self.enter, "systemctl", "is-system-running"], capture_output=True,
