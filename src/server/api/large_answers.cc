@@ -45,8 +45,9 @@ LargeAnswers::Clients::iterator LargeAnswers::Next(bool most_modest, std::vector
   for (auto rest = waiting_.begin(); rest != waiting_.end();) {
     const auto client = rest++;
     std::size_t asked = client->queue.size();
-    for (; asked > 0 && client->queue.front().call->ended(); --asked)
+    for (; asked > 0 && client->queue.front().call->ended(); --asked) {
       ended->push_back(Take(client));
+    }
     if (asked == 0) continue;
     if (!most_modest || asked == 1) return client;
     if (best == waiting_.end() || asked < best->queue.size()) best = client;

@@ -97,7 +97,7 @@ TEST_F(TlsStreamTest, CarriesBytesThroughEveryBottleneck) {
       output.AppendShared(*bytes, bytes);
       expected += *bytes;
     };
-    for (const std::size_t size : {1, 3000, 70'000, 5, 16'384, 16'385, 2, 2}) {
+    for (const std::size_t size : {1U, 3000U, 70'000U, 5U, 16'384U, 16'385U, 2U, 2U}) {
       add(size, static_cast<char>('a' + size % 26));
     }
     EXPECT_EQ(Move(&output, client_.get(), server_.get()), expected) << bytes_a_call;
