@@ -123,7 +123,7 @@ class Report:
         report = json.loads(process.communicate(timeout=PATIENCE_S + 20 * ATTACK_S)[0])
         self.rate = report["ok_per_s"]
         self.p99_ms = max(row["p99_us"] for row in report["operations"].values()) / 1000
-        self.read_p99_ms = report["operations"].get("range", {}).get("p99_us", 0) / 1000
+        self.operations = report["operations"]
         self.errors = report["errors_by_kind"]
 
 
@@ -208,7 +208,7 @@ def under_attack(attack, member, bench, calm, failures):
     def window():
         decent = Report(bench.decent(ATTACK_S))
         failures.expect(not decent.errors, f"{name}: the decent client saw {decent.errors}")
-        reads.append(decent.read_p99_ms)
+        reads.append(decent.operations["range"]["p99_us"] / 1000)
         return decent.p99_ms
 
     limit = LIMITS.get(attack)

@@ -67,7 +67,9 @@ TEST_P(EngineContractTest, ClearedBatchDoesNotKeepTheRoomOfAHugeOne) {
   const std::unique_ptr<WriteBatch> batch = engine().NewBatch();
   const std::size_t much = AllocatedBytes() + kHugeBytes / 2;
   batch->Put(Family::kKey, "huge", std::string(kHugeBytes, 'v'));
-  if (AllocatedBytes() < much) GTEST_SKIP() << "the allocator is a sanitizer's, not glibc's";
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // their heaps are not glibc's
+  ASSERT_GE(AllocatedBytes(), much) << "the batch's memory is not seen";
+#endif
   batch->Clear();
   EXPECT_LT(AllocatedBytes(), much);
 
