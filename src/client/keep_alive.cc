@@ -50,6 +50,7 @@ absl::Status KeepAlive::RenewUntilLost() {
   absl::Duration lost_at = options_.certain_until.value_or(BootTime() + call_timeout_);
   // Of one attempt: another endpoint must have its chance before the lease runs out.
   absl::Duration patience_max = call_timeout_;
+  if (options_.certain_until) patience_max = std::min(patience_max, (lost_at - BootTime()) / 3);
   absl::Status refusal;   // since the last renewal
   bool is_known = false;  // there was one
   while (true) {

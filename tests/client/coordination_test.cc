@@ -250,6 +250,32 @@ TEST(SessionWithoutServer, IsOverAfterATtlOfSilence) {
   session->Abandon();  // there is nobody to revoke it
 }
 
+// Two clusters stand in for two members: no election takes time.
+TEST(SessionWithSilentServer, TakesEvenItsFirstRenewalElsewhereInTime) {
+  constexpr int64_t kTtlSeconds = 4;
+  auto silent = std::move(StartEtcdCluster(1)[0]);
+  auto other = std::move(StartEtcdCluster(1)[0]);
+  ClientOptions options;
+  options.dial_timeout = kPatience;
+  options.call_timeout = kPatience;
+  options.endpoints = {silent->endpoint(), other->endpoint()};
+  auto client = *Client::Create(options);
+  options.endpoints = {other->endpoint()};
+  auto granter = *Client::Create(options);
+  const auto lease = granter->LeaseGrant(600);
+  ASSERT_TRUE(lease.ok()) << lease.status();
+  other->Kill();
+  ASSERT_TRUE(client->LeaseList().ok());  // and so it prefers the first
+  other->Start();
+  ASSERT_TRUE(granter->LeaseList().ok());
+
+  silent->Freeze();
+  auto session = *Session::Create(*client, {.ttl_seconds = kTtlSeconds, .lease_id = lease->id()});
+  EXPECT_FALSE(session->WaitUntilOver(absl::Now() + absl::Seconds(kTtlSeconds + 0.5)))
+      << session->Failure();
+  session->Abandon();
+}
+
 INSTANTIATE_TEST_SUITE_P(Servers, CoordinationTest, ::testing::ValuesIn(ServerKinds()),
                          [](const auto& server) { return server.param; });
 

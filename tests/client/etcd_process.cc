@@ -97,6 +97,12 @@ void EtcdProcess::Kill() {
   pid_ = -1;
 }
 
+void EtcdProcess::Freeze() {
+  if (pid_ <= 0) return;
+  kill(pid_, SIGSTOP);
+  waitpid(pid_, nullptr, WUNTRACED);
+}
+
 std::string EtcdProcess::endpoint() const { return Url(client_port_); }
 
 std::vector<std::unique_ptr<EtcdProcess>> StartEtcdCluster(int members,

@@ -22,6 +22,8 @@ class EtcdProcess {
   void Start();
   // Ends it at once and waits for the end.
   void Kill();
+  // From the return on it says nothing, and closes nothing.
+  void Freeze();
 
   std::string endpoint() const;
 
