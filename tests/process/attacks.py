@@ -14,6 +14,7 @@ DATA, HEADERS, RESET, SETTINGS, PING, WINDOW_UPDATE, CONTINUATION = 0, 1, 3, 4, 
 ACK, END_STREAM, END_HEADERS = 1, 1, 4
 WIDE = 0x7FFFFFFF
 IDLE_COUNT = 10_000
+BARE_COUNT = 200
 RANGE, PUT = "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put"
 WATCH = "/etcdserverpb.Watch/Watch"
 KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive"
@@ -278,6 +279,21 @@ def unfinished_requests(target, done):
     _hold(target, done, 20, make)
 
 
+def bare_headers(target, done):
+    """Calls of which nothing but the headers ever comes, 1,000 on a connection."""
+    _bare(target, done, PUT)
+
+
+def bare_streams(target, done):
+    """The same with streams, which have every right to be silent."""
+    _bare(target, done, WATCH)
+
+
+def _bare(target, done, path):
+    calls = b"".join(frame(HEADERS, END_HEADERS, stream, head(path)) for stream in range(1, 2000, 2))
+    _hold(target, done, BARE_COUNT, lambda c: c.sendall(PREFACE + settings() + calls), at_once=1)
+
+
 def nested_json(target, done):
     """JSON that is nested deeper than any parser likes, and JSON without end."""
     deep = b'{"success":[{"request_txn":' * 20_000
@@ -352,3 +368,5 @@ ATTACKS = [stalled_handshakes, abandoned_handshakes, slow_headers, reset_flood, 
            window_update_flood, empty_data_flood, continuation_flood, header_bomb, compressed_bomb,
            giant_lengths, unfinished_requests, nested_json, idle_connections, shut_windows,
            slow_readers, deaf_watches, many_watches, unread_renewals]
+# The member does not withstand these yet (docs/limits.md): they run when they are named, and fail.
+OPEN_ATTACKS = [bare_headers, bare_streams]

@@ -41,6 +41,8 @@ LIMITS = {  # that an attack meets however busy the machine is
     attacks.empty_data_flood: "control_frames", attacks.continuation_flood: "frames",
     attacks.header_bomb: "header_bytes", attacks.giant_lengths: "message_bytes",
 }
+BLOWS_MIN = {attacks.idle_connections: attacks.IDLE_COUNT,
+             attacks.bare_headers: attacks.BARE_COUNT, attacks.bare_streams: attacks.BARE_COUNT}
 STALL_MS = 50
 FORGIVEN_MS = 0 if STRICT else 250
 
@@ -131,7 +133,7 @@ class Attacker:
     """A process that attacks while this is open, with what the decent leave of the processor."""
 
     def __init__(self, attack, target):
-        self.done = multiprocessing.Value("Q", 0)
+        self.done = multiprocessing.Value("Q", 0, lock=False)  # its one writer is killed at any moment
         self.process = multiprocessing.Process(target=self._run, args=(attack, target))
 
     def _run(self, attack, target):
@@ -216,8 +218,7 @@ def under_attack(attack, member, bench, calm, failures):
     with MemoryPeak(member) as memory, \
             Attacker(attack, attacks.Target(member.port, member.tls_port)) as attacker:
         p99 = disturbed_p99(window, calm)
-        if attack == attacks.idle_connections:
-            attacker.reach(attacks.IDLE_COUNT)
+        attacker.reach(BLOWS_MIN.get(attack, 1))
         deadline = time.monotonic() + PATIENCE_S
         while limit and member.limit_hits()[limit] == hits[limit] and time.monotonic() < deadline:
             time.sleep(0.1)
@@ -290,8 +291,10 @@ def main():
             put(member, b"large/%d" % (i % 3), os.urandom(1_000_000))
         Report(bench.decent(1))  # Caches are warm and buffers as large as they get.
         calm = Calm(lambda: Report(bench.decent(ATTACK_S)).p99_ms)
-        for attack in attacks.ATTACKS:
-            if not wanted or attack.__name__ in wanted:
+        for attack in attacks.ATTACKS + attacks.OPEN_ATTACKS:
+            if not wanted and attack in attacks.OPEN_ATTACKS:
+                print(f"{attack.__name__:22} not run: a known defect, see docs/limits.md", flush=True)
+            elif not wanted or attack.__name__ in wanted:
                 under_attack(attack, member, bench, calm, failures)
         if not wanted or "overload" in wanted:
             overload(member, bench, failures)
