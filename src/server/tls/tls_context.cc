@@ -49,7 +49,12 @@ absl::Status SetProtocol(const TlsPolicy& policy, SSL_CTX* ssl) {
   STELE_CHECK(SSL_CTX_set_max_proto_version(ssl, ProtocolOf(policy.max_version)) == 1);
   // The curves that etcd has. With OpenSSL's finite fields a stranger could choose a handshake that
   // costs us many times as much.
-  STELE_CHECK(SSL_CTX_set1_groups_list(ssl, "X25519:P-256:P-384:P-521") == 1);
+  if (SSL_CTX_set1_groups_list(ssl, "X25519:P-256:P-384:P-521") != 1) {
+    return absl::FailedPreconditionError(
+        fmt::format("OpenSSL lacks one of the curves X25519, P-256, P-384 and P-521; check its "
+                    "providers in openssl.cnf: {}",
+                    TakeOpensslError()));
+  }
   absl::StatusOr<CipherLists> ciphers = ChooseCiphers(policy.cipher_suites);
   if (!ciphers.ok()) return ciphers.status();
   if (SSL_CTX_set_cipher_list(ssl, ciphers->tls12.c_str()) != 1 ||
