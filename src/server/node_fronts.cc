@@ -50,6 +50,8 @@ FrontOptions ClientFrontOptions(const Options& options, const std::vector<std::s
   ListenOn(urls, std::move(tls), &front);
   front.max_receive_message_bytes = MaxReceiveMessageBytes(options);
   front.max_concurrent_streams = static_cast<std::uint32_t>(options.max_concurrent_streams);
+  front.max_open_calls = options.max_open_calls;
+  front.max_silent_calls = options.max_silent_calls;
   front.max_running_calls = options.max_running_calls;
   front.keepalive_min_client_interval = options.grpc_keepalive_min_time;
   front.max_header_list_bytes = options.max_header_bytes;

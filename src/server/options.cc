@@ -111,6 +111,8 @@ absl::Status CheckClientLimits(const Options& options) {
       {"stele-max-connections", options.max_connections},
       {"stele-stream-reset-rate", options.stream_reset_rate},
       {"stele-control-frame-rate", options.control_frame_rate},
+      {"stele-max-open-calls", options.max_open_calls},
+      {"stele-max-silent-calls", options.max_silent_calls},
       {"stele-max-running-calls", options.max_running_calls},
       {"stele-max-pending-writes", options.max_pending_writes},
       {"stele-max-stream-watches", options.max_stream_watches},

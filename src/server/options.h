@@ -50,6 +50,8 @@ struct Options {
   std::uint64_t stream_reset_rate = 0;
   std::uint64_t control_frame_rate = 0;
   std::uint64_t client_memory_bytes = 0;
+  std::uint64_t max_open_calls = 0;
+  std::uint64_t max_silent_calls = 0;
   std::uint64_t max_running_calls = 0;
   std::uint64_t max_pending_writes = 0;
   std::uint64_t max_stream_watches = 0;

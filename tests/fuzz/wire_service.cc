@@ -14,6 +14,7 @@ using server::MethodKind;
 server::FrontOptions SmallLimits() {
   server::FrontOptions options;
   options.max_concurrent_streams = 8;
+  options.max_silent_calls = 1;
   options.max_header_list_bytes = 1024;
   options.max_receive_message_bytes = 512;
   options.max_http_body_bytes = 256;

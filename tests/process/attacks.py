@@ -2,6 +2,7 @@
 goes on until its process is ended, and adds to `done` what it has got through; it connects again
 when it is sent away, and rests between its blows, so that it uses little of the processor itself."""
 
+import contextlib
 import gzip
 import select
 import socket
@@ -291,7 +292,15 @@ def bare_streams(target, done):
 
 def _bare(target, done, path):
     calls = b"".join(frame(HEADERS, END_HEADERS, stream, head(path)) for stream in range(1, 2000, 2))
-    _hold(target, done, BARE_COUNT, lambda c: c.sendall(PREFACE + settings() + calls), at_once=1)
+    held = []
+    while True:  # The member closes none of them, so the oldest makes way for a new one.
+        held.append(target.connect())
+        with contextlib.suppress(OSError):
+            held[-1].sendall(PREFACE + settings() + calls)
+            done.value += 1
+        if len(held) > BARE_COUNT:
+            held.pop(0).close()
+        time.sleep(0.02)
 
 
 def nested_json(target, done):
@@ -367,6 +376,4 @@ def unread_renewals(target, done):
 ATTACKS = [stalled_handshakes, abandoned_handshakes, slow_headers, reset_flood, ping_flood, settings_flood,
            window_update_flood, empty_data_flood, continuation_flood, header_bomb, compressed_bomb,
            giant_lengths, unfinished_requests, nested_json, idle_connections, shut_windows,
-           slow_readers, deaf_watches, many_watches, unread_renewals]
-# The member does not withstand these yet (docs/limits.md): they run when they are named, and fail.
-OPEN_ATTACKS = [bare_headers, bare_streams]
+           slow_readers, deaf_watches, many_watches, unread_renewals, bare_headers, bare_streams]

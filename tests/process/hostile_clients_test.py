@@ -5,12 +5,12 @@ The decent client reads and writes at a steady rate, and its latencies count fro
 each request was due. Its p99 may at most double.
 
 STELE_PROCESS_SCALE: every window lasts so many times longer. From 4 on this is the strict form, for a quiet
-machine: the median of five windows under an attack against that of the three before and the three after it. A
-median, because a disk has its bad moments; reads do not wait for it, and in no window may theirs reach 50 ms.
-The short form meets busy machines: the best of three windows counts, and anything below 250 ms is forgiven.
+machine, which forgives nothing: see `Comparison`. The short form meets busy machines.
 usage: --server STELED [ATTACK...]"""
 
 import base64
+import contextlib
+import functools
 import json
 import multiprocessing
 import os
@@ -33,6 +33,7 @@ from metrics_page import scrape
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
 ATTACK_S = 0.6 * SCALE
 STRICT = SCALE >= 4
+PAIRED_S = ATTACK_S / 2 if STRICT else ATTACK_S
 RATE = 400
 GROWTH_MAX = 64 << 20
 LIMITS = {  # that an attack meets however busy the machine is
@@ -40,11 +41,13 @@ LIMITS = {  # that an attack meets however busy the machine is
     attacks.settings_flood: "control_frames", attacks.window_update_flood: "control_frames",
     attacks.empty_data_flood: "control_frames", attacks.continuation_flood: "frames",
     attacks.header_bomb: "header_bytes", attacks.giant_lengths: "message_bytes",
+    attacks.bare_headers: "silent_calls", attacks.bare_streams: "silent_calls",
 }
 BLOWS_MIN = {attacks.idle_connections: attacks.IDLE_COUNT,
              attacks.bare_headers: attacks.BARE_COUNT, attacks.bare_streams: attacks.BARE_COUNT}
-STALL_MS = 50
-FORGIVEN_MS = 0 if STRICT else 250
+STALL_MS = 50  # which the p99 of reads, that wait for no disk, may reach in no window
+FORGIVEN_MS = 250
+LEAD, PAIRS_MAX = 7, 41
 
 
 class Member:
@@ -53,6 +56,7 @@ class Member:
     def __init__(self, binary, directory):
         directory = pathlib.Path(directory)
         self.port, self.tls_port, peer = free_ports(3)
+        self.bench = Bench(pathlib.Path(binary).parent, self)
         pair = tls_certificates.Authority(directory, "ca").issue("server", "server")
         clients = f"http://127.0.0.1:{self.port},https://127.0.0.1:{self.tls_port}"
         peer = f"http://127.0.0.1:{peer}"
@@ -62,6 +66,7 @@ class Member:
                 [binary, "--name=m", f"--data-dir={directory}/data", f"--listen-client-urls={clients}",
                  f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}",
                  f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=m={peer}",
+                 f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
                  f"--cert-file={pair.certificate}", f"--key-file={pair.key}"],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
         deadline = time.monotonic() + PATIENCE_S
@@ -139,6 +144,8 @@ class Attacker:
     def _run(self, attack, target):
         die_with_parent()
         os.nice(15)
+        files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         attack(target, self.done)
 
@@ -157,6 +164,15 @@ class Attacker:
         self.process.join()
 
 
+@contextlib.contextmanager
+def stopped(process):
+    os.kill(process.pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(process.pid, signal.SIGCONT)
+
+
 def put(member, key, value):
     body = {name: base64.b64encode(each).decode() for name, each in (("key", key), ("value", value))}
     request = urllib.request.Request(f"http://127.0.0.1:{member.port}/v3/kv/put",
@@ -172,43 +188,74 @@ class Failures(list):
             print(f"  FAILED: {text}", flush=True)
 
 
-class Calm:
-    """The decent client's p99 while nobody attacks, and what it may be while somebody does. `window`, here
-    and below, measures it once."""
+class Comparison:
+    """Whether the p99 at most doubles. `disturbed` and `calm` measure it in one window each.
 
-    def __init__(self, window):
-        self.window, self.seen = window, []
-        self.look()
+    A machine's own p99 wanders tenfold within a minute, so only neighbouring windows are compared. In the
+    strict form the median of their ratios decides. Pairs are taken until those on one side of 2 lead by
+    LEAD, a sequential sign test that favours neither verdict. In the short form the best of three windows
+    counts, and anything below FORGIVEN_MS is forgiven."""
 
-    def look(self):
-        if STRICT:
-            self.seen = self.seen[-3:] + [self.window() for _ in range(3)]
-        else:
-            self.seen = [self.window()]
+    def __init__(self, disturbed, calm):
+        self.pairs = []
+        self.holds = self._strict(disturbed, calm) if STRICT else self._short(disturbed, calm)
 
-    @property
-    def p99_ms(self):
-        return statistics.median(self.seen)
+    def _strict(self, disturbed, calm):
+        while (len(self.pairs) < PAIRS_MAX and
+               abs(sum(1 if ratio <= 2 else -1 for ratio in self._ratios())) < LEAD):
+            self.pairs.append((disturbed(), calm()))
+        return statistics.median(self._ratios()) <= 2
 
-    def allows(self, p99_ms):
-        return p99_ms <= max(2 * self.p99_ms, FORGIVEN_MS)
+    def _short(self, disturbed, calm):
+        for _ in range(3):
+            self.pairs = [(disturbed(), calm())]
+            if self.pairs[0][0] <= FORGIVEN_MS or self._ratios()[0] <= 2:
+                return True
+        return False
+
+    def _ratios(self):
+        return [disturbed / calm for disturbed, calm in self.pairs]
+
+    def __str__(self):
+        disturbed, calm = (statistics.median(side) for side in zip(*self.pairs))
+        return (f"p99 {disturbed:5.1f} against {calm:4.1f} ms, "
+                f"{statistics.median(self._ratios()):.2f} times in {len(self.pairs):2} pairs")
 
 
-def disturbed_p99(window, calm):
-    if STRICT:
-        return statistics.median(window() for _ in range(5))
-    seen = [window()]
-    while len(seen) < 3 and not calm.allows(min(seen)):
-        seen.append(window())
-    return min(seen)
+def calm_p99(twin, attacker):
+    """Of a member that nobody attacks: the other still has all that the attacker holds."""
+    with stopped(attacker.process):
+        return Report(twin.bench.decent(PAIRED_S)).p99_ms
 
 
-def under_attack(attack, member, bench, calm, failures):
+def check_comparison(member, twin, failures):
+    """It must find nothing where nothing is, and find a member that stands still for 20 ms now and then."""
+    def nothing(_, done):
+        done.value += 1
+        signal.pause()
+
+    def hiccups(_, done):
+        while True:
+            with stopped(member.process):
+                time.sleep(0.02)
+            done.value += 1
+            time.sleep(0.3)
+
+    for control, holds in ((nothing, True), (hiccups, False)):
+        with Attacker(control, None) as attacker:
+            delay = Comparison(lambda: Report(member.bench.decent(PAIRED_S)).p99_ms,
+                               lambda: calm_p99(twin, attacker))
+        member.process.send_signal(signal.SIGCONT)
+        print(f"{'control: ' + control.__name__:40} {delay}", flush=True)
+        failures.expect(delay.holds == holds, f"{control.__name__}: this machine is too noisy to judge")
+
+
+def under_attack(attack, member, twin, failures):
     """One attack; the line of the table that docs/testing.md shows."""
     name, reads = attack.__name__, []
 
-    def window():
-        decent = Report(bench.decent(ATTACK_S))
+    def window(seconds):
+        decent = Report(member.bench.decent(seconds))
         failures.expect(not decent.errors, f"{name}: the decent client saw {decent.errors}")
         reads.append(decent.operations["range"]["p99_us"] / 1000)
         return decent.p99_ms
@@ -217,95 +264,105 @@ def under_attack(attack, member, bench, calm, failures):
     hits = member.limit_hits()
     with MemoryPeak(member) as memory, \
             Attacker(attack, attacks.Target(member.port, member.tls_port)) as attacker:
-        p99 = disturbed_p99(window, calm)
+        for _ in range(5 if STRICT else 0):  # without the pauses, in which the member could recover
+            window(ATTACK_S)
+        delay = Comparison(lambda: window(PAIRED_S), lambda: calm_p99(twin, attacker))
         attacker.reach(BLOWS_MIN.get(attack, 1))
         deadline = time.monotonic() + PATIENCE_S
         while limit and member.limit_hits()[limit] == hits[limit] and time.monotonic() < deadline:
             time.sleep(0.1)
-    if STRICT or not calm.allows(p99):
-        calm.look()
-    print(f"{name:22} {attacker.done.value:9} blows   p99 {p99:7.1f} ms "
-          f"(calm {calm.p99_ms:.1f}, {p99 / calm.p99_ms:.2f} times)   reads at worst {max(reads):4.1f} ms   "
+        failures.expect(attacker.process.is_alive(), f"{name}: the attacker has ended")
+    print(f"{name:22} {attacker.done.value:9} blows   {delay}   reads at worst {max(reads):4.1f} ms   "
           f"memory +{memory.growth / 2**20:5.1f} MiB", flush=True)
     failures.expect(attacker.done.value > 0, f"{name}: nothing was done")
     if limit:
         failures.expect(member.limit_hits()[limit] > hits[limit], f"{name}: {limit} was not counted")
     failures.expect(memory.growth < GROWTH_MAX, f"{name}: memory grew by {memory.growth >> 20} MiB")
-    failures.expect(calm.allows(p99), f"{name}: p99 {p99:.1f} ms, calm {calm.p99_ms:.1f} ms")
+    failures.expect(delay.holds, f"{name}: {delay}")
     failures.expect(not STRICT or max(reads) < STALL_MS, f"{name}: reads took {max(reads):.0f} ms")
     failures.expect(member.process.poll() is None, f"{name}: the server has ended")
 
 
-def overload(member, bench, failures):
-    """Four times as many writes as the member can do, against just as many. The generator gets what the
-    others leave of the processor, so its latencies are its own affair: the decent client's are the member's."""
+def overload(member, twin, failures):
+    """Four times as many writes as the member can do, against just as many at its twin; both are new, so that
+    they have as much to compact. The generator gets what the others leave of the processor, so its latencies
+    are its own affair: the decent client's are the member's."""
     seconds = max(3, ATTACK_S)  # that fill the buffers of the store
     full_loads, floods = [], []
 
     def full_window():
-        load = bench.start("put", "--clients=200", "--conns=10", f"--duration={seconds}s", nice=15)
-        decent = Report(bench.decent(seconds))
-        full_loads.append(Report(load))
+        load = twin.bench.start("put", "--clients=200", "--conns=10", f"--duration={seconds}s", nice=15)
+        decent = Report(twin.bench.decent(seconds))
+        full_loads.append(Report(load).rate)
         return decent.p99_ms
-
-    with MemoryPeak(member) as at_capacity:
-        busy = Calm(full_window)
-    capacity = statistics.median(load.rate for load in full_loads)
 
     def flooded_window():
-        if STRICT and floods:  # in turns, so that both meet a store with as much to compact
-            busy.seen = busy.seen[-4:] + [full_window()]
-        flood = bench.start("put", f"--rate={4 * capacity}", "--clients=50000", "--conns=50",
-                            f"--duration={ATTACK_S + 0.5}s", nice=15)
-        decent = Report(bench.decent(ATTACK_S))
+        flood = member.bench.start("put", f"--rate={4 * statistics.median(full_loads)}", "--clients=50000",
+                                   "--conns=50", f"--duration={ATTACK_S + 0.5}s", nice=15)
+        decent = Report(member.bench.decent(ATTACK_S))
         if STRICT:  # or it goes on with its backlog, and the store grows four times as much as at capacity
             flood.send_signal(signal.SIGINT)
-        floods.append(Report(flood))
-        for errors in (floods[-1].errors, decent.errors):
-            failures.expect(all("too many requests" in kind for kind in errors), f"overload: {errors}")
+        flood = Report(flood)
+        floods.append(flood.rate)
+        failures.expect(all("too many requests" in kind for kind in flood.errors), f"overload: {flood.errors}")
+        failures.expect(not decent.errors, f"overload: the decent client saw {decent.errors}")
         return decent.p99_ms
 
-    with MemoryPeak(member) as memory:
-        p99 = disturbed_p99(flooded_window, busy)
-    flood = floods[-1]
-    after = Report(bench.decent(1))
+    with MemoryPeak(twin) as at_capacity, MemoryPeak(member) as memory:
+        full_window()
+        delay = Comparison(flooded_window, full_window)
+    after = Report(member.bench.decent(1))
     growth = memory.most - at_capacity.most
-    print(f"{'overload':22} {flood.rate:.0f} of {4 * capacity:.0f} writes/s done ({capacity:.0f} at capacity), "
-          f"refused {flood.errors}   p99 {p99:.1f} ms (at capacity {busy.p99_ms:.1f})   "
-          f"memory +{growth / 2**20:.1f} MiB", flush=True)
+    print(f"{'overload':40} {delay}   {statistics.median(floods):.0f} against "
+          f"{statistics.median(full_loads):.0f} writes/s   memory {growth / 2**20:+.1f} MiB "
+          f"against {at_capacity.most / 2**20:.0f}", flush=True)
     failures.expect(growth < GROWTH_MAX, f"overload: memory grew by {growth >> 20} MiB")
-    failures.expect(busy.allows(p99), f"overload: p99 {p99:.1f} ms, at capacity {busy.p99_ms:.1f} ms")
+    failures.expect(delay.holds, f"overload: {delay}")
     failures.expect(not after.errors, f"after the overload: {after.errors}")
+
+
+@contextlib.contextmanager
+def new_member(binary, failures):
+    failed_before = len(failures)
+    with tempfile.TemporaryDirectory(prefix="stele-hostile-") as directory:
+        member = Member(binary, directory)
+        try:
+            for i in range(24):
+                put(member, b"large/%d" % (i % 3), os.urandom(1_000_000))
+            Report(member.bench.decent(1))  # Caches are warm and buffers as large as they get.
+            yield member
+            failures.expect(member.process.poll() is None, "the server has ended")
+        finally:
+            if len(failures) > failed_before:
+                print(member.log.read_text(errors="replace")[-3000:])
+            member.process.kill()
+            member.process.wait()
 
 
 def main():
     binary = sys.argv[sys.argv.index("--server") + 1]
-    wanted = set(sys.argv[sys.argv.index("--server") + 2:])
-    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    known = ["controls", *(attack.__name__ for attack in attacks.ATTACKS), "overload"]
+    wanted = sys.argv[sys.argv.index("--server") + 2:] or known
+    if not set(wanted) <= set(known):
+        return f"choose among: {' '.join(known)}"
     failures = Failures()
-    with tempfile.TemporaryDirectory(prefix="stele-hostile-") as directory:
-        member = Member(binary, directory)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
-        bench = Bench(pathlib.Path(binary).parent, member)
-        for i in range(24):
-            put(member, b"large/%d" % (i % 3), os.urandom(1_000_000))
-        Report(bench.decent(1))  # Caches are warm and buffers as large as they get.
-        calm = Calm(lambda: Report(bench.decent(ATTACK_S)).p99_ms)
-        for attack in attacks.ATTACKS + attacks.OPEN_ATTACKS:
-            if not wanted and attack in attacks.OPEN_ATTACKS:
-                print(f"{attack.__name__:22} not run: a known defect, see docs/limits.md", flush=True)
-            elif not wanted or attack.__name__ in wanted:
-                under_attack(attack, member, bench, calm, failures)
-        if not wanted or "overload" in wanted:
-            overload(member, bench, failures)
-        failures.expect(member.process.poll() is None, "the server has ended")
-        if member.process.poll() is None:
-            for limit, hits in member.limit_hits().items():
-                print(f"  {limit:28} {hits:.0f}")
-        if failures:
-            print(member.log.read_text(errors="replace")[-3000:])
-        member.process.kill()
-        member.process.wait()
+
+    def on_new_members(*trials):
+        with new_member(binary, failures) as member, new_member(binary, failures) as twin:
+            for trial in trials:
+                trial(member, twin, failures)
+
+    trials = [functools.partial(under_attack, attack) for attack in attacks.ATTACKS
+              if attack.__name__ in wanted]
+    if STRICT:
+        if "controls" in wanted:
+            on_new_members(check_comparison)
+        for trial in trials:  # or memory that one attack has left free would hide what the next takes
+            on_new_members(trial)
+    else:
+        on_new_members(*trials)
+    if "overload" in wanted:
+        on_new_members(overload)
     return 1 if failures else 0
 
 

@@ -9,7 +9,7 @@ import tempfile
 import threading
 import unittest
 
-from attacks import (END_HEADERS, HEADERS, PREFACE, PUT, RANGE, RESET, SETTINGS, WIDE,
+from attacks import (END_HEADERS, HEADERS, PREFACE, PUT, RANGE, RESET, SETTINGS, WATCH, WIDE,
                      WINDOW_UPDATE, ALL_KEYS, Target, call, data, frame, head, message, settings)
 from etcdctl_cluster import Cluster, free_ports
 from metrics_page import scrape
@@ -22,6 +22,7 @@ OF_CONNECTIONS = {
     "stele-handshake-timeout": "1s", "stele-header-timeout": "1s", "stele-stall-timeout": "2s", "stele-stream-reset-rate": "1",
     "stele-control-frame-rate": "1", "stele-client-memory-bytes": "1048576",
     "stele-max-running-calls": "1"}
+OF_CALLS = {"stele-max-open-calls": "open_calls", "stele-max-silent-calls": "silent_calls"}  # and labels
 OF_REQUESTS = {
     # One place is for the member's own checks of its state.
     "stele-max-pending-writes": "2", "stele-max-stream-watches": "3",
@@ -98,6 +99,15 @@ class LimitsTest(unittest.TestCase):
                 thread.join()
         self.expect_hit("running_calls", busy)
 
+    def test_open_calls(self):
+        json = head("/v3/watch", content_type="application/json")
+        for flag, limit in OF_CALLS.items():
+            cluster = self.start({flag: "20"})
+            for block in (head(PUT), head(WATCH), json):
+                with Target(int(cluster.clients[0].split(":")[1]), None).connect() as connection:
+                    self.expect_hit(limit, lambda: connection.sendall(PREFACE + settings() + b"".join(
+                        frame(HEADERS, END_HEADERS, stream, block) for stream in range(1, 60, 2))))
+
     def test_an_answer_that_nobody_takes(self):
         cluster = self.start({"stele-stall-timeout": "300ms"})
         client = WireClient(cluster.clients[0])
@@ -159,7 +169,7 @@ class LimitsTest(unittest.TestCase):
     def test_no_flag_is_forgotten(self):
         page = pathlib.Path(__file__).resolve().parents[2] / "docs/limits.md"
         named = set(re.findall(r"`--(stele-[a-z-]+)`", page.read_text(encoding="utf-8")))
-        self.assertEqual(named - set(OF_CONNECTIONS) - set(OF_REQUESTS), set())
+        self.assertEqual(named - set(OF_CONNECTIONS) - set(OF_CALLS) - set(OF_REQUESTS), set())
 
 
 def random_bytes(count):

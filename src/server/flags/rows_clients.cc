@@ -30,6 +30,11 @@ FlagGroup ClientLimitFlags() {
                 &Options::client_memory_bytes,
                 "What unfinished requests and answers that nobody takes may fill before stalled "
                 "clients are disconnected."),
+          Works("stele-max-open-calls", FlagKind::kUint, "250000", &Options::max_open_calls,
+                "Calls and streams of all clients; more are refused."),
+          Works("stele-max-silent-calls", FlagKind::kUint, "10000", &Options::max_silent_calls,
+                "Calls whose request has not come yet; beyond it, the one that was silent longest "
+                "fails."),
           Works("stele-max-running-calls", FlagKind::kUint, "250", &Options::max_running_calls,
                 "Requests that are carried out at a time; beyond it, busy clients wait for their "
                 "turn. More, where members are far apart."),

@@ -23,6 +23,7 @@ stele_library(stele_front
     http_access.cc
     listener.cc
     loop_mailbox.cc
+    open_calls.cc
     output_buffer.cc
     request_head.cc
     server_connection.cc

@@ -13,12 +13,16 @@
 #include "src/server/api/call.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/http_routes.h"
+#include "src/server/front/open_calls.h"
 #include "src/server/front/options.h"
 #include "src/server/front/running_calls.h"
 #include "src/server/front/session_memory.h"
 #include "src/server/metrics/front_meters.h"
 
 namespace stele::server {
+
+// What a stream takes beside its answer, about.
+inline constexpr std::size_t kUnreadStreamBytes = std::size_t{2} << 10U;
 
 struct FrontLoopState {
   const FrontOptions& options;
@@ -33,6 +37,7 @@ struct FrontLoopState {
   std::size_t output_bytes = 0;
   // Headers of open calls: a byte may have stood for thousands.
   std::size_t header_bytes = 0;
+  OpenCalls open_calls{options.max_open_calls, options.max_silent_calls};
   RunningCalls running_calls{options.max_running_calls};
   // Disconnects who keeps too much; called once after each WantRelief, a moment later.
   std::function<void()> relieve = {};

@@ -127,9 +127,19 @@ bool Http2Session::Produce(OutputBuffer* output) {
     output->Append({reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(count)});
   }
   output_ = nullptr;
+  CountWaitingFrames(nghttp2_session_get_outbound_queue_size(session_));
   if (!alive || failed_) return false;
   if (draining_ && last_stream_named_ && streams_.empty()) return false;
   return nghttp2_session_want_read(session_) != 0 || nghttp2_session_want_write(session_) != 0;
+}
+
+// A refusal has no body that would count, but keeps its stream until it can be written.
+void Http2Session::CountWaitingFrames(std::size_t frames) {
+  const std::size_t bytes = frames * kUnreadStreamBytes;
+  if (bytes == counted_frames_) return;
+  unread_.Resize(counted_frames_, bytes, state_->loop.now_ns());
+  state_->unread_bytes += bytes - counted_frames_;  // modulo 2^64, so it may fall
+  if (std::exchange(counted_frames_, bytes) < bytes) state_->CheckMemory();
 }
 
 std::optional<Idleness> Http2Session::Idle() const {
@@ -169,6 +179,7 @@ void Http2Session::FinalGoAway() {
 
 void Http2Session::Abandon() {
   while (!streams_.empty()) CloseStream(streams_.back().get());
+  CountWaitingFrames(0);
 }
 
 void Http2Session::Terminate(std::uint32_t error_code, std::string_view reason) {
@@ -274,10 +285,10 @@ int Http2Session::OnFrame(const nghttp2_frame& frame) {
         }
         stream->OnHeadersEnd();
       }
-      if (end) complete_.push_back(frame.hd.stream_id);
+      if (end) OnLastFrame(stream);
       return 0;
     case NGHTTP2_DATA:
-      if (stream != nullptr && end) complete_.push_back(frame.hd.stream_id);
+      if (stream != nullptr && end) OnLastFrame(stream);
       return 0;
     case NGHTTP2_SETTINGS:
       settings_received_ = true;
@@ -297,6 +308,12 @@ int Http2Session::OnFrame(const nghttp2_frame& frame) {
     default:
       return 0;
   }
+}
+
+void Http2Session::OnLastFrame(ServerStream* stream) {
+  complete_.push_back(stream->id());
+  // A bidirectional one that ends without a message may stay open for nothing.
+  if (!stream->tolerates_stall()) state_->open_calls.EndSilence(stream);
 }
 
 void Http2Session::OnBadFrame(const nghttp2_frame& frame, int error) {

@@ -18,6 +18,7 @@
 #include "src/server/front/flood_guard.h"
 #include "src/server/front/front_loop_state.h"
 #include "src/server/front/http_routes.h"
+#include "src/server/front/open_calls.h"
 #include "src/server/front/running_calls.h"
 #include "src/server/front/session_memory.h"
 
@@ -56,6 +57,7 @@ class Http2Session final : public ConnectionProtocol {
   bool draining() const { return draining_; }
   // Answers that the client has not taken.
   Backlog& unread() { return unread_; }
+  OpenCalls::Share* open_calls() { return &open_calls_; }
   // A call begins; what its client says of its version counts for the whole connection.
   void CountCall(const RequestHead& head, bool unary);
   // A unary call is being carried out.
@@ -69,12 +71,14 @@ class Http2Session final : public ConnectionProtocol {
   void OpenStream(std::int32_t id);
   void CloseStream(ServerStream* stream);
   int OnFrame(const nghttp2_frame& frame);
+  void OnLastFrame(ServerStream* stream);  // of its request
   // One that nghttp2 refuses.
   void OnBadFrame(const nghttp2_frame& frame, int error);
   // False once the client sent too many frames that bring no work.
   bool AdmitFrame(const nghttp2_frame_hd& header);
   void OnFrameSent(const nghttp2_frame& frame);
   void SendBody(ServerStream* stream, const std::uint8_t* frame_header, std::size_t bytes);
+  void CountWaitingFrames(std::size_t frames);
   // Sends GOAWAY with a reason, then closes.
   void Terminate(std::uint32_t error_code, std::string_view reason);
   void FinalGoAway();
@@ -91,7 +95,9 @@ class Http2Session final : public ConnectionProtocol {
 
   std::optional<std::size_t> client_version_;  // see ClientVersions
   std::size_t running_calls_ = 0;              // our share of state_->running_calls
+  OpenCalls::Share open_calls_;
   Backlog unread_;
+  std::size_t counted_frames_ = 0;  // bytes, in unread_ and state_->unread_bytes
   FloodGuard flood_guard_;
   TokenBucket stream_resets_;
   bool settings_received_ = false;

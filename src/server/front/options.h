@@ -42,6 +42,9 @@ struct FrontOptions {
   // ones; if there are none, accepting pauses and the kernel's backlog holds the rest.
   std::size_t max_connections = 20'000;
   std::uint32_t max_concurrent_streams = 1'000;  // per connection
+  // Over all connections of a loop, and those of them whose request has not come (OpenCalls).
+  std::size_t max_open_calls = 250'000;
+  std::size_t max_silent_calls = 10'000;
   // Unary calls that run at a time on a loop: beyond it, clients that have more to say wait for
   // their turn (RunningCalls). As many as keep a disk and both directions of a network busy.
   std::size_t max_running_calls = 250;

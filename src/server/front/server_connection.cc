@@ -19,7 +19,7 @@ constexpr std::size_t kWrittenPerTurn = 128 * 1024;
 constexpr std::int64_t kReadingTurnNs = 50'000;
 constexpr int kTurnsAfterStandstill = 1000;
 constexpr std::size_t kReadPerTurnMin = 1024;            // some ten small requests
-constexpr absl::Duration kRest = absl::Milliseconds(1);  // after 64 KiB
+constexpr absl::Duration kRest = absl::Milliseconds(1);  // after a turn
 constexpr std::int64_t kLingerNs = 1'000'000'000;
 // Until the kernel is asked what became of our bytes.
 constexpr std::int64_t kKernelPatienceNs = 100'000'000;
@@ -212,6 +212,7 @@ void ServerConnection::Read(Turn turn) {
 
 void ServerConnection::ReadSome() {
   const std::int64_t began_ns = EventLoop::SteadyNow();
+  const std::size_t crowded_out = state_->open_calls.crowded_out();
   bool has_more = ReadTurn();
   // The cancellation of a request may lie far behind it: see Http2Session::OnReadEnd.
   for (int turn = 0; has_more && state_->loop.stood_still() && turn < kTurnsAfterStandstill;
@@ -222,7 +223,11 @@ void ServerConnection::ReadSome() {
   if (is_heard && protocol_ != nullptr) protocol_->OnReadEnd();
   if (!has_more) return;
   if (IsWasteful()) return Rest();
-  WakeAtLeisure();  // others first
+  if (state_->open_calls.crowded_out() == crowded_out) {
+    WakeAtLeisure();  // others first
+  } else {
+    Rest();  // its calls only take the place of others
+  }
   const std::int64_t took_ns = EventLoop::SteadyNow() - began_ns;
   if (took_ns > kReadingTurnNs) {
     read_per_turn_ = std::max(read_per_turn_ / 2, kReadPerTurnMin);
@@ -235,7 +240,7 @@ bool ServerConnection::IsWasteful() const {
   return phase_ == Phase::kLingering || (phase_ == Phase::kOpen && protocol_->HasOversizeRequest());
 }
 
-// At a gigabyte a second such a client would keep a processor busy, for which others then wait.
+// At full speed such a client would keep a processor busy, for which others then wait.
 void ServerConnection::Rest() {
   rest_timer_ = state_->loop.SetTimer(kRest, [this] {
     rest_timer_ = EventLoop::TimerId();

@@ -12,9 +12,7 @@
 namespace stele::server {
 namespace {
 
-// What a stream takes beside its answer, about.
 constexpr std::size_t kUsualHeaderBytes = std::size_t{2} << 10U;
-constexpr std::size_t kUnreadStreamBytes = std::size_t{2} << 10U;
 
 absl::Status DeadlineError() { return absl::DeadlineExceededError("context deadline exceeded"); }
 
@@ -31,6 +29,7 @@ void ServerStream::Open(std::int32_t id) {
 }
 
 void ServerStream::Close() {
+  state_->open_calls.Close(this);
   state_->loop.CancelTimer(&deadline_timer_);
   CountEnd(absl::StatusCode::kCancelled);
   CancelHandler();
@@ -93,7 +92,10 @@ void ServerStream::OnBody(std::string_view bytes) {
   last_input_ns_ = state_->loop.now_ns();
   unfinished_.OnMoved(bytes.size(), last_input_ns_);
   if (response_ended_) return;
+  state_->open_calls.OnPartOfRequest(this);
   if (exchange_ != nullptr) {
+    // Where its messages end is not known here.
+    if (exchange_->tolerates_stall()) state_->open_calls.EndSilence(this);
     exchange_->OnBody(bytes);
   } else if (is_grpc_ && method_ != nullptr) {
     state_->meters.received_bytes.Add(bytes.size());
@@ -151,6 +153,7 @@ void ServerStream::CountUnread() {
 bool ServerStream::OnMessage(std::string_view message, std::string* buffer) {
   meter_->received.Add();
   if (method_->kind == MethodKind::kBidiStream) {
+    state_->open_calls.EndSilence(this);
     handler_->OnMessage(message);
     return !response_ended_;
   }
@@ -232,6 +235,27 @@ void ServerStream::StartCall() {
     });
   }
   if (method_->kind == MethodKind::kBidiStream) handler_ = method_->on_stream(call_);
+  Admit();
+}
+
+void ServerStream::Admit() {
+  if (response_ended_) return;
+  OpenCalls::Share* const share = session_->open_calls();
+  if (state_->open_calls.HasRoom(*share)) return state_->open_calls.Open(this, share);
+  state_->options.hits->Note(Limit::kOpenCalls);
+  RefuseForLoad();
+}
+
+void ServerStream::OnCrowdedOut() {
+  if (response_ended_) return;
+  state_->options.hits->Note(Limit::kSilentCalls);
+  RefuseForLoad();
+}
+
+void ServerStream::RefuseForLoad() {
+  // etcd's client gives its watches up for good at RESOURCE_EXHAUSTED.
+  AbortCall(tolerates_stall() ? absl::UnavailableError("stele: too many streams on this member")
+                              : absl::ResourceExhaustedError("etcdserver: too many requests"));
 }
 
 absl::Status ServerStream::FindMethod() {
@@ -267,6 +291,7 @@ void ServerStream::StartExchange() {
   if (exchange_ == nullptr) return OnHttpResponse(std::move(refusal));
   if (session_->draining()) exchange_->Drain();
   if (!response_ended_) exchange_->Begin();
+  Admit();
 }
 
 void ServerStream::RefuseHttp(int status, std::string_view text) {

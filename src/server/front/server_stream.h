@@ -17,6 +17,7 @@
 #include "src/server/front/grpc_call.h"
 #include "src/server/front/grpc_framing.h"
 #include "src/server/front/http_service.h"
+#include "src/server/front/open_calls.h"
 #include "src/server/front/request_head.h"
 #include "src/server/front/running_calls.h"
 #include "src/server/front/stream_output.h"
@@ -25,7 +26,7 @@ namespace stele::server {
 
 class Http2Session;
 
-class ServerStream final : public HttpResponder, public CallOutput {
+class ServerStream final : public HttpResponder, public CallOutput, public OpenCalls::Call {
  public:
   ServerStream(Http2Session* session, FrontLoopState* state) : session_(session), state_(state) {}
   ~ServerStream() override;
@@ -55,6 +56,7 @@ class ServerStream final : public HttpResponder, public CallOutput {
 
   // Ends a call that the transport gives up: the handler hears OnCancel, the client `status`.
   void AbortCall(const absl::Status& status);
+  void OnCrowdedOut() override;
   // The server is going away: streams end now, unary calls may finish.
   void Drain();
 
@@ -92,6 +94,9 @@ class ServerStream final : public HttpResponder, public CallOutput {
   absl::Status CheckStall(std::int64_t now_ns) const;
 
  private:
+  // Counts a call or an exchange that has just started, or fails it for want of room.
+  void Admit();
+  void RefuseForLoad();
   void StartCall();
   absl::Status FindMethod();
   void StartHttp();

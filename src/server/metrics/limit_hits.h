@@ -19,6 +19,8 @@ enum class Limit : std::uint8_t {
   kHeaderTime,
   kHeaderBytes,
   kStreams,
+  kOpenCalls,
+  kSilentCalls,
   kRunningCalls,
   kStreamResets,
   kControlFrames,
@@ -38,7 +40,7 @@ enum class Limit : std::uint8_t {
   kLogins,
   kSnapshots,
 };
-inline constexpr std::size_t kLimits = 23;
+inline constexpr std::size_t kLimits = 25;
 
 // As in the label of stele_limit_hits_total.
 std::string_view NameOf(Limit limit);

@@ -11,6 +11,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "src/server/front/http2_session.h"
+#include "src/server/front/open_calls.h"
 #include "tests/server/front/raw_socket.h"
 #include "tests/server/front/test_front.h"
 
@@ -649,6 +651,60 @@ TEST(CrowdedFrontTest, NobodyWaitsForCallsThatSteppedAside) {
   EXPECT_EQ(options.hits->value(Limit::kRunningCalls), 0U);
   server.service.ReleaseHeld();
   for (const std::unique_ptr<TestCall>& call : calls) EXPECT_EQ(*call->Next(), "released");
+}
+
+TEST(CrowdedFrontTest, SilentCallsMakeWayAndTheirConnectionStays) {
+  FrontOptions options;
+  options.max_silent_calls = 2;
+  TestFront server(options);
+  TestClient client(server.client());
+  ASSERT_TRUE(client.Connect().ok());
+  std::vector<std::unique_ptr<TestCall>> kept;
+  const auto keep = [&] { return kept.emplace_back(client.Open("/test.Echo/Bidi")).get(); };
+  for (std::size_t i = 0; i < OpenCalls::kSparedSilentCalls; ++i) keep();
+  keep()->Write("has spoken");
+  ASSERT_TRUE(kept.back()->Next().ok());
+  const auto unary = client.Open("/test.Echo/Unary");
+  const auto stream = client.Open("/test.Echo/Bidi");
+  keep();
+  keep();
+
+  EXPECT_EQ(unary->End(), absl::ResourceExhaustedError("etcdserver: too many requests"));
+  EXPECT_EQ(stream->End(), absl::UnavailableError("stele: too many streams on this member"));
+  for (const std::unique_ptr<TestCall>& call : kept) {
+    call->Write("still there");
+    EXPECT_TRUE(call->Next().ok());
+  }
+  EXPECT_EQ(options.hits->value(Limit::kSilentCalls), 2U);
+}
+
+// Without a socket, whose buffers would take megabytes of them.
+TEST(CrowdedFrontTest, RefusalsCountAsMemoryUntilTheyAreWritten) {
+  struct Host final : ConnectionHost {
+    void Wake() override {}
+    const std::shared_ptr<const PeerFacts>& peer() const override { return facts; }
+    std::shared_ptr<const PeerFacts> facts = std::make_shared<const PeerFacts>();
+  } host;
+  constexpr std::uint32_t kCalls = 50;
+  const FrontOptions options;
+  TestService service;
+  EventLoop loop("test");
+  FrontLoopState state{options, service, service, loop};
+  Http2Session session(&host, &state);
+  std::string calls = Http2Preface();
+  for (std::uint32_t i = 0; i < kCalls; ++i) {
+    calls += Frame(kHeaders, kEndHeaders, 2 * i + 1, GrpcHeaderBlock("/test.Echo/Unknown"));
+  }
+  ASSERT_TRUE(session.Receive(calls));
+
+  OutputBuffer full;
+  full.Append(std::string(ConnectionProtocol::kOutputHighWater, 'x'));
+  ASSERT_TRUE(session.Produce(&full));
+  EXPECT_GE(state.kept_bytes(), kCalls * kUnreadStreamBytes);
+  EXPECT_EQ(session.StalledBytes(loop.now_ns() + 1, absl::ZeroDuration()), state.kept_bytes());
+  OutputBuffer empty;
+  ASSERT_TRUE(session.Produce(&empty));
+  EXPECT_EQ(state.kept_bytes(), 0U);
 }
 
 TEST(SteadyClientTest, MayBeSentMoreThanClientsMayKeep) {

@@ -1,0 +1,47 @@
+#include "src/server/front/open_calls.h"
+
+#include <utility>
+
+#include "src/raft/check.h"
+
+namespace stele::server {
+
+void OpenCalls::Open(Call* call, Share* share) {
+  STELE_CHECK(call->share_ == nullptr && most_silent_ > 0);
+  call->share_ = share;
+  call->is_silent_ = true;
+  ++open_;
+  ++share->open;
+  if (++share->silent <= kSparedSilentCalls) return;
+  call->place_ = silent_.insert(silent_.end(), call);
+  if (silent_.size() <= most_silent_) return;
+
+  Call* const oldest = silent_.front();
+  silent_.pop_front();
+  oldest->place_.reset();
+  // It may have come amid many that have spoken since.
+  if (oldest->share_->silent <= kSparedSilentCalls) return;
+  EndSilence(oldest);
+  ++crowded_out_;
+  oldest->OnCrowdedOut();
+}
+
+void OpenCalls::OnPartOfRequest(Call* call) {
+  if (call->place_) silent_.splice(silent_.end(), silent_, *call->place_);
+}
+
+void OpenCalls::EndSilence(Call* call) {
+  if (!std::exchange(call->is_silent_, false)) return;
+  --call->share_->silent;
+  if (call->place_) silent_.erase(*call->place_);
+  call->place_.reset();
+}
+
+void OpenCalls::Close(Call* call) {
+  if (call->share_ == nullptr) return;
+  EndSilence(call);
+  --open_;
+  --std::exchange(call->share_, nullptr)->open;
+}
+
+}  // namespace stele::server
