@@ -16,6 +16,7 @@ ACK, END_STREAM, END_HEADERS = 1, 1, 4
 WIDE = 0x7FFFFFFF
 IDLE_COUNT = 10_000
 BARE_COUNT = 200
+WITHDRAWN_COUNT = 120
 RANGE, PUT = "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put"
 WATCH = "/etcdserverpb.Watch/Watch"
 KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive"
@@ -280,6 +281,20 @@ def unfinished_requests(target, done):
     _hold(target, done, 20, make)
 
 
+def withdrawn_requests(target, done):
+    """Requests of 400 KB that are taken back just before their end, 4 on a connection that stays."""
+    put = message(text(1, b"withdrawn") + text(2, bytes(400_000)))
+    streams = {1: put, 3: put, 5: put[:-1], 7: put[:-1]}
+
+    def make(connection):
+        connection.sendall(PREFACE + settings())
+        for stream, body in streams.items():
+            connection.sendall(frame(HEADERS, END_HEADERS, stream, head(PUT)) + data(stream, body, end=False))
+        connection.sendall(b"".join(frame(RESET, 0, stream, struct.pack(">I", 8)) for stream in streams))
+
+    _hold(target, done, WITHDRAWN_COUNT, make, at_once=1)
+
+
 def bare_headers(target, done):
     """Calls of which nothing but the headers ever comes, 1,000 on a connection."""
     _bare(target, done, PUT)
@@ -376,4 +391,5 @@ def unread_renewals(target, done):
 ATTACKS = [stalled_handshakes, abandoned_handshakes, slow_headers, reset_flood, ping_flood, settings_flood,
            window_update_flood, empty_data_flood, continuation_flood, header_bomb, compressed_bomb,
            giant_lengths, unfinished_requests, nested_json, idle_connections, shut_windows,
-           slow_readers, deaf_watches, many_watches, unread_renewals, bare_headers, bare_streams]
+           slow_readers, deaf_watches, many_watches, unread_renewals, bare_headers, bare_streams,
+           withdrawn_requests]

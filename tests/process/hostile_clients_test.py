@@ -43,7 +43,7 @@ LIMITS = {  # that an attack meets however busy the machine is
     attacks.header_bomb: "header_bytes", attacks.giant_lengths: "message_bytes",
     attacks.bare_headers: "silent_calls", attacks.bare_streams: "silent_calls",
 }
-BLOWS_MIN = {attacks.idle_connections: attacks.IDLE_COUNT,
+BLOWS_MIN = {attacks.idle_connections: attacks.IDLE_COUNT, attacks.withdrawn_requests: attacks.WITHDRAWN_COUNT,
              attacks.bare_headers: attacks.BARE_COUNT, attacks.bare_streams: attacks.BARE_COUNT}
 STALL_MS = 50  # which the p99 of reads, that wait for no disk, may reach in no window
 FORGIVEN_MS = 250

@@ -36,7 +36,7 @@ void GrpcMessageReader::Reset(std::size_t max_message_bytes, bool takes_gzip) {
   message_size_ = 0;
   stopped_ = false;
   message_.clear();
-  if (message_.capacity() > kKeptCapacity) message_ = std::string();
+  if (message_.capacity() > kKeptCapacity) message_.shrink_to_fit();
 }
 
 absl::Status GrpcMessageReader::Feed(std::string_view bytes, Deliver deliver) {
@@ -73,7 +73,7 @@ absl::Status GrpcMessageReader::Feed(std::string_view bytes, Deliver deliver) {
     const bool more = whole ? deliver(piece, nullptr) : deliver(message_, &message_);
     if (!more) stopped_ = true;
     message_.clear();
-    if (message_.capacity() > kKeptCapacity) message_ = std::string();
+    if (message_.capacity() > kKeptCapacity) message_.shrink_to_fit();
   }
   return absl::OkStatus();
 }

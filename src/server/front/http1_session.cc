@@ -85,6 +85,7 @@ bool Http1Session::CheckTimeouts(std::int64_t now_ns, std::int64_t output_stalle
   const auto passed = [now_ns](std::int64_t since_ns, absl::Duration limit) {
     return absl::Nanoseconds(now_ns - since_ns) > limit;
   };
+  if (input_.empty()) input_.shrink_to_fit();
   const bool patient = waiting_ && exchange_ != nullptr && exchange_->tolerates_stall();
   if (output_stalled_ns != 0 && !patient &&
       passed(output_stalled_ns, options.write_stall_timeout)) {

@@ -56,12 +56,13 @@ ByteStream::Outcome OutputBuffer::WriteTo(ByteStream* stream) {
 
 void OutputBuffer::Consume(std::size_t bytes) {
   size_ -= bytes;
-  while (bytes > 0) {
-    Piece& piece = pieces_.front();
+  auto unwritten = pieces_.begin();
+  for (; bytes > 0; ++unwritten) {
+    Piece& piece = *unwritten;
     const std::size_t left = piece.view().size() - first_offset_;
     if (bytes < left) {
       first_offset_ += bytes;
-      return;
+      break;
     }
     bytes -= left;
     first_offset_ = 0;
@@ -69,8 +70,8 @@ void OutputBuffer::Consume(std::size_t bytes) {
       spare_ = std::move(piece.flat);
       spare_.clear();
     }
-    pieces_.pop_front();
   }
+  pieces_.erase(pieces_.begin(), unwritten);
 }
 
 }  // namespace stele::server

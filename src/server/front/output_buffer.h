@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "src/server/front/byte_stream.h"
 
@@ -25,7 +25,10 @@ class OutputBuffer {
   bool empty() const { return size_ == 0; }
 
   // Gives back what is kept for the next pass: thousands of idle connections keep nothing.
-  void Trim() { spare_ = std::string(); }
+  void Trim() {
+    spare_.shrink_to_fit();
+    pieces_.shrink_to_fit();
+  }
 
   // Writes until empty or until the stream takes no more. kDone: empty now.
   ByteStream::Outcome WriteTo(ByteStream* stream);
@@ -40,7 +43,7 @@ class OutputBuffer {
 
   void Consume(std::size_t bytes);
 
-  std::deque<Piece> pieces_;
+  std::vector<Piece> pieces_;     // a deque takes 576 bytes even while it is empty
   std::size_t first_offset_ = 0;  // of pieces_.front() already written
   std::size_t size_ = 0;
   std::string spare_;  // an empty chunk that keeps its capacity for the next pass

@@ -13,7 +13,7 @@ constexpr std::size_t kKeptCapacity = 1024;
 
 void ClearString(std::string* text) {
   text->clear();
-  if (text->capacity() > kKeptCapacity) *text = std::string();
+  if (text->capacity() > kKeptCapacity) text->shrink_to_fit();
 }
 
 bool IsFieldName(std::string_view name) {

@@ -41,7 +41,7 @@ void ServerStream::Close() {
   if (exchange_ != nullptr) exchange_->OnGone();
   exchange_.reset();
   reader_.Reset(0);
-  request_ = std::string();
+  std::string().swap(request_);  // an assignment would keep the buffer
   CountPartial();
   head_.Clear();
   CountHeaders();
@@ -379,7 +379,7 @@ void ServerStream::AbortCall(const absl::Status& status) {
   output_.DropAllBut(reserved_);
   CountUnread();
   reader_.Reset(0);
-  request_ = std::string();
+  std::string().swap(request_);  // an assignment would keep the buffer
   CountPartial();
   EndResponse(status);
 }
