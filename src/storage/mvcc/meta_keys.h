@@ -19,6 +19,7 @@ inline constexpr char kUserTable = 'U';               // name -> authpb::User
 inline constexpr char kRoleTable = 'O';               // name -> authpb::Role
 inline constexpr std::string_view kAuthKey = "E";     // stelepb::AuthRecord
 inline constexpr std::string_view kHistoryKey = "H";  // the history's id (8)
+inline constexpr std::string_view kTermsKey = "T";    // stelepb::History, its terms only
 
 // The table's byte and the id, big-endian.
 std::string TableKey(char table, std::uint64_t id);

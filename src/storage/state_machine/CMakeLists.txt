@@ -8,6 +8,7 @@ stele_library(stele_store
     ../auth/key_set.cc
     ../auth/request_needs.cc
     ../deep_message.cc
+    ../history/history.cc
     ../lease/lease_index.cc
     ../lease/lease_table.cc
     ../membership/member_table.cc

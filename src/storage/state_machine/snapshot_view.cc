@@ -5,6 +5,7 @@
 
 #include "src/raft/check.h"
 #include "src/storage/alarm/alarm_table.h"
+#include "src/storage/history/history.h"
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/lease/lease_table.h"
 #include "src/storage/membership/member_table.h"
@@ -119,6 +120,7 @@ class SnapshotView : public ReadView {
     return ValueOrStop(ReadApplyRules(*snapshot_));
   }
   std::uint64_t history_id() const override { return ValueOrStop(ReadHistoryId(*snapshot_)); }
+  stelepb::History history() const override { return ValueOrStop(ReadHistory(*snapshot_)); }
   std::vector<stelepb::MemberRecord> Founders() const override {
     return ValueOrStop(ReadFounders(*snapshot_));
   }

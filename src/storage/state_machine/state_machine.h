@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
+#include "proto/history.pb.h"
 #include "proto/mvcc.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/raft/types.h"
@@ -194,9 +195,11 @@ class ReadView {
   // The newest rule of apply that each member has announced, by id (apply_rules.h).
   virtual std::map<std::uint64_t, std::uint32_t> ApplyRules() const { return {}; }
 
-  // Tells this cluster's life from others that began with the same backup, and so have the same
-  // cluster id; 0: nobody has announced itself yet.
+  // Tells this cluster from others that have the same cluster id, because they were bootstrapped
+  // with the same flags or restored from the same backup; 0: no member has announced itself yet.
   virtual std::uint64_t history_id() const { return 0; }
+  // Identifies the entries that led to this view (history/history.h).
+  virtual stelepb::History history() const { return {}; }
 
   // Users and roles as they are in this view.
   virtual const AuthState& auth() const {

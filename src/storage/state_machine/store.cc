@@ -7,6 +7,7 @@
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
 #include "src/storage/deep_message.h"
+#include "src/storage/history/history.h"
 #include "src/storage/membership/member_table.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/meta_keys.h"
@@ -71,9 +72,10 @@ absl::Status Store::Load() {
     const std::uint64_t id = member.id();
     members_.emplace(id, std::move(member));
   }
-  const absl::StatusOr<std::uint64_t> history_id = ReadHistoryId(*snapshot);
-  if (!history_id.ok()) return history_id.status();
-  history_id_ = *history_id;
+  absl::StatusOr<stelepb::History> history = ReadHistory(*snapshot);
+  if (!history.ok()) return history.status();
+  history_id_ = history->id();
+  terms_ = *std::move(history);
   memory_->metas.set_revision(state_.current_revision);
   memory_->counts.Record({}, state_.current_revision);
   memory_->empty_spans.Record({}, state_.current_revision);
@@ -175,6 +177,7 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
   output->alarms_changed |= alarms_changed_before;
   state_.digest = Extend(state_.digest, effects);
   state_.applied = entry.id;
+  if (Advance(entry, &terms_)) WriteTerms(terms_, batch_.get());
   if (command.has_state_check()) output->state_checks.push_back({entry.id.index, state_.digest});
   return absl::OkStatus();
 }

@@ -52,6 +52,7 @@ class Store : public StateMachine {
   LeaseTable leases_;
   MemberMap members_;
   std::uint64_t history_id_ = 0;
+  stelepb::History terms_;  // with the last applied entry; its id and revision are not kept current
   AlarmTable alarms_;
   AuthTable auth_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one

@@ -2,6 +2,7 @@
 stele_test(stele_store_test WHOLE TIMEOUT 180
   SOURCES
     engine_contract_test.cc
+    history_test.cc
     key_codec_test.cc
     empty_spans_test.cc
     key_counts_test.cc
