@@ -13,17 +13,21 @@ stele_library(stele_requests SOURCES api/parse_request.cc LIBS stele_store stele
 
 # What a member keeps beside its log and its store.
 stele_library(stele_member_files
-  SOURCES boot_record.cc data_dir.cc membership/founding.cc peer/identity.cc peer/member_ids.cc url.cc
+  SOURCES boot_record.cc data_dir.cc membership/founding.cc peer/identity.cc peer/member_ids.cc set_aside.cc
+          url.cc
   LIBS stele_file_system stele_proto absl::status absl::statusor absl::strings fmt::fmt
        OpenSSL::Crypto)
 
 # Which of the members this one is, by the system's resolver: also for the command line.
 stele_library(stele_listed_urls SOURCES membership/listed_urls.cc LIBS stele_member_files stele_socket_address)
 
+# The store in force, and its replay from the log: also for the command line.
+stele_library(stele_member_store SOURCES current_store.cc replay_log.cc LIBS stele_member_files stele_log stele_store)
+
 # Makes a member of a new cluster of the data of another one: also for the command line.
 stele_library(stele_restore
-  SOURCES restore/new_member.cc restore/restore_backup.cc
-  LIBS stele_member_files stele_log stele_backup stele_engine_rocks stele_etcd_data stele_store)
+  SOURCES restore/new_member.cc restore/offline_backup.cc restore/restore_backup.cc restore/stored_history.cc
+  LIBS stele_member_files stele_member_store stele_log stele_backup stele_engine_rocks stele_etcd_data stele_store)
 
 # The rooms behind the sockets: loops, handlers, lease keeper. Knows no socket and no RocksDB.
 stele_library(stele_server
@@ -35,14 +39,15 @@ stele_library(stele_server
     audit/audit_log.cc audit/audited_call.cc
     auth/auth_gate.cc auth/checked_passwords.cc auth/failed_logins.cc auth/field_rows.cc auth/hash_pool.cc
     auth/jwt.cc auth/jwt_key.cc auth/method_access.cc auth/password.cc auth/token_table.cc
-    admission.cc apply_loop.cc auto_compaction.cc clock.cc current_store.cc disk_space.cc health_checks.cc http_endpoints.cc
+    admission.cc apply_loop.cc auto_compaction.cc clock.cc disk_space.cc health_checks.cc http_endpoints.cc
     log_file.cc logging.cc open_files.cc metrics/call_metrics.cc metrics/families.cc metrics/metrics_text.cc metrics/process_metrics.cc state_tally.cc
     lease/lease_deadlines.cc lease/lease_keeper.cc
     membership/join_plan.cc membership/member_rules.cc
-    peer/codec.cc peer/peer_gate.cc peer/snapshot_files.cc
-    proposals.cc raft_loop.cc reads.cc replay_log.cc scrub.cc service_notify.cc service_report.cc slow_requests.cc thread_runner.cc
+    history_conflict.cc peer/codec.cc peer/history_guard.cc peer/peer_gate.cc peer/snapshot_files.cc
+    proposals.cc raft_loop.cc reads.cc scrub.cc service_notify.cc service_report.cc slow_requests.cc thread_runner.cc
   LIBS
-    stele_meters stele_room_thread stele_raft stele_log stele_backup stele_member_files stele_store stele_requests stele_proto
+    stele_meters stele_room_thread stele_raft stele_log stele_backup stele_member_files stele_member_store stele_store
+    stele_requests stele_proto
     absl::flat_hash_map absl::flat_hash_set absl::any_invocable absl::status absl::statusor
     absl::strings absl::time fmt::fmt spdlog::spdlog nlohmann_json::nlohmann_json prometheus-cpp::core
     OpenSSL::Crypto crypt Threads::Threads)
@@ -59,7 +64,7 @@ stele_library(stele_options_parser
 # The member: sockets, threads, RocksDB and the rooms, wired together.
 stele_library(stele_node
   SOURCES
-    node.cc node_admission.cc node_boot.cc node_clients.cc node_disk.cc node_force.cc node_fronts.cc
+    kept_data.cc node.cc node_admission.cc node_boot.cc node_clients.cc node_disk.cc node_force.cc node_fronts.cc
     node_members.cc node_metrics.cc node_parts.cc node_repair.cc node_snapshots.cc node_tls.cc replace_self.cc state_watch.cc
     membership/fetch_members.cc membership/membership.cc
     peer/admission_desk.cc peer/call_once.cc peer/peer_dialer.cc peer/peer_link.cc peer/peer_service.cc peer/peer_transport.cc

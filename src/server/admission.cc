@@ -23,16 +23,27 @@ Admission::Admission(const Self& self, Config config, absl::Duration start, absl
 // Of another life that began with the same backup, and so has the same ids. There a member of this
 // id has announced itself, though this one never took part in anything.
 bool Admission::IsForeign(const Answer& answer) const {
-  if (self_.history_id != 0 && answer.history_id != 0) {
-    return answer.history_id != self_.history_id;
-  }
-  return self_.newly_restored &&
+  return self_.newly_restored && self_.history_id == 0 &&
          std::ranges::any_of(answer.config.members, [this](const auto& each) {
            return each.id() == self_.id.value && each.boot_epoch() > 0;
          });
 }
 
+void Admission::OnOtherHistory(raft::NodeId from, const Answer& answer) {
+  answered_.erase(from);
+  diverged_.insert(from);
+  if (!self_.bootstrapped_alone || !answer.knows_leader) return;
+  config_ = answer.config;
+  removed_ |= answer.removed;
+  cause_ = fmt::format(
+      "was empty when this member bootstrapped a cluster alone, but member {:x} belongs to the "
+      "original cluster, which has a leader",
+      from.value);
+}
+
 void Admission::OnAnswer(raft::NodeId from, const Answer& answer) {
+  if (answer.diverged) return OnOtherHistory(from, answer);
+  diverged_.erase(from);
   answered_[from] = answer.last;
   knows_leader_ |= answer.knows_leader;
   foreign_ |= IsForeign(answer);
@@ -90,7 +101,9 @@ Admission::Verdict Admission::Judge(absl::Duration now) const {
     // Others are of this cluster, and the founder knows of none: it has lost what it knew, and they
     // have not heard enough yet to say so.
     const bool forgot = !answered_.empty() && config_.index.value == 0;
-    return forgot || now < alone_until_ ? Verdict::kWait : Verdict::kAdmitted;
+    // Its original cluster may get a leader at any moment, and what it writes until then is lost.
+    const bool is_contested = self_.bootstrapped_alone && !diverged_.empty();
+    return forgot || is_contested || now < alone_until_ ? Verdict::kWait : Verdict::kAdmitted;
   }
   const bool majority = 2 * satisfied > config_.voters.size();
   return majority && now >= impatient_at_ ? Verdict::kAdmitted : Verdict::kWait;
@@ -135,7 +148,7 @@ Admission::Verdict SeekAdmission(Admission* admission, const Clock& clock,
     });
     for (const auto& [peer, answer] : std::exchange(answers->queue, {})) {
       ask_at[peer] = clock.Now() + (answer.ok() ? kNewsAfter : absl::ZeroDuration());
-      if (answer.ok()) admission->OnAnswer(peer, *answer);
+      answer.ok() ? admission->OnAnswer(peer, *answer) : admission->OnNoAnswer(peer);
     }
   }
 }

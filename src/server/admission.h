@@ -7,12 +7,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/command.pb.h"
+#include "proto/history.pb.h"
 #include "src/raft/types.h"
 #include "src/server/clock.h"
 
@@ -26,6 +28,7 @@ class Admission {
     raft::EntryId last;       // of the log
     std::uint64_t history_id = 0;
     bool newly_restored = false;
+    bool bootstrapped_alone = false;  // and has never had another member
   };
   struct Config {
     raft::Index index;  // nothing up to this entry is newer
@@ -40,13 +43,15 @@ class Admission {
     std::uint64_t history_id = 0;
     raft::EntryId last = {};  // of its log
     bool knows_leader = false;
+    stelepb::History history = {};
+    bool diverged = false;  // `history` is another one than this member's
   };
   enum class Verdict {
     kWait,
     kAdmitted,
     kDamaged,  // the disk is older than what this member may have promised
     kRemoved,  // somebody remembers that this member was taken out of the cluster
-    kForeign,  // somebody lives another history, which began with the same backup
+    kForeign,  // newly restored, but the others run an earlier restore of the same backup
   };
 
   // Once a majority of the voters, this member counted, sees nothing wrong, the rest is waited for
@@ -55,7 +60,10 @@ class Admission {
   // waits for half as long, in case there are some who know better.
   Admission(const Self& self, Config config, absl::Duration start, absl::Duration patience);
 
+  // The answer of a member with another history says nothing about this one, and does not count.
+  // The exception is a member that bootstrapped alone: it defers to a cluster that has a leader.
   void OnAnswer(raft::NodeId from, const Answer& answer);
+  void OnNoAnswer(raft::NodeId from) { diverged_.erase(from); }
   Verdict Judge(absl::Duration now) const;
   // What is wrong, after kDamaged.
   const std::string& cause() const { return cause_; }
@@ -71,6 +79,7 @@ class Admission {
 
  private:
   bool IsForeign(const Answer& answer) const;
+  void OnOtherHistory(raft::NodeId from, const Answer& answer);
 
   const Self self_;
   const absl::Duration alone_until_;
@@ -78,6 +87,7 @@ class Admission {
   const bool knew_nobody_;
   const absl::Duration impatient_at_;
   std::map<raft::NodeId, raft::EntryId> answered_;  // with the ends of their logs
+  std::set<raft::NodeId> diverged_;                 // and still answering
   bool knows_leader_ = false;
   bool removed_ = false;
   bool foreign_ = false;

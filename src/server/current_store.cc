@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -16,6 +17,15 @@ namespace stele::server {
 namespace {
 
 constexpr char kStorePrefix[] = "store-";
+
+// The index in the name of a store; none for any other name.
+std::optional<std::uint64_t> IndexOfStore(absl::string_view name) {
+  std::uint64_t index = 0;
+  if (!absl::ConsumePrefix(&name, kStorePrefix) || !absl::SimpleAtoi(name, &index)) {
+    return std::nullopt;
+  }
+  return index;
+}
 
 }  // namespace
 
@@ -33,17 +43,10 @@ absl::StatusOr<std::unique_ptr<CurrentStore>> CurrentStore::Open(storage::FileSy
     if (!status.ok()) return status;
   }
   std::unique_ptr<CurrentStore> store(new CurrentStore(fs, dir, std::move(open_engine)));
-  std::string name = kFirstStoreName;
+  const absl::StatusOr<std::string> in_force = StoreInForce(fs, dir);
+  if (!in_force.ok()) return in_force.status();
+  const std::string& name = *in_force;
   if (fs->Exists(store->PathOf(kStorePointerName))) {
-    absl::StatusOr<std::string> pointer = fs->ReadAll(store->PathOf(kStorePointerName));
-    if (!pointer.ok()) return pointer.status();
-    name = std::string(absl::StripSuffix(*pointer, "\n"));
-    // All others below `dir` are removed, so nothing but the name of a store will do.
-    if (!absl::StartsWith(name, kStorePrefix) || absl::StrContains(name, "/") ||
-        !fs->Exists(store->PathOf(name))) {
-      return absl::DataLossError(absl::StrCat(store->PathOf(kStorePointerName), ": names '", name,
-                                              "', which is no store of this directory"));
-    }
     // A process that died in the middle of a switch may have left a name that is visible and not
     // yet durable. Everything from here on, down to what the log releases, builds on this store.
     if (absl::Status status = fs->SyncDir(dir); !status.ok()) return status;
@@ -54,17 +57,27 @@ absl::StatusOr<std::unique_ptr<CurrentStore>> CurrentStore::Open(storage::FileSy
     if (status.ok()) status = store->PointAt(name);
     if (!status.ok()) return status;
   }
-  absl::StatusOr<std::vector<std::string>> entries = fs->List(dir);
-  if (!entries.ok()) return entries.status();
-  for (const std::string& entry : *entries) {
-    if (entry == kStorePointerName || entry == name || entry == keep) continue;
-    if (absl::Status status = fs->RemoveTree(store->PathOf(entry)); !status.ok()) return status;
-  }
   absl::StatusOr<std::shared_ptr<Opened>> opened = store->OpenNamed(name);
   if (!opened.ok()) return opened.status();
-  const std::lock_guard lock(store->mutex_);
-  store->opened_ = *std::move(opened);
+  {
+    const std::lock_guard lock(store->mutex_);
+    store->opened_ = *std::move(opened);
+  }
+  if (absl::Status removed = store->RemoveLeftovers(keep); !removed.ok()) return removed;
   return store;
+}
+
+absl::Status CurrentStore::RemoveLeftovers(const std::string& keep) {
+  // If the log does not continue this store, another one here may be the only one that it does.
+  const bool is_behind = state_machine().applied_index().value < IndexOfStore(keep).value_or(0);
+  if (is_behind && !fs_->Exists(PathOf(keep))) return absl::OkStatus();
+  const absl::StatusOr<std::vector<std::string>> entries = fs_->List(dir_);
+  if (!entries.ok()) return entries.status();
+  for (const std::string& entry : *entries) {
+    if (entry == kStorePointerName || entry == opened_->name || entry == keep) continue;
+    if (absl::Status status = fs_->RemoveTree(PathOf(entry)); !status.ok()) return status;
+  }
+  return absl::OkStatus();
 }
 
 CurrentStore::Opened::Opened(CurrentStore* store, std::string name_in)
@@ -130,7 +143,10 @@ absl::Status CurrentStore::SwitchTo(const std::string& name) {
   }
   absl::StatusOr<std::shared_ptr<Opened>> next = OpenNamed(name);
   if (!next.ok()) return next.status();
-  if (absl::Status status = PointAt(name); !status.ok()) return status;
+  absl::Status status;
+  if (before_switch_) status = before_switch_(&engine(), (*next)->engine.get());
+  if (status.ok()) status = PointAt(name);
+  if (!status.ok()) return status;
   std::shared_ptr<Opened> former;
   {
     const std::lock_guard lock(mutex_);
@@ -149,12 +165,8 @@ void CurrentStore::RemoveObsolete() {
   const absl::StatusOr<std::vector<std::string>> names = fs_->List(dir_);
   if (!names.ok()) return;  // the next start removes them, too
   for (const std::string& name : *names) {
-    absl::string_view number = name;
-    std::uint64_t index = 0;
-    if (in_use_->names.contains(name) || !absl::ConsumePrefix(&number, kStorePrefix) ||
-        !absl::SimpleAtoi(number, &index) || index > applied) {
-      continue;
-    }
+    const std::optional<std::uint64_t> index = IndexOfStore(name);
+    if (in_use_->names.contains(name) || !index || *index > applied) continue;
     fs_->RemoveTree(PathOf(name)).IgnoreError();
   }
 }
@@ -164,6 +176,28 @@ absl::Status CurrentStore::PointAt(const std::string& name) {
 }
 
 std::string SnapshotStoreName(raft::Index index) { return absl::StrCat(kStorePrefix, index.value); }
+
+absl::StatusOr<std::string> StoreInForce(storage::FileSystem* fs, const std::string& dir) {
+  const std::string path = absl::StrCat(dir, "/", kStorePointerName);
+  if (!fs->Exists(path)) {
+    // A newer one may have been received and never installed.
+    std::set<std::uint64_t> indexes;
+    for (const std::string& name : fs->List(dir).value_or(std::vector<std::string>())) {
+      if (const std::optional<std::uint64_t> index = IndexOfStore(name)) indexes.insert(*index);
+    }
+    return indexes.empty() ? kFirstStoreName : SnapshotStoreName({*indexes.begin()});
+  }
+  const absl::StatusOr<std::string> pointer = fs->ReadAll(path);
+  if (!pointer.ok()) return pointer.status();
+  std::string name(absl::StripSuffix(*pointer, "\n"));
+  // All others below `dir` are removed, so nothing but the name of a store will do.
+  if (!absl::StartsWith(name, kStorePrefix) || absl::StrContains(name, "/") ||
+      !fs->Exists(absl::StrCat(dir, "/", name))) {
+    return absl::DataLossError(
+        absl::StrCat(path, ": names '", name, "', which is no store of this directory"));
+  }
+  return name;
+}
 
 absl::Status FinishInstall(const storage::LogStore& log, CurrentStore* store) {
   if (store->state_machine().applied_index() >= log.first_index().Previous()) {

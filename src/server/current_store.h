@@ -4,7 +4,8 @@
 //   <dir>/<name>/      a store
 //
 // Switching writes CURRENT beside itself, syncs, renames and syncs the directory, so that a crash
-// leaves either store in force, whole. Directories that CURRENT does not name are removed at Open.
+// leaves either store in force, whole. Open removes the directories that CURRENT does not name,
+// once the store in force has opened and fits the log.
 //
 // View() may be called by any thread, as may what says so; everything else belongs to the apply
 // thread. A view keeps the store that it was taken from open, and its files in place.
@@ -52,6 +53,10 @@ class CurrentStore {
   // view, and so do received stores that nobody needs any more.
   absl::Status SwitchTo(const std::string& name);
 
+  // Called by SwitchTo while the former store is still in force. An error cancels the switch.
+  using BeforeSwitch = std::function<absl::Status(storage::Engine* former, storage::Engine* next)>;
+  void set_before_switch(BeforeSwitch before_switch) { before_switch_ = std::move(before_switch); }
+
   // Closes and removes former stores, which can take seconds, away from whoever gives back the last
   // view; without it that happens there. REQUIRES: before SwitchTo; takes tasks as long as anybody
   // holds a view.
@@ -86,6 +91,7 @@ class CurrentStore {
 
   CurrentStore(storage::FileSystem* fs, std::string dir, OpenEngine open_engine);
   absl::StatusOr<std::shared_ptr<Opened>> OpenNamed(const std::string& name);
+  absl::Status RemoveLeftovers(const std::string& keep);
   absl::Status PointAt(const std::string& name);
   std::shared_ptr<Opened> Hold();  // the store in force, for any thread
 
@@ -93,6 +99,7 @@ class CurrentStore {
   const std::string dir_;
   const OpenEngine open_engine_;
   Background background_;
+  BeforeSwitch before_switch_;
   const std::shared_ptr<InUse> in_use_ = std::make_shared<InUse>();
   std::mutex mutex_;  // guards the pointer against View(); written by the apply thread only
   std::shared_ptr<Opened> opened_;
@@ -100,6 +107,10 @@ class CurrentStore {
 
 // Where a snapshot for this index lives below the store's directory, complete or being received.
 std::string SnapshotStoreName(raft::Index index);
+
+// The name of the store that Open would open in `dir`: the oldest one if CURRENT is missing.
+// Changes nothing. kDataLoss if CURRENT is damaged.
+absl::StatusOr<std::string> StoreInForce(storage::FileSystem* fs, const std::string& dir);
 
 // At a start: finishes an install that the log knows of and a crash kept from the store.
 absl::Status FinishInstall(const storage::LogStore& log, CurrentStore* store);

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/server/set_aside.h"
 
 namespace stele::server {
 namespace {
@@ -160,14 +161,9 @@ absl::Status DataDir::PutRestoredInPlace() {
 
 // What a restore or --force-new-cluster left, as far as it came.
 absl::Status DataDir::FinishRenewal() {
-  const std::string former = path_ + "/former";
   absl::Status status;
   if (fs_->Exists(renewed())) {
-    if (fs_->Exists(member())) {
-      if (fs_->Exists(former)) status = fs_->RemoveTree(former);
-      if (status.ok()) status = fs_->Rename(member(), former);
-      if (status.ok()) status = fs_->SyncDir(path_);
-    }
+    if (fs_->Exists(member())) status = SetAside(fs_, member(), former());
     if (status.ok()) status = fs_->Rename(renewed(), member());
     if (status.ok()) status = fs_->SyncDir(path_);
   }
@@ -176,6 +172,17 @@ absl::Status DataDir::FinishRenewal() {
   return absl::FailedPreconditionError(
       "a restore into it was not finished: run `stele snapshot restore` again");
 }
+
+std::vector<std::string> DataDir::SetAsideDirs() const {
+  std::vector<std::string> all;
+  for (const std::string& kind : {damaged(), replaced(), former(), discarded()}) {
+    const std::vector<std::string> dirs = ListSetAside(fs_, kind);
+    all.insert(all.end(), dirs.begin(), dirs.end());
+  }
+  return all;
+}
+
+std::string DataDir::FreeDiscardPath() const { return FreePath(fs_, discarded()); }
 
 bool DataDir::HasLog() const { return fs_->Exists(wal()); }
 

@@ -5,14 +5,17 @@
 //   <dir>/member/reserve space for the day the disk is full (disk_space.h)
 //   <dir>/member/store/  the store in force and its successor (current_store.h)
 //   <dir>/member/boot    what the member remembers of itself (boot_record.h)
-//   <dir>/member/damaged/  the log and the store before a repair that is not over
+//   <dir>/member/damaged/  set aside: the log and the store before a repair (kept_data.h)
+//   <dir>/member/replaced/ set aside: a store that a snapshot replaced and may not hold in full
 //   <dir>/restoring/     what will be member/, while it is being made of a backup or of member/
 //   <dir>/renewed/       the same, complete and durable, for the moment before it is member/
-//   <dir>/former/        member/ before --force-new-cluster
+//   <dir>/former/        set aside: member/ before --force-new-cluster
+//   <dir>/discarded/     set aside: member/, moved by the operator after a history conflict
 #pragma once
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -46,6 +49,13 @@ class DataDir {
   std::string store() const { return path_ + "/member/store"; }
   std::string restoring() const { return path_ + "/restoring"; }
   std::string damaged() const { return path_ + "/member/damaged"; }
+  std::string replaced() const { return path_ + "/member/replaced"; }
+  std::string former() const { return path_ + "/former"; }
+  std::string discarded() const { return path_ + "/discarded"; }
+  // Those of the last four that exist, with their numbered predecessors (set_aside.h).
+  std::vector<std::string> SetAsideDirs() const;
+  // A name like discarded() that nothing has yet.
+  std::string FreeDiscardPath() const;
   // Whether a log exists, that is, whether this member has been started before.
   bool HasLog() const;
 

@@ -14,6 +14,7 @@
 #include "src/server/node_parts.h"
 #include "src/server/open_files.h"
 #include "src/server/prefix.h"
+#include "src/server/restore/stored_history.h"
 #include "src/server/tls_options.h"
 #include "src/storage/engine/rocks_engine.h"
 
@@ -21,6 +22,7 @@ namespace stele::server {
 namespace {
 
 constexpr absl::Duration kDrainPatience = absl::Seconds(5);
+constexpr absl::Duration kRecountInterval = absl::Seconds(10);
 constexpr int kRecoveriesMax = 10;  // of a disk that reads one moment and not the next
 
 // Four ticks to a heartbeat: fine enough that randomised election timeouts spread.
@@ -100,6 +102,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
       DataDir::Open(&file_system_, options_.data_dir);
   if (!data_dir.ok()) return data_dir.status();
   data_dir_ = *std::move(data_dir);
+  kept_data_ = std::make_unique<KeptData>(&file_system_, data_dir_.get());
   if (makes_certificates) status = OpenTls();
   if (status.ok()) status = WatchDisk(give_up);
   if (status.ok()) status = Recover();
@@ -131,6 +134,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
     state_watch_->Start();
     reached_leader_at_ = clock_.Now();
     EverySecond();
+    RecountKeptData();
   });
   StartAutoCompaction();
   return absl::OkStatus();
@@ -143,7 +147,14 @@ void Node::EverySecond() {
   proposals_->ExpireOverdue();
   reads_->OnTick();
   LookForWayToLeader();
+  WatchConflicts();
   peer_loop_->RunAfter(absl::Seconds(1), [this] { EverySecond(); });
+}
+
+// The operator may remove a directory at any time.
+void Node::RecountKeptData() {
+  files_.Post([this] { kept_data_->Recount(); });
+  peer_loop_->RunAfter(kRecountInterval, [this] { RecountKeptData(); });
 }
 
 // Who hears its leader, but cannot reach it, gets no more entries after a while: its watches would
@@ -165,24 +176,23 @@ void Node::LookForWayToLeader() {
 
 // A disk that failed once cannot be trusted with the next write: whatever is not yet acknowledged
 // must not be, so the process ends at once.
-void Node::FailStop(const absl::Status& status) {
-  spdlog::critical("stopping: the disk failed: {}", std::string(status.message()));
+void Node::FailStop(const absl::Status& status) { StopWith(Prefix("the disk failed: ", status)); }
+
+void Node::StopWith(const absl::Status& status) {
+  spdlog::critical("stopping: {}", std::string(status.message()));
   StopLogging();
   std::_Exit(1);
 }
 
 // Its answers would be another truth than those of the others. Which one is wanted is not for this
 // member to say.
-void Node::StopContradicted(raft::Index committed) {
-  spdlog::critical(
-      "stopping: the leader's log contradicts what is committed here, up to entry {}: the other "
-      "members were put back to an older state, as by disk images of different times. Nothing here "
-      "was changed. To keep what is here, stop the others, start this member with "
-      "--force-new-cluster, and add the others anew with empty data directories. To keep what they "
-      "have, remove this data directory",
-      committed.value);
-  StopLogging();
-  std::_Exit(1);
+void Node::StopContradicted(raft::Index committed) const {
+  if (history_guard_->conflict_count() > 0) StopWith(ConflictError(history_guard_->Describe()));
+  StopWith(ConflictError(fmt::format(
+      "history conflict: the leader's log contradicts what is committed here, up to entry {} and "
+      "revision {}; `stele endpoint status` shows the revision of the other members. They lost "
+      "their data, or were put back to older copies",
+      committed.value, store_->View()->current_revision())));
 }
 
 // Two failures are no reason to stay down. What the store holds is not what was written: others
@@ -221,6 +231,8 @@ absl::Status Node::Bootstrap() {
 }
 
 absl::Status Node::OpenStore() {
+  absl::Status fit = CheckStoreCanBeOpened(&file_system_, data_dir_->store(), *log_);
+  if (!fit.ok()) return fit;
   const raft::Index base = log_->LatestSnapshot().last.index;
   storage::RocksEngineOptions engine;
   engine.background_failed = [this](const absl::Status& status) { OnStoreFailure(status); };
@@ -235,6 +247,9 @@ absl::Status Node::OpenStore() {
       [engine](const std::string& dir) { return storage::OpenRocksEngine(dir, engine); });
   if (!store.ok()) return store.status();
   store_ = *std::move(store);
+  store_->set_before_switch([this](storage::Engine* former, storage::Engine* next) {
+    return kept_data_->BeforeSnapshot(former, next);
+  });
   absl::Status finished = FinishInstall(*log_, store_.get());
   if (!finished.ok()) return Prefix(data_dir_->store() + ": ", finished);
   const raft::Index applied = store_->state_machine().applied_index();
@@ -333,7 +348,7 @@ void Node::MakeRaftLoop(std::unique_ptr<raft::RawNode> raft) {
                  change.leader.value);
   };
   outputs.superseded = [this] { peer_loop_->Post([this] { OnSuperseded(); }); };
-  outputs.contradicted = StopContradicted;
+  outputs.contradicted = [this](raft::Index committed) { StopContradicted(committed); };
   outputs.fail_stop = FailStop;
   raft_loop_ =
       std::make_unique<RaftLoop>(options, std::move(raft), std::move(log_), transport_.get(),
@@ -434,7 +449,15 @@ void Node::MakeWatchHub() {
 }
 
 void Node::MakePeers() {
+  history_guard_ = std::make_unique<HistoryGuard>(HistoryGuard::Surroundings{
+      .self = identity_.self,
+      .restored = !boot_.id_salt().empty(),
+      .clock = &clock_,
+      .history = [this] { return store_->View()->history(); },
+      .leader = [this] { return raft::NodeId{raft_loop_->facts().leader}; },
+      .last_index = [this] { return raft::Index{raft_loop_->facts().last_index}; }});
   PeerTransport::Outputs outputs;
+  outputs.introduction = [this] { return history_guard_->Introduction(); };
   outputs.unreachable = [this](raft::NodeId peer) { raft_loop_->Post(UnreachableInput{peer}); };
   outputs.returned = [this](std::vector<raft::Payload> proposals) {
     raft_loop_->Post(ReturnedInput{std::move(proposals)});

@@ -35,6 +35,7 @@
 #include "src/server/front/front.h"
 #include "src/server/gateway/json_gateway.h"
 #include "src/server/http_endpoints.h"
+#include "src/server/kept_data.h"
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/membership/join_plan.h"
 #include "src/server/membership/membership.h"
@@ -42,6 +43,7 @@
 #include "src/server/node_parts.h"
 #include "src/server/options.h"
 #include "src/server/peer/admission_desk.h"
+#include "src/server/peer/history_guard.h"
 #include "src/server/peer/identity.h"
 #include "src/server/peer/peer_dialer.h"
 #include "src/server/peer/peer_gate.h"
@@ -120,6 +122,7 @@ class Node final : public NodeFacts {
   absl::Status Defragment();
   void LetAnotherLead(const char* why);
   void EverySecond();
+  void RecountKeptData();
   void CampaignSoon(int times);
   void LookForWayToLeader();
   storage::LogStoreOptions LogOptions() const;
@@ -191,7 +194,6 @@ class Node final : public NodeFacts {
   void NoteStop(const storage::LogEnd& end);
   void NoteMembers(const std::vector<stelepb::MemberRecord>& members);
   void AnnounceOthers();
-  std::uint64_t HistoryId(const storage::ReadView& view);
   absl::Status SeekAdmissionOfOthers(const std::function<bool()>& give_up);
   absl::Status FindFormerSelf(std::vector<stelepb::MemberRecord> members);
   absl::Status FindLostSelf(const std::vector<stelepb::MemberRecord>& members);
@@ -205,11 +207,14 @@ class Node final : public NodeFacts {
   absl::Status NoteAdmission();
   absl::Status OtherLifeError() const;
   bool KnowsOnlyItself() const;
+  ConflictAction JudgeConflicts() const;
+  void WatchConflicts();
+  std::string Advice() const;
+  absl::Status ConflictError(const std::string& conflict) const;
   void OnSuperseded();
   bool IsReadableSoon(const absl::Status& damage);
   void EnterQuarantine(const absl::Status& damage);
   void StartOver(const std::string& why);
-  absl::Status MakeRoomForSuccessor();
   absl::Status NoteDamage(const absl::Status& damage);
   void GuessIdentity();
   absl::Status Heal(const absl::Status& damage, const std::function<bool()>& give_up);
@@ -219,7 +224,8 @@ class Node final : public NodeFacts {
   void MakeStateWatch();
   void MakeScrub();
   [[noreturn]] static void FailStop(const absl::Status& status);
-  [[noreturn]] static void StopContradicted(raft::Index committed);
+  [[noreturn]] static void StopWith(const absl::Status& status);
+  [[noreturn]] void StopContradicted(raft::Index committed) const;
 
   const Options& options_;
   storage::PosixFileSystem file_system_;
@@ -228,6 +234,7 @@ class Node final : public NodeFacts {
   const std::shared_ptr<AnswerMemory> answer_memory_ =
       std::make_shared<AnswerMemory>(options_.client_memory_bytes);
   std::unique_ptr<DataDir> data_dir_;
+  std::unique_ptr<KeptData> kept_data_;
   std::unique_ptr<DiskSpace> disk_space_;
   std::atomic<bool> makes_room_soon_{false};
   std::atomic<std::uint64_t> room_attempts_{0};
@@ -237,6 +244,7 @@ class Node final : public NodeFacts {
   std::mutex boot_mutex_;     // guards boot_ once the rooms run
   stelepb::BootRecord boot_;  // as in the file
   std::unique_ptr<AdmissionDesk> admission_desk_;
+  std::unique_ptr<HistoryGuard> history_guard_;
   std::unique_ptr<StateWatch> state_watch_;
   raft::ConfState conf_at_start_;
   raft::Index conf_index_at_start_;

@@ -1,8 +1,10 @@
 // Before it promises anything, the node asks the others what they know of it: whether its data is
 // the latest it had, and whether it is who it thinks it is (docs/repair.md).
 #include <algorithm>
+#include <filesystem>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "fmt/format.h"
@@ -25,6 +27,8 @@ constexpr absl::Duration kAdmissionPatience = absl::Milliseconds(500);
 // The same of a founder: those who are late may be those who have the data.
 constexpr absl::Duration kFoundingPatience = absl::Seconds(3);
 constexpr absl::Duration kFirstReportAfter = absl::Seconds(2);
+// Members of this member's own history get this long to answer before a conflict ends its start.
+constexpr absl::Duration kConflictPatience = absl::Seconds(1);
 constexpr absl::Duration kReportInterval = absl::Seconds(30);
 // How long a member that was told of its removal waits for somebody who knows the others.
 constexpr absl::Duration kRemovedPatience = absl::Seconds(2);
@@ -71,10 +75,11 @@ void Node::TellOtherClusters() {
     const auto list = ListOfOtherCluster(url, *dialer_, identity_.cluster_id);
     if (!list) continue;
     spdlog::warn(
-        "the member at {} belongs to another cluster, {:x}. To join that one, remove {} and start "
-        "this member again as soon as `stele member list` shows it there. To go on with the data "
-        "here instead, stop the others and start this one with --force-new-cluster",
-        url, list->cluster_id(), options_.data_dir);
+        "the member at {} belongs to another cluster, {:x}, at revision {}, and this member is at "
+        "revision {}. To join that cluster, `stele member list` must show this member there. {}",
+        url, list->cluster_id(),
+        list->has_history() ? fmt::to_string(list->history().revision()) : "unknown",
+        store_->View()->current_revision(), Advice());
   }
 }
 
@@ -83,10 +88,11 @@ absl::Status Node::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
   Admission::Config config{conf_index_at_start_, {}};
   std::ranges::set_union(conf_at_start_.voters, conf_at_start_.voters_outgoing,
                          std::back_inserter(config.voters));
-  const std::uint64_t history_id = HistoryId(*store_->View());
+  const std::uint64_t history_id = store_->View()->history_id();
   const std::optional<BootstrapPlan> founding = PlanOfNewFounder();
   Admission admission(
-      {identity_.self, boot_.epoch(), last_at_start_, history_id, boot_.newly_restored()},
+      {identity_.self, boot_.epoch(), last_at_start_, history_id, boot_.newly_restored(),
+       KnowsOnlyItself()},
       std::move(config), clock_.Now(),
       founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
   stelepb::AdmissionQuestion question;
@@ -98,14 +104,24 @@ absl::Status Node::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
   AdmissionSurroundings around;
   around.others = [this] { return transport_->Peers(); };
   around.ask = [this, question](raft::NodeId peer, auto done) {
-    transport_->AskAdmission(peer, question, std::move(done));
+    transport_->AskAdmission(peer, question, [this, peer, done](auto answer) {
+      if (answer.ok()) {
+        const HistoryConflict sender{.peer = peer, .has_leader = answer->knows_leader};
+        answer->diverged = !history_guard_->Check(answer->history, sender).ok();
+      }
+      done(std::move(answer));
+    });
   };
   absl::Status is_first;
+  bool is_outvoted = false;
+  const absl::Duration judge_from = clock_.Now() + kConflictPatience;
   absl::Duration report_at = clock_.Now() + kFirstReportAfter;
   absl::Duration look_at = report_at;
   absl::Duration removed_until = absl::InfiniteDuration();
   const auto stop_waiting = [&] {
     const absl::Duration now = clock_.Now();
+    is_outvoted = now >= judge_from && JudgeConflicts() == ConflictAction::kExit;
+    if (is_outvoted) return true;
     if (now >= report_at) {
       report_at = now + kReportInterval;
       spdlog::info("waiting for other members: {} of {} voters are there, this one included",
@@ -126,6 +142,7 @@ absl::Status Node::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
       if (admission.IsBestPlaced()) CampaignSoon(kFirstCampaigns);
       return NoteAdmission();
     case Admission::Verdict::kWait:
+      if (is_outvoted) return ConflictError(history_guard_->Describe());
       if (!is_first.ok()) return is_first;
       if (removed_) return FindFormerSelf(admission.config().members);
       return absl::CancelledError("asked to stop");
@@ -169,8 +186,48 @@ absl::Status Node::OtherLifeError() const {
 // It is what a founder that begins alone is: whoever has been with others knows of them.
 bool Node::KnowsOnlyItself() const {
   const std::shared_ptr<const storage::ReadView> view = store_->View();
-  return conf_index_at_start_.value == 0 && view->RemovedMembers().empty() &&
-         VotersOf(view->Members()) == std::vector{identity_.self};
+  const std::vector only_itself{identity_.self};
+  return boot_.id_salt().empty() && conf_at_start_.voters == only_itself &&
+         conf_at_start_.learners.empty() && view->RemovedMembers().empty() &&
+         VotersOf(view->Members()) == only_itself;
+}
+
+ConflictAction Node::JudgeConflicts() const {
+  if (history_guard_->conflict_count() == 0) return ConflictAction::kContinue;
+  return ChooseAction({identity_.self, store_->View()->Members(), has_leader(), KnowsOnlyItself()},
+                      history_guard_->conflicts(), clock_.Now());
+}
+
+// On the peer loop, for a member that runs.
+void Node::WatchConflicts() {
+  if (history_guard_->conflict_count() == 0) return;
+  std::set<raft::NodeId> absent;
+  for (const PeerAddress& other : OthersOf(store_->View()->Members(), identity_.self)) {
+    const PeerLink* link = transport_->Link(other.id);
+    if (link == nullptr || !link->connected()) absent.insert(other.id);
+  }
+  history_guard_->Expire(absent);
+  switch (JudgeConflicts()) {
+    case ConflictAction::kContinue:
+      return;
+    case ConflictAction::kRejoin:  // admission finds out which member this one is there
+      return StartOver(
+          "restarting: this member bootstrapped alone, but its original cluster has a leader");
+    case ConflictAction::kExit:
+      StopWith(ConflictError(history_guard_->Describe()));
+  }
+}
+
+std::string Node::Advice() const {
+  // The operator's shell has another working directory.
+  return ConflictAdvice(std::filesystem::absolute(data_dir_->member()),
+                        std::filesystem::absolute(data_dir_->FreeDiscardPath()),
+                        options_.from_file);
+}
+
+absl::Status Node::ConflictError(const std::string& conflict) const {
+  return absl::FailedPreconditionError(
+      fmt::format("data directory {}: {}. {}", options_.data_dir, conflict, Advice()));
 }
 
 // The others say that this member was removed. If it never met them, that is the founder with

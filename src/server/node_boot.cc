@@ -111,6 +111,7 @@ absl::Status Node::WriteBoot() {
 void Node::SetMembers(const std::vector<stelepb::MemberRecord>& members) {
   boot_.mutable_members()->Assign(members.begin(), members.end());
   boot_.set_applied_index(store_->state_machine().applied_index().value);
+  *boot_.mutable_history() = store_->View()->history();
 }
 
 absl::Status Node::NoteLogEnd(const storage::LogEnd& end) {
@@ -144,13 +145,6 @@ void Node::AnnounceOthers() {
        OthersOf({boot_.members().begin(), boot_.members().end()}, identity_.self)) {
     transport_->Announce(std::move(other));
   }
-}
-
-// Only clusters that began with a backup may have a twin. Whoever began alone because it had lost
-// its data has another history, too, and is repaired.
-std::uint64_t Node::HistoryId(const storage::ReadView& view) {
-  const std::lock_guard lock(boot_mutex_);
-  return boot_.id_salt().empty() ? 0 : view.history_id();
 }
 
 }  // namespace stele::server

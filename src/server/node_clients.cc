@@ -174,7 +174,7 @@ absl::Status Node::PublishAttributes(const std::function<bool()>& give_up) {
     const Reader::View view = store_->View();
     if (storage::CommonApplyRule(*view, identity_.self.value) >=
         storage::ApplyRule::kAnswersBounded) {
-      attributes->set_history_id(view->history_id() != 0 ? view->history_id() : RandomBits());
+      attributes->set_history_id(view->history_id() != 0 ? view->history_id() : RandomId());
     }
     for (const std::string& url : options_.advertise_client_urls) attributes->add_client_urls(url);
     auto outcome = std::make_shared<std::promise<absl::Status>>();

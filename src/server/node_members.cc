@@ -179,6 +179,9 @@ PeerServiceOutputs Node::MakePeerOutputs() {
   outputs.received = [this](raft::NodeId from, std::size_t bytes) {
     transport_->CountReceived(from, bytes);
   };
+  outputs.check_history = [this](HistoryGuard::Caller caller) {
+    return history_guard_->CheckCaller(std::move(caller));
+  };
   outputs.is_foreign = [this](std::uint64_t history_id) {
     return LiveApart(transport_->history_id(), history_id);
   };
@@ -210,7 +213,7 @@ void Node::OnMembersChanged() {
   }
   is_learner_ = is_learner;
   proposals_->set_apply_rule(storage::CommonApplyRule(*view, identity_.self.value));
-  transport_->set_history_id(HistoryId(*view));
+  transport_->set_history_id(view->history_id());
   transport_->Follow(OthersOf(members, identity_.self), removed, std::move(own_urls));
   gate_.Expel(removed);
   NoteMembers(members);

@@ -50,6 +50,8 @@ MetricValues Node::Metrics() const {
   values.apply_inbox = apply_loop_->inbox_size();
   values.disk_level = static_cast<std::uint64_t>(disk_space_->level());
   values.in_repair = in_repair_;
+  values.history_conflicts = history_guard_->conflict_count();
+  values.set_aside_directories = kept_data_->count();
   for (const etcdserverpb::AlarmMember& alarm : view->Alarms()) {
     ++(alarm.alarm() == etcdserverpb::NOSPACE ? values.space_alarms : values.corrupt_alarms);
   }

@@ -1,7 +1,5 @@
 // The node's way through damage (docs/repair.md): how it has itself replaced.
 #include <algorithm>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "absl/time/clock.h"
@@ -9,7 +7,6 @@
 #include "spdlog/spdlog.h"
 #include "src/server/api/errors.h"
 #include "src/server/boot_record.h"
-#include "src/server/disk_space.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
 #include "src/server/replace_self.h"
@@ -124,7 +121,7 @@ absl::Status Node::Heal(const absl::Status& damage, const std::function<bool()>&
   spdlog::info("quarantine: member {:x} takes the place of {:x}", plan->identity.self.value,
                boot_.member_id());
   const absl::Status status = BecomeSuccessor(*plan);
-  return status.ok() ? MakeRoomForSuccessor() : status;
+  return status.ok() ? kept_data_->MakeRoom(plan->history) : status;
 }
 
 absl::Status Node::CopyError() const {
@@ -135,45 +132,20 @@ absl::Status Node::CopyError() const {
                   options_.data_dir, boot_.member_id()));
 }
 
-// The leader's snapshot may need as much as the damaged store, and so may a second one beside it.
-absl::Status Node::MakeRoomForSuccessor() {
-  if (boot_.repair().keeps_damaged()) return absl::OkStatus();
-  const std::string aside = data_dir_->damaged();
-  std::uint64_t bytes = 0;
-  std::error_code error;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(aside, error)) {
-    std::error_code gone;
-    if (entry.is_regular_file(gone)) bytes += entry.file_size(gone);
-  }
-  const absl::StatusOr<DiskSize> disk = MeasureDisk(data_dir_->member());
-  if (!disk.ok() || disk->available >= 2 * bytes) return absl::OkStatus();
-  spdlog::warn("quarantine: removing the damaged data, as the disk has only {} bytes left",
-               disk->available);
-  return file_system_.RemoveTree(aside);
-}
-
 // Repeated as a whole after a crash: until the boot record is the successor's, the successor has
 // not promised anything.
 absl::Status Node::BecomeSuccessor(const JoinPlan& plan) {
-  const std::string aside = data_dir_->damaged();
-  absl::Status status = file_system_.RemoveTree(aside);
-  if (status.ok()) status = file_system_.CreateDir(aside);
-  for (const std::string& dir : {data_dir_->wal(), data_dir_->store()}) {
-    if (status.ok() && file_system_.Exists(dir)) {
-      status = file_system_.Rename(dir, aside + dir.substr(dir.rfind('/')));
-    }
-  }
-  if (status.ok()) status = file_system_.SyncDir(data_dir_->member());
-  if (!status.ok()) return status;
+  if (absl::Status moved = kept_data_->SetAsideDamaged(boot_); !moved.ok()) return moved;
   auto log = storage::LogStore::Create(&file_system_, data_dir_->wal(),
                                        {plan.identity.cluster_id, plan.identity.self.value},
                                        {raft::EntryId{}, plan.conf_state}, LogOptions());
   if (!log.ok()) return log.status();
-  boot_.mutable_repair()->set_keeps_damaged(boot_.cluster_id() != plan.identity.cluster_id);
+  boot_.mutable_repair()->set_keeps_damaged(true);
   boot_.set_cluster_id(plan.identity.cluster_id);
   boot_.set_member_id(plan.identity.self.value);
   boot_.set_epoch(0);
   boot_.set_applied_index(0);
+  boot_.clear_history();
   boot_.mutable_repair()->set_replaced(true);
   boot_.mutable_members()->Assign(plan.members.begin(), plan.members.end());
   boot_.mutable_founders()->Assign(plan.founders.begin(), plan.founders.end());
@@ -214,13 +186,17 @@ void Node::MakeStateWatch() {
 
 // This member has caught up and votes again.
 absl::Status Node::ConcludeRepair() {
+  // First, as nobody would look for it later.
+  if (in_repair_) {
+    absl::Status removed = kept_data_->RemoveRedundant(store_->View()->history());
+    if (!removed.ok()) return removed;
+  }
+  kept_data_->Report();
   const std::lock_guard lock(boot_mutex_);
+  // A repair that the record speaks of by now has only just begun.
+  if (starts_over_) return absl::AbortedError("this member is about to restart");
   if (!boot_.has_repair()) return absl::OkStatus();
   spdlog::info("quarantine is over: this member has all that the cluster has");
-  // First, as nobody would look for it later.
-  if (!boot_.repair().keeps_damaged()) {
-    if (absl::Status kept = file_system_.RemoveTree(data_dir_->damaged()); !kept.ok()) return kept;
-  }
   boot_.clear_repair();
   in_repair_ = false;
   return WriteBootRecord(&file_system_, data_dir_->member(), boot_);

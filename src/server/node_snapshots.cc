@@ -7,6 +7,7 @@
 
 #include "fmt/format.h"
 #include "src/server/node.h"
+#include "src/server/restore/stored_history.h"
 
 namespace stele::server {
 
@@ -57,6 +58,15 @@ void Node::MakeSnapshotPeers() {
     raft_loop_->Post(PeerInput{std::move(messages)});
   };
   outputs.clean_up = [this] { store_->RemoveObsolete(); };
+  // A leader that runs release 0.1.0 does not introduce its history when it connects.
+  outputs.check = [this](raft::NodeId sender, const std::string& dir) {
+    const absl::StatusOr<stelepb::History> history = ReadStoredHistory(dir);
+    if (!history.ok()) return history.status();
+    if (!history_guard_->Check(*history, {.peer = sender}).ok()) {
+      StopWith(ConflictError(history_guard_->Describe()));
+    }
+    return absl::OkStatus();
+  };
   outputs.record = [this](raft::NodeId peer) {
     return transport_->RecordSnapshot(peer, &PeerMeter::snapshots_received, &clock_);
   };

@@ -34,8 +34,8 @@ target_precompile_headers(stele_decoders PRIVATE
   <functional> <map> <memory> <string> <vector> <absl/status/statusor.h> <absl/strings/str_cat.h>
   <absl/time/time.h> <proto/command.pb.h> <proto/peer.pb.h>)
 
-foreach(part gateway front options_parser cli client server requests restore member_files log etcd_data backup store
-             engine_mem sim_file_system crc32c file_system raft tls meters room_thread listed_urls socket_address proto)
+foreach(part gateway front options_parser cli client server requests restore member_store member_files log etcd_data backup
+             store engine_mem sim_file_system crc32c file_system raft tls meters room_thread listed_urls socket_address proto)
   list(APPEND ready ${release}/lib/libstele_${part}.a)
 endforeach()
 target_link_libraries(stele_decoders PUBLIC

@@ -5,6 +5,7 @@ add_subdirectory(tls)
 stele_test(stele_server_test
   SOURCES
     admission_test.cc audit_log_test.cc audited_call_test.cc auto_compaction_test.cc boot_record_test.cc codec_test.cc
+    history_conflict_test.cc
     key_intervals_test.cc large_answers_test.cc lease_deadlines_test.cc lease_keeper_test.cc log_pace_test.cc
     membership/join_plan_test.cc membership/member_rules_test.cc meters_test.cc method_table_test.cc open_files_test.cc
     parse_request_test.cc peer_gate_test.cc proposals_test.cc queue_keys_test.cc quota_test.cc reads_test.cc

@@ -115,14 +115,35 @@ TEST(AdmissionTest, AStartThatTheDirectoryDoesNotKnowIsDamage) {
   EXPECT_EQ(admission.Judge(kLater), Verdict::kDamaged);
 }
 
-// Both began with the same backup, and so have the same cluster id, at different times.
+// Whether this member must exit because of it is decided in history_conflict.h.
 TEST(AdmissionTest, WhoeverLivesAnotherHistoryIsAStranger) {
   const Admission::Self self{kSelf, 3, {{40}, {2}}, /*history_id=*/7};
   Admission admission(self, {raft::Index{30}, {kSelf, kSecond, kThird}}, kStart, kPatience);
+  admission.OnAnswer(kThird, {.known_epoch = 5,
+                              .acked_index = 90,
+                              .config = {raft::Index{90}, {kThird}},
+                              .removed = true,
+                              .history_id = 8,
+                              .knows_leader = true,
+                              .diverged = true});
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kWait) << "neither a vote nor a cause for a repair";
+  EXPECT_EQ(admission.config().voters.size(), 3U);
   admission.OnAnswer(kSecond, {.history_id = 0});
   EXPECT_EQ(admission.Judge(kLater), Verdict::kAdmitted) << "it has none yet";
-  admission.OnAnswer(kThird, {.known_epoch = 5, .history_id = 8});
-  EXPECT_EQ(admission.Judge(kLater), Verdict::kForeign);
+}
+
+TEST(AdmissionTest, AMemberThatBootstrappedAloneRejoinsOnlyAClusterWithALeader) {
+  const Admission::Self self{kSelf, 2, {{9}, {1}}, 7, false, /*bootstrapped_alone=*/true};
+  Admission admission(self, {raft::Index{0}, {kSelf}}, kStart, kPatience);
+  Admission::Answer answer{.config = {raft::Index{5}, {kSelf, kSecond, kThird}}, .diverged = true};
+  admission.OnAnswer(kSecond, answer);
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kWait);
+  admission.OnNoAnswer(kSecond);
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kAdmitted);
+  answer.knows_leader = true;
+  admission.OnAnswer(kSecond, answer);
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kDamaged);
+  EXPECT_EQ(admission.config().voters.size(), 3U) << "they are asked for the repair";
 }
 
 TEST(AdmissionTest, ANewlyRestoredMemberJoinsNoLifeInWhichItHasBeen) {

@@ -1,5 +1,6 @@
 // A data directory gets new content (data_dir.h): at every disk operation of that the machine
 // crashes, and the next start finds the former content or the new one, whole.
+#include <set>
 #include <span>
 #include <string>
 
@@ -59,6 +60,12 @@ void CheckStart(SimFileSystem* fs, bool restores, bool renewed) {
   const std::string mark = fs->ReadAll((*data_dir)->member() + "/mark").value_or("none");
   EXPECT_TRUE(mark == "new" || (!renewed && mark == (restores ? "none" : "old"))) << mark;
   EXPECT_FALSE(fs->Exists((*data_dir)->restoring()));
+  if (restores) return;
+  std::set<std::string> kept{mark};
+  for (const std::string& dir : (*data_dir)->SetAsideDirs()) {
+    kept.insert(fs->ReadAll(dir + "/mark").value_or("none"));
+  }
+  EXPECT_TRUE(kept.contains("old") && kept.contains("older")) << "a renewal removes no data";
 }
 
 void Sweep(bool restores) {

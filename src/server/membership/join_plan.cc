@@ -86,6 +86,7 @@ absl::StatusOr<JoinPlan> PlanJoinOf(const stelepb::MemberList& cluster, raft::No
     plan.founders.push_back(founder);
   }
   plan.id_salt = cluster.id_salt();
+  plan.history = cluster.history();
   plan.members.assign(cluster.members().begin(), cluster.members().end());
   return plan;
 }

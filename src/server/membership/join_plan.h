@@ -24,6 +24,7 @@ struct JoinPlan {
   std::vector<stelepb::MemberRecord> members;   // all as they are now
   // Its log held promises: a member that has lost them must not speak under the same id.
   bool has_started = false;
+  stelepb::History history;  // committed, as of the list of members
 };
 
 // Whether it is to be found at exactly these, in any order.

@@ -265,6 +265,12 @@ void AddOwn(const MetricValues& values, Families* families) {
   families->Sample(static_cast<double>(values.corrupt_alarms), {{"alarm", "CORRUPT"}});
   families->Gauge("stele_quarantine", "Whether this member repairs itself.",
                   values.in_repair ? 1 : 0);
+  families->Gauge("stele_history_conflicts",
+                  "Members that were refused because they have another history.",
+                  static_cast<double>(values.history_conflicts));
+  families->Gauge("stele_set_aside_directories",
+                  "Directories of replaced data that are kept until the operator removes them.",
+                  static_cast<double>(values.set_aside_directories));
   families->Counter("stele_state_checks_agreed_total",
                     "Checks in which this member's state was the majority's.",
                     values.state_checks_agreed);

@@ -85,6 +85,8 @@ struct MetricValues {
   std::uint64_t apply_inbox = 0;
   std::uint64_t disk_level = 0;
   bool in_repair = false;
+  std::uint64_t history_conflicts = 0;
+  std::uint64_t set_aside_directories = 0;
   std::uint64_t space_alarms = 0;
   std::uint64_t corrupt_alarms = 0;
   std::uint64_t state_checks_agreed = 0;

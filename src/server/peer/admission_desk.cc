@@ -27,6 +27,7 @@ void AdmissionDesk::Answer(const stelepb::AdmissionQuestion& question, Done done
   }
   answer.set_removed(std::ranges::binary_search(view->RemovedMembers(), question.member_id()));
   answer.set_history_id(history_id);
+  *answer.mutable_history() = view->history();
   answer.set_applied_index(view->applied_index().value);
   answer.mutable_members()->Assign(members.begin(), members.end());
   auto shared = std::make_shared<Done>(std::move(done));

@@ -15,7 +15,7 @@ struct PeerIdentity {
   raft::NodeId self;
 };
 
-// Whether members with these history ids live different lives of one backup; 0: unknown.
+// Whether members with these history ids have different histories; 0: unknown.
 inline bool LiveApart(std::uint64_t one, std::uint64_t other) {
   return one != 0 && other != 0 && one != other;
 }

@@ -92,7 +92,7 @@ void PeerLink::Ask(const std::string& path, std::string request, absl::Duration 
 std::shared_ptr<GrpcClientStream> PeerLink::Open(const std::string& path,
                                                  GrpcClientStream::Events* events) {
   if (connection_ == nullptr || !connection_->connected()) return nullptr;
-  return connection_->Open(path, Metadata(), absl::InfiniteDuration(), events);
+  return connection_->Open(path, StreamMetadata(), absl::InfiniteDuration(), events);
 }
 
 void PeerLink::MakeConnection() {
@@ -105,8 +105,9 @@ void PeerLink::MakeConnection() {
 }
 
 void PeerLink::OnConnected() {
-  exchange_ = connection_->Open("/stelepb.Peer/Exchange", Metadata(), absl::InfiniteDuration(),
-                                static_cast<GrpcClientStream::Events*>(this));
+  exchange_ =
+      connection_->Open("/stelepb.Peer/Exchange", StreamMetadata(), absl::InfiniteDuration(),
+                        static_cast<GrpcClientStream::Events*>(this));
   if (exchange_ == nullptr) return RetryLater(absl::UnavailableError("the member is going away"));
   meter_->connected = true;
   // Who does not want this member says so at once, each time.
@@ -149,6 +150,12 @@ GrpcClientConnection::Metadata PeerLink::Metadata() const {
           {"stele-from", fmt::format("{:x}", identity_.self.value)},
           {"stele-to", fmt::format("{:x}", address_.id.value)},
           {"stele-peer-urls", around_->own_urls()}};
+}
+
+GrpcClientConnection::Metadata PeerLink::StreamMetadata() const {
+  GrpcClientConnection::Metadata metadata = Metadata();
+  metadata.emplace_back("stele-history", around_->introduction());
+  return metadata;
 }
 
 }  // namespace stele::server

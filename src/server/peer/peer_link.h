@@ -45,6 +45,7 @@ class PeerLink final : public GrpcClientConnection::Owner, public GrpcClientStre
     const PeerDialer* dialer;
     // This member's own peer URLs, for members that do not know them yet.
     std::function<std::string()> own_urls;
+    std::function<std::string()> introduction;  // see HistoryGuard
   };
 
   // `around` outlives the link.
@@ -75,6 +76,7 @@ class PeerLink final : public GrpcClientConnection::Owner, public GrpcClientStre
   void MakeConnection();
   void RetryLater(const absl::Status& reason);
   GrpcClientConnection::Metadata Metadata() const;
+  GrpcClientConnection::Metadata StreamMetadata() const;
 
   EventLoop* const loop_;
   const PeerIdentity identity_;

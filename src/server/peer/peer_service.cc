@@ -54,16 +54,23 @@ std::vector<std::string> AnnouncedUrls(const Call& call) {
 
 absl::Status Admit(const PeerIdentity& identity, const PeerServiceOutputs& outputs, PeerGate* gate,
                    const std::shared_ptr<Call>& call) {
-  if (absl::Status status = CheckCluster(identity, *call); !status.ok()) return status;
+  absl::Status cluster = CheckCluster(identity, *call);
   const std::optional<raft::NodeId> sender = Sender(*call);
-  if (!sender) return absl::InvalidArgumentError("the caller does not say who it is");
-  if (absl::Status status = gate->Admit(*sender, call); !status.ok()) return status;
+  if (!sender) {
+    return cluster.ok() ? absl::InvalidArgumentError("the caller does not say who it is") : cluster;
+  }
+  std::vector<std::string> urls = AnnouncedUrls(*call);
+  // Before the gate: a removal in this history says nothing about the data of another one.
+  absl::Status history = outputs.check_history(
+      {*sender, urls, cluster.ok(), call->Metadata("stele-history").value_or("")});
+  if (!cluster.ok()) return cluster;
+  if (history.ok()) {
+    if (absl::Status status = gate->Admit(*sender, call); !status.ok()) return status;
+  }
   // Also of who means somebody else with these URLs: this member may have lost its data, and not
   // know of anybody.
-  std::vector<std::string> urls = AnnouncedUrls(*call);
   if (!urls.empty()) outputs.announced({*sender, std::move(urls)});
-  if (absl::Status status = CheckAddressee(identity, *call); !status.ok()) return status;
-  return absl::OkStatus();
+  return history.ok() ? CheckAddressee(identity, *call) : history;
 }
 
 // Frames of one other member, until either side goes.
@@ -80,9 +87,7 @@ class ExchangeStream final : public CallHandler {
       return Refuse("a frame that is not for this member");
     }
     if (outputs_->is_foreign(frame.history_id())) {  // its sender logs it, once
-      return call_->Finish(absl::FailedPreconditionError(
-          "it was restored from the same backup at another time: remove the data of those members "
-          "that are not wanted"));
+      return call_->Finish(OtherHistoryError());
     }
     std::vector<raft::Message> messages;
     messages.reserve(static_cast<std::size_t>(frame.messages_size()));
@@ -195,6 +200,7 @@ void AnswerList(const PeerIdentity& identity, const std::string& id_salt, Reader
     const std::vector<stelepb::MemberRecord> founders = (*view)->Founders();
     *list.mutable_founders() = {founders.begin(), founders.end()};
     list.set_id_salt(id_salt);
+    *list.mutable_history() = (*view)->history();
     call->Reply(list.SerializeAsString());
   };
   if (question.serializable()) return answer(reader->Serializable());

@@ -13,6 +13,7 @@
 #include "src/server/api/ports.h"
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/peer/admission_desk.h"
+#include "src/server/peer/history_guard.h"
 #include "src/server/peer/identity.h"
 #include "src/server/peer/peer_gate.h"
 #include "src/server/peer/snapshot_receiver.h"
@@ -23,7 +24,9 @@ namespace stele::server {
 struct PeerServiceOutputs {
   std::function<void(std::vector<raft::Message>)> messages;
   std::function<void(raft::NodeId from, std::size_t bytes)> received;  // a frame
-  // Whether members of this history live another life than this one. Any thread.
+  // Refuses a caller that has another history. Any thread.
+  std::function<absl::Status(HistoryGuard::Caller)> check_history;
+  // Whether a frame with this history id is of another history. Any thread.
   std::function<bool(std::uint64_t history_id)> is_foreign;
   // A member called and said where it can be reached.
   std::function<void(PeerAddress)> announced;

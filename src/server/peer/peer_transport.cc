@@ -45,7 +45,7 @@ PeerTransport::PeerTransport(EventLoop* loop, const PeerIdentity& identity,
       identity_(identity),
       outputs_(std::move(outputs)),
       link_surroundings_{outputs_.unreachable, outputs_.removed, dialer,
-                         [this] { return own_urls_; }} {}
+                         [this] { return own_urls_; }, outputs_.introduction} {}
 
 void PeerTransport::Follow(std::vector<PeerAddress> members, std::vector<std::uint64_t> removed,
                            std::string own_urls) {
@@ -261,13 +261,15 @@ void PeerTransport::AskAdmission(
                 for (PeerAddress& other : OthersOf(members, identity_.self)) {
                   if (!links_.contains(other.id)) Announce(std::move(other));
                 }
+                reply.mutable_history()->set_id(reply.history_id());  // all that 0.1.0 sends
                 answer(Admission::Answer{reply.known_epoch(),
                                          reply.acked_index(),
                                          {{reply.applied_index()}, VotersOf(members), members},
                                          reply.removed(),
                                          reply.history_id(),
                                          {{reply.last_index()}, {reply.last_term()}},
-                                         reply.knows_leader()});
+                                         reply.knows_leader(),
+                                         reply.history()});
               });
   });
   if (!posted) answer(absl::UnavailableError("shutting down"));

@@ -36,6 +36,8 @@ class PeerTransport final : public Transport, public LeaseForwarder {
     std::function<void(raft::NodeId)> snapshot_wanted;
     // Another member says that this one was removed from the cluster. Loop's thread.
     std::function<void()> removed;
+    // What to say of this member's history when a stream is opened. Loop's thread.
+    std::function<std::string()> introduction;
   };
 
   // `loop` and `dialer` outlive the transport.

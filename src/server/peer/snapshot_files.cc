@@ -24,8 +24,8 @@ absl::Status CheckNames(const stelepb::SnapshotHeader& header) {
 
 }  // namespace
 
-SnapshotFiles::SnapshotFiles(storage::FileSystem* fs, std::string store_dir)
-    : fs_(fs), store_dir_(std::move(store_dir)) {}
+SnapshotFiles::SnapshotFiles(storage::FileSystem* fs, std::string store_dir, Check check)
+    : fs_(fs), store_dir_(std::move(store_dir)), check_(std::move(check)) {}
 
 SnapshotFiles::~SnapshotFiles() {
   file_.reset();
@@ -87,6 +87,7 @@ absl::Status SnapshotFiles::CompleteIfAllAreThere() {
   const std::string target =
       fmt::format("{}/{}", store_dir_, SnapshotStoreName(raft::Index{header_.meta().index()}));
   absl::Status status = fs_->SyncDir(dir_);
+  if (status.ok() && check_) status = check_({header_.from()}, dir_);
   // One that is there is complete and holds the same state; it may even be in force already.
   if (status.ok()) {
     status = fs_->Exists(target) ? fs_->RemoveTree(dir_) : fs_->Rename(dir_, target);

@@ -5,11 +5,13 @@
 // One thread at a time; every call may wait for the disk.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
 #include "absl/status/status.h"
 #include "proto/peer.pb.h"
+#include "src/raft/types.h"
 #include "src/storage/file_system.h"
 #include "src/storage/synced_file.h"
 
@@ -17,8 +19,11 @@ namespace stele::server {
 
 class SnapshotFiles {
  public:
+  // Judges the complete store in `dir` before it gets its name.
+  using Check = std::function<absl::Status(raft::NodeId sender, const std::string& dir)>;
+
   // `store_dir`: where CurrentStore looks for stores.
-  SnapshotFiles(storage::FileSystem* fs, std::string store_dir);
+  SnapshotFiles(storage::FileSystem* fs, std::string store_dir, Check check = {});
   ~SnapshotFiles();  // removes what is not complete
   SnapshotFiles(const SnapshotFiles&) = delete;
   SnapshotFiles& operator=(const SnapshotFiles&) = delete;
@@ -39,6 +44,7 @@ class SnapshotFiles {
 
   storage::FileSystem* const fs_;
   const std::string store_dir_;
+  const Check check_;
   stelepb::SnapshotHeader header_;
   std::string dir_;  // empty before Begin
   int file_number_ = 0;

@@ -21,7 +21,7 @@ constexpr int kChunksWaitingMax = 64;
 struct Reception {
   Reception(SnapshotReceiver* receiver_in, std::shared_ptr<Call> call_in)
       : receiver(receiver_in), current(receiver->current_), call(std::move(call_in)) {
-    files.emplace(receiver->fs_, receiver->store_dir_);
+    files.emplace(receiver->fs_, receiver->store_dir_, receiver->outputs_.check);
   }
 
   ~Reception() {

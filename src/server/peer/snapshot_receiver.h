@@ -12,6 +12,7 @@
 #include "src/raft/message.h"
 #include "src/server/api/call.h"
 #include "src/server/peer/identity.h"
+#include "src/server/peer/snapshot_files.h"
 #include "src/server/peer/transfer_meter.h"
 #include "src/server/task_pump.h"
 #include "src/storage/file_system.h"
@@ -27,6 +28,7 @@ class SnapshotReceiver {
     std::function<void(raft::Message)> received;
     // Before a transfer begins: removes stores that earlier ones left and nobody needs.
     std::function<void()> clean_up;
+    SnapshotFiles::Check check;
     std::function<std::unique_ptr<TransferRecord>(raft::NodeId)> record;
   };
 

@@ -56,16 +56,17 @@ std::string NewStoreDir(const std::string& member_dir) {
   return member_dir + "/store/" + kFirstStoreName;
 }
 
+absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& member_dir) {
+  if (absl::Status synced = fs->SyncDir(NewStoreDir(member_dir)); !synced.ok()) return synced;
+  return storage::ReplaceFile(fs, member_dir + "/store", kStorePointerName,
+                              std::string(kFirstStoreName) + "\n");
+}
+
 absl::Status MakeNewMember(storage::FileSystem* fs, const std::string& member_dir,
                            const NewMember& member) {
-  const std::string store = member_dir + "/store";
   const absl::StatusOr<raft::EntryId> last = RewriteStore(NewStoreDir(member_dir), member);
   if (!last.ok()) return last.status();
-  absl::Status status = fs->SyncDir(NewStoreDir(member_dir));
-  if (status.ok()) {
-    status =
-        storage::ReplaceFile(fs, store, kStorePointerName, std::string(kFirstStoreName) + "\n");
-  }
+  absl::Status status = PutNewStoreInForce(fs, member_dir);
   if (!status.ok()) return status;
   const absl::StatusOr<storage::LogEnd> log_end = MakeLog(fs, member_dir + "/wal", member, *last);
   if (!log_end.ok()) return log_end.status();

@@ -19,6 +19,8 @@ struct NewMember {
 
 // Where the store's files have to be before.
 std::string NewStoreDir(const std::string& member_dir);
+// Writes the CURRENT that names that store, which is complete.
+absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& member_dir);
 
 // Makes the rest of `member_dir` (data_dir.h) around the store in NewStoreDir(member_dir), which is
 // changed: log, boot record, pointer. Durable when this returns, but for the directory's own name.

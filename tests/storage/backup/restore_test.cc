@@ -172,6 +172,7 @@ TEST_F(RestoreTest, ARenewalThatACrashInterruptedIsFinished) {
   ASSERT_TRUE(DataDir::Open(&fs_, dir).ok());
   EXPECT_TRUE(fs_.Exists(dir + "/former/mark"));
   EXPECT_FALSE(fs_.Exists(dir + "/former/older"));
+  EXPECT_TRUE(fs_.Exists(dir + "/former-1/older"));
   EXPECT_TRUE(fs_.Exists(dir + "/member/boot"));
   EXPECT_FALSE(fs_.Exists(dir + "/member/mark"));
 }

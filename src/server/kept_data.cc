@@ -1,0 +1,114 @@
+#include "src/server/kept_data.h"
+
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "spdlog/spdlog.h"
+#include "src/server/boot_record.h"
+#include "src/server/disk_space.h"
+#include "src/server/restore/new_member.h"
+#include "src/server/restore/stored_history.h"
+#include "src/server/set_aside.h"
+#include "src/storage/history/history.h"
+
+namespace stele::server {
+namespace {
+
+// Of a directory that is not complete yet.
+constexpr char kPartSuffix[] = ".part";
+
+std::uint64_t BytesIn(const std::vector<std::string>& dirs) {
+  std::uint64_t bytes = 0;
+  for (const std::string& dir : dirs) {
+    std::error_code error;
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(dir, error)) {
+      std::error_code gone;
+      if (entry.is_regular_file(gone)) bytes += entry.file_size(gone);
+    }
+  }
+  return bytes;
+}
+
+}  // namespace
+
+absl::Status KeptData::SetAsideDamaged(const stelepb::BootRecord& boot) {
+  const std::string part = data_dir_->damaged() + kPartSuffix;
+  if (!fs_->Exists(part) && !fs_->Exists(data_dir_->wal()) && !fs_->Exists(data_dir_->store())) {
+    return absl::OkStatus();
+  }
+  absl::Status status = fs_->CreateDir(part);
+  if (status.ok()) status = fs_->SyncDir(data_dir_->member());
+  for (const std::string& dir : {data_dir_->wal(), data_dir_->store()}) {
+    if (status.ok() && fs_->Exists(dir)) {
+      status = fs_->Rename(dir, part + dir.substr(dir.rfind('/')));
+    }
+  }
+  if (status.ok()) status = WriteBootRecord(fs_, part, boot);  // also syncs `part`
+  return status.ok() ? SetAside(fs_, part, data_dir_->damaged()) : status;
+}
+
+absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* next) {
+  const absl::StatusOr<stelepb::History> before = storage::ReadHistory(*former->Snapshot());
+  const absl::StatusOr<stelepb::History> after = storage::ReadHistory(*next->Snapshot());
+  if (!before.ok()) return before.status();
+  if (!after.ok()) return after.status();
+  if (storage::Holds(*after, *before)) return absl::OkStatus();
+  // An earlier attempt can only have left a checkpoint of the store that is still in force.
+  const std::string part = data_dir_->replaced() + kPartSuffix;
+  absl::Status status = fs_->RemoveTree(part);
+  if (status.ok()) status = fs_->CreateDir(part);
+  if (status.ok()) status = fs_->CreateDir(part + "/store");
+  if (status.ok()) status = former->Checkpoint(NewStoreDir(part));
+  if (status.ok()) status = PutNewStoreInForce(fs_, part);
+  if (status.ok()) status = fs_->SyncDir(part);
+  if (status.ok()) status = SetAside(fs_, part, data_dir_->replaced());
+  if (!status.ok()) return status;
+  spdlog::warn(
+      "the leader's snapshot at revision {} cannot be shown to hold all of this member's store at "
+      "revision {}, which is set aside",
+      after->revision(), before->revision());
+  Report();
+  return absl::OkStatus();
+}
+
+absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
+  for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
+    if (!ClusterHoldsAllOf(fs_, dir, cluster)) continue;
+    spdlog::info("quarantine: removing the damaged data in {}: the cluster holds all of it", dir);
+    if (absl::Status removed = fs_->RemoveTree(dir); !removed.ok()) return removed;
+  }
+  return absl::OkStatus();
+}
+
+// The snapshot may need as much space as the damaged store, and so may a second one beside it.
+absl::Status KeptData::MakeRoom(const stelepb::History& cluster) {
+  const auto is_short = [this] {
+    const absl::StatusOr<DiskSize> disk = MeasureDisk(data_dir_->member());
+    return disk.ok() && disk->available < 2 * BytesIn(ListSetAside(fs_, data_dir_->damaged()));
+  };
+  if (!is_short()) return absl::OkStatus();
+  absl::Status status = RemoveRedundant(cluster);
+  if (status.ok() && is_short()) {
+    spdlog::warn(
+        "quarantine: the disk may be too small for the repair, and {} may hold writes that the "
+        "cluster lacks: move it to another disk, or free other space",
+        data_dir_->damaged());
+  }
+  return status;
+}
+
+void KeptData::Report() {
+  const std::vector<std::string> dirs = data_dir_->SetAsideDirs();
+  count_ = dirs.size();
+  for (const std::string& dir : dirs) {
+    spdlog::warn(
+        "{} is set aside and may hold writes that the cluster lacks: save it with `stele snapshot "
+        "save --data-dir`, and remove it when you no longer need it",
+        dir);
+  }
+}
+
+}  // namespace stele::server
