@@ -6,7 +6,8 @@ stele_library(stele_cli
           completion.cc exit_status.cc flags.cc
           go_text.cc help.cc http_get.cc interrupt.cc json_message.cc kv_requests.cc load_check.cc
           mirror.cc password_prompt.cc printer.cc printer_auth.cc printer_fields.cc printer_json.cc printer_simple.cc
-          progress.cc rows.cc session.cc snapshot_download.cc txn_text.cc utf8.cc watch_runner.cc
+          progress.cc rows.cc session.cc snapshot_download.cc snapshot_file.cc snapshot_offline.cc
+          txn_text.cc utf8.cc watch_runner.cc
   LIBS stele_client stele_backup_state stele_listed_urls stele_restore nlohmann_json::nlohmann_json absl::cleanup absl::strings
        absl::str_format OpenSSL::SSL)
 

@@ -9,6 +9,7 @@
 #include "src/client/cli/kv_requests.h"
 #include "src/client/cli/progress.h"
 #include "src/client/cli/snapshot_download.h"
+#include "src/client/cli/snapshot_offline.h"
 #include "src/server/membership/listed_urls.h"
 #include "src/server/restore/restore_backup.h"
 #include "src/server/url.h"
@@ -18,10 +19,7 @@
 namespace stele::cli {
 namespace {
 
-absl::Status Save(Session& session, const Arguments& arguments) {
-  if (arguments.size() != 1) {
-    return Failure(kExitBadArguments, "snapshot save expects one argument");
-  }
+absl::Status SaveFromServer(Session& session, const std::string& path) {
   const std::vector<std::string>& endpoints = session.flags().endpoints;
   if (endpoints.size() != 1) {
     return Failure(kExitBadArguments,
@@ -30,11 +28,28 @@ absl::Status Save(Session& session, const Arguments& arguments) {
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
-  if (absl::Status saved = DownloadSnapshot(**client, arguments[0]); !saved.ok()) {
-    return absl::IsUnavailable(saved) ? CallFailure(session, saved) : saved;
-  }
-  Session::Write(absl::StrCat("Snapshot saved at ", arguments[0], "\n"));
-  return absl::OkStatus();
+  const absl::Status saved = DownloadSnapshot(**client, path);
+  return absl::IsUnavailable(saved) ? CallFailure(session, saved) : saved;
+}
+
+Runner PrepareSave(FlagSet& set) {
+  auto data_dir = std::make_shared<std::string>();
+  set.Add("data-dir", data_dir.get(),
+          "Save a stopped member, or a directory that was set aside, instead of asking a server");
+  return [data_dir, &set, flag = set.flags().size() - 1](Session& session,
+                                                         const Arguments& arguments) {
+    if (arguments.size() != 1) {
+      return Failure(kExitBadArguments, "snapshot save expects one argument");
+    }
+    // Saving whichever server answers would look like success.
+    if (set.flags()[flag].given && data_dir->empty()) {
+      return Failure(kExitBadArguments, "--data-dir is empty, perhaps a variable that is not set");
+    }
+    absl::Status saved = data_dir->empty() ? SaveFromServer(session, arguments[0])
+                                           : SaveDataDir(*data_dir, arguments[0]);
+    if (saved.ok()) Session::Write(absl::StrCat("Snapshot saved at ", arguments[0], "\n"));
+    return saved;
+  };
 }
 
 // The file behind a link, too.
@@ -165,8 +180,11 @@ std::vector<Command> SnapshotCommands() {
       {"snapshot save", "<file>", "Saves a backup of one member's store to a file",
        "  stele --endpoints=10.0.0.1:2379 snapshot save /backup/monday.snapshot\n"
        "  The file is complete and checked when it has its name; a stream that breaks off starts\n"
-       "  over. --command-timeout does not count.\n",
-       [](FlagSet&) -> Runner { return Save; }},
+       "  over. --command-timeout does not count.\n"
+       "  stele snapshot save --data-dir /var/lib/stele/default /backup/stopped.snapshot\n"
+       "  This needs no server, changes no data, and includes the entries that are only in the "
+       "WAL.\n",
+       PrepareSave},
       {"snapshot status", "<file>", "Checks a backup and says what is in it",
        "  stele snapshot status /backup/monday.snapshot -w table\n"
        "  HASH is what the server answered to Maintenance/Hash at that revision; TOTAL KEYS "

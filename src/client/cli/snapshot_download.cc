@@ -1,20 +1,17 @@
 #include "src/client/cli/snapshot_download.h"
 
 #include <cstdio>
-#include <filesystem>
 #include <memory>
 #include <optional>
-#include <system_error>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/go_text.h"
 #include "src/client/cli/progress.h"
+#include "src/client/cli/snapshot_file.h"
 #include "src/client/retry.h"
 #include "src/storage/backup/sha256.h"
-#include "src/storage/posix_file_system.h"
 #include "src/storage/synced_file.h"
 
 namespace stele::cli {
@@ -85,34 +82,11 @@ absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std:
                                          FormatByteSize(download.received()), ": ", reason));
 }
 
-absl::Status PutInPlace(storage::FileSystem* fs, const std::string& part, const std::string& path) {
-  if (absl::Status renamed = fs->Rename(part, path); !renamed.ok()) return renamed;
-  const std::string dir = std::filesystem::path(path).parent_path();
-  return fs->SyncDir(dir.empty() ? "." : dir);
-}
-
-}  // namespace
-
-absl::Status DownloadSnapshot(client::Client& client, const std::string& path) {
-  storage::PosixFileSystem fs;
-  // The file takes the place of what has its name, which must not be a device or a pipe.
-  std::error_code unknown;
-  const std::filesystem::file_status target = std::filesystem::status(path, unknown);
-  if (std::filesystem::exists(target) && !std::filesystem::is_regular_file(target)) {
-    return Failure(kExitBadArguments, absl::StrCat(path, " is no regular file: name another"));
-  }
-  const std::string part = path + ".part";
-  // Two at a time would write into each other's file, and one would give the other's its name.
-  const std::string lock_path = part + ".lock";
-  const auto lock = fs.Lock(lock_path);
-  if (absl::IsAborted(lock.status())) {
-    return Failure(kExitError, absl::StrCat("another snapshot is being saved to ", path));
-  }
-  if (!lock.ok()) return lock.status();
-  const absl::Cleanup unlock = [&] { fs.Remove(lock_path).IgnoreError(); };
+absl::Status AttemptWithRetries(client::Client& client, storage::FileSystem* fs,
+                                const std::string& part) {
   absl::Status status;
   for (int attempt = 1; attempt <= kAttemptsMax; ++attempt) {
-    status = Attempt(client, &fs, part);
+    status = Attempt(client, fs, part);
     // A server that was there is likely to come back.
     const bool may_help = absl::IsAborted(status) || (attempt > 1 && absl::IsUnavailable(status));
     if (!may_help) break;
@@ -120,9 +94,15 @@ absl::Status DownloadSnapshot(client::Client& client, const std::string& path) {
     std::fprintf(stderr, "%s; starting over\n", std::string(status.message()).c_str());
     absl::SleepFor(client::RetryPause(attempt));
   }
-  if (status.ok()) status = PutInPlace(&fs, part, path);
-  if (!status.ok() && fs.Exists(part)) fs.Remove(part).IgnoreError();
   return status;
+}
+
+}  // namespace
+
+absl::Status DownloadSnapshot(client::Client& client, const std::string& path) {
+  return WriteSnapshotFile(path, [&](storage::FileSystem* fs, const std::string& part) {
+    return AttemptWithRetries(client, fs, part);
+  });
 }
 
 }  // namespace stele::cli
