@@ -402,6 +402,54 @@ tests:
   - eval_time: 80m
     alertname: SteleQuarantine
     exp_alerts: []
+- name: SteleHistoryConflict, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_history_conflicts{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleHistoryConflict
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: critical
+      exp_annotations:
+        summary: a:2379 has refused a member that has another history
+- name: SteleHistoryConflict, without
+  interval: 1m
+  input_series:
+  - series: stele_history_conflicts{instance="a:2379",job="stele"}
+    values: '0x90'
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleHistoryConflict
+    exp_alerts: []
+- name: SteleDataSetAside, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_set_aside_directories{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleDataSetAside
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: a:2379 keeps replaced data that the cluster may lack
+- name: SteleDataSetAside, without
+  interval: 1m
+  input_series:
+  - series: stele_set_aside_directories{instance="a:2379",job="stele"}
+    values: '0x90'
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleDataSetAside
+    exp_alerts: []
 - name: SteleUnchecked, with its cause
   interval: 1m
   input_series:

@@ -121,6 +121,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found damage and repairs itself"
 
+      - alert: SteleHistoryConflict
+        expr: stele_history_conflicts > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has refused a member that has another history"
+
+      - alert: SteleDataSetAside
+        expr: stele_set_aside_directories > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps replaced data that the cluster may lack"
+
       - alert: SteleUnchecked
         expr: >-
           increase(stele_state_checks_agreed_total[1h]) == 0

@@ -75,6 +75,11 @@ stele_etcdctl_test(stele_hostile_clients_test hostile_clients_test.py)
 stele_etcdctl_test(stele_gateway_compare_test gateway_compare.py)
 stele_etcdctl_test(stele_service_manager_test service_manager_test.py)
 stele_etcdctl_test(stele_golden_data_test golden_data_test.py)
+stele_etcdctl_test(stele_history_conflict_test history_conflict_test.py)
+stele_etcdctl_test(stele_set_aside_test set_aside_test.py)
+set_tests_properties(stele_history_conflict_test stele_set_aside_test PROPERTIES TIMEOUT 400 COST 100)
+add_library(stele_exec_gate SHARED exec_gate.cc)
+set_target_properties(stele_exec_gate PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
 # The API through Python's gRPC, which is Debian's and not in other interpreters.
 function(stele_wire_test name script)

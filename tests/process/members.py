@@ -1,0 +1,177 @@
+"""Members that a test starts, stops and damages one by one. They are reached through the gateway."""
+
+import http.client
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+
+from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
+from gateway_client import GatewayClient, b64
+from metrics_page import scrape
+
+# The log is released early, so that a member that is behind gets a snapshot.
+EARLY_SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"]
+
+
+class Member:
+    def __init__(self, binary, root, name, flags):
+        self.binary = binary
+        self.name = name
+        self.flags = list(flags)
+        self.client_port, self.peer_port = free_ports(2)
+        self.address = f"127.0.0.1:{self.client_port}"
+        self.peer_url = f"http://127.0.0.1:{self.peer_port}"
+        self.data_dir = root / name
+        self.log_path = root / f"{name}.log"
+        self.log_start = 0
+        self.initial_cluster = f"{name}={self.peer_url}"
+        self.state = "new"
+        self.client = GatewayClient(self.address)
+        self.process = None
+
+    def start(self, *more_flags, environment=None):
+        command = [
+            self.binary, f"--name={self.name}", f"--data-dir={self.data_dir}",
+            f"--listen-client-urls=http://{self.address}",
+            f"--advertise-client-urls=http://{self.address}",
+            f"--listen-peer-urls={self.peer_url}",
+            f"--initial-advertise-peer-urls={self.peer_url}",
+            f"--initial-cluster={self.initial_cluster}", f"--initial-cluster-state={self.state}",
+            "--disk-reserve-bytes=0", *self.flags, *more_flags]
+        with open(self.log_path, "ab") as log:
+            self.log_start = log.tell()
+            self.process = subprocess.Popen(
+                command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                env={**os.environ, **(environment or {})}, preexec_fn=die_with_parent)
+
+    def end(self, signal_number=signal.SIGKILL):
+        if self.process is not None:
+            self.process.send_signal(signal_number)
+            self.process.wait(timeout=PATIENCE_S)
+
+    def stop(self):
+        self.end(signal.SIGTERM)
+
+    def wipe(self):
+        self.end()
+        shutil.rmtree(self.data_dir)
+
+    def log(self):
+        """What it wrote since its last start."""
+        return self.log_path.read_bytes()[self.log_start:].decode(errors="replace")
+
+    def wait_until(self, what, condition):
+        deadline = time.monotonic() + PATIENCE_S
+        while not condition():
+            assert time.monotonic() < deadline, f"{self.name}: never {what}\n{self.log()[-3000:]}"
+            time.sleep(0.02)
+
+    def wait_for_log(self, text):
+        self.wait_until(f"logged '{text}'", lambda: text in self.log())
+
+    def wait_for_exit(self):
+        self.wait_until("exited", lambda: self.process.poll() is not None)
+        return self.process.returncode
+
+    def try_call(self, path, **request):
+        """The response, or None if the call failed."""
+        try:
+            answer = self.client.post(f"/v3/{path}", request)
+        except (OSError, http.client.HTTPException):
+            return None
+        return answer.body if answer.status == 200 else None
+
+    def call(self, path, **request):
+        """Repeats the call until it succeeds."""
+        deadline = time.monotonic() + PATIENCE_S
+        while (response := self.try_call(path, **request)) is None:
+            assert self.process.poll() is None and time.monotonic() < deadline, \
+                f"{self.name}: {path} failed\n{self.log()[-3000:]}"
+            time.sleep(0.02)
+        return response
+
+    def fill(self, prefix, count, value="value"):
+        """Returns the revision after the last put."""
+        for i in range(count):
+            response = self.call("kv/put", key=b64(f"{prefix}/{i}"), value=b64(value))
+        return int(response["header"]["revision"])
+
+    def count(self, prefix):
+        response = self.call("kv/range", key=b64(f"{prefix}/"), range_end=b64(f"{prefix}0"),
+                             count_only=True)
+        return int(response.get("count", 0))
+
+    def leads(self):
+        status = self.call("maintenance/status")
+        return status.get("leader") == status["header"]["member_id"]
+
+    def metric(self, name):
+        return scrape(self.address).value(name)
+
+    def set_aside(self):
+        return sorted(path for pattern in ("member/damaged*", "member/replaced*", "former*")
+                      for path in self.data_dir.glob(pattern))
+
+
+def start_all(members):
+    for member in members:
+        member.start()
+    for member in members:
+        member.count("nothing")
+
+
+class MembersTest(unittest.TestCase):
+    """Ends all members and removes their data after each test."""
+
+    server = None  # the path of steled, beside which stele is
+
+    def setUp(self):
+        self.root = pathlib.Path(tempfile.mkdtemp(prefix="stele-members-"))
+        self.addCleanup(shutil.rmtree, self.root)
+        self.names = (f"m{i}" for i in range(1000))
+
+    def prepare(self, count, flags=(), binary=None):
+        """Members that will bootstrap one cluster."""
+        members = [Member(binary or self.server, self.root, next(self.names), flags)
+                   for _ in range(count)]
+        for member in members:
+            self.addCleanup(member.end)
+            member.initial_cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
+        return members
+
+    def bootstrap(self, count, flags=(), binary=None):
+        members = self.prepare(count, flags, binary)
+        start_all(members)
+        return members
+
+    def add(self, members, member=None):
+        """Adds a member, a new one by default, to the running `members` and starts it."""
+        member = member or self.prepare(1, members[0].flags)[0]
+        members[0].call("cluster/member/add", peerURLs=[member.peer_url])
+        member.initial_cluster = ",".join(f"{each.name}={each.peer_url}"
+                                          for each in [*members, member])
+        member.state = "existing"
+        start_all([member])
+        return member
+
+    def stele(self, *words):
+        return subprocess.run([pathlib.Path(self.server).parent / "stele", *map(str, words)],
+                              capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+
+    def recover(self, directory):
+        """A running member that was restored from an offline backup of `directory`."""
+        (member,) = self.prepare(1)
+        backup = self.root / f"{member.name}.snapshot"
+        for words in (["save", "--data-dir", directory, backup],
+                      ["restore", backup, f"--name={member.name}", f"--data-dir={member.data_dir}",
+                       f"--initial-cluster={member.initial_cluster}",
+                       f"--initial-advertise-peer-urls={member.peer_url}"]):
+            done = self.stele("snapshot", *words)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        member.start()
+        return member

@@ -1,0 +1,100 @@
+"""Three members of the last release are upgraded one at a time under writes.
+
+usage: upgrade_test.py --server STELED --release STELED_OF_THE_LAST_RELEASE [TEST...]
+"""
+
+import itertools
+import sys
+import threading
+import unittest
+
+from gateway_client import b64
+from members import EARLY_SNAPSHOTS, MembersTest, start_all
+
+RELEASE = None
+
+
+class Writers:
+    """One thread for each member puts new keys there, and notes those that were acknowledged."""
+
+    def __init__(self, members):
+        self.acknowledged = set()
+        self.done = threading.Event()
+        self.threads = [threading.Thread(target=self._write, args=[each]) for each in members]
+        for thread in self.threads:
+            thread.start()
+
+    def _write(self, member):
+        for number in itertools.count():
+            key = b64(f"old/{member.name}/{number}")
+            if member.try_call("kv/put", key=key, value=key) is not None:
+                self.acknowledged.add(key)
+            if self.done.wait(0.001):
+                return
+
+    def wait_for_more(self, member):
+        goal = len(self.acknowledged) + 500
+        member.wait_until("took writes", lambda: len(self.acknowledged) >= goal)
+
+    def stop(self):
+        self.done.set()
+        for thread in self.threads:
+            thread.join()
+
+
+class UpgradeTest(MembersTest):
+    def expect_all(self, member, keys):
+        response = member.call("kv/range", key=b64("old/"), range_end=b64("old0"))
+        self.assertEqual(keys - {kv["key"] for kv in response["kvs"] if kv["value"] == kv["key"]},
+                         set())
+
+    def upgrade(self, flags, leader_first):
+        members = self.bootstrap(3, flags, RELEASE)
+        members.sort(key=lambda member: member.leads() != leader_first)
+        writers = Writers(members)
+        self.addCleanup(writers.stop)
+        for member in members:
+            writers.wait_for_more(member)
+            member.stop()
+            writers.wait_for_more(member)
+            member.binary = self.server
+            start_all([member])
+        writers.wait_for_more(members[0])
+        writers.stop()
+        for member in members:
+            self.expect_all(member, writers.acknowledged)
+            self.assertNotRegex(member.log_path.read_text(), "quarantine|history conflict")
+        print(f"{len(writers.acknowledged)} writes acknowledged, 0 lost; set aside: "
+              f"{sum(len(member.set_aside()) for member in members)}")
+        self.expect_protection(members, writers.acknowledged, self.server)
+
+    def expect_protection(self, members, keys, binary_of_the_wiped):
+        *wiped, late = members
+        late.end()
+        for member in wiped:
+            member.wipe()
+            member.binary = binary_of_the_wiped
+        start_all(wiped)
+        wiped[0].fill("new", 100)
+        late.binary = self.server
+        late.start()
+        self.assertEqual(late.wait_for_exit(), 1)
+        self.assertIn("history conflict", late.log().splitlines()[-1])
+        self.expect_all(self.recover(late.data_dir), keys)
+
+    def test_the_leader_first(self):
+        self.upgrade([], leader_first=True)
+
+    def test_the_leader_last_and_with_snapshots(self):
+        self.upgrade(EARLY_SNAPSHOTS, leader_first=False)
+
+    def test_the_first_upgraded_member_is_protected_from_the_others(self):
+        members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
+        key = b64("old/key")
+        members[-1].call("kv/put", key=key, value=key)
+        self.expect_protection(members, {key}, RELEASE)
+
+
+if __name__ == "__main__":
+    MembersTest.server, RELEASE = sys.argv[2], sys.argv[4]
+    unittest.main(argv=[sys.argv[0], *sys.argv[5:]])
