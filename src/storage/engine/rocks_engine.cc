@@ -21,6 +21,7 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
 #include "src/raft/check.h"
+#include "src/storage/engine/manifest_guard.h"
 #include "src/storage/engine/space_reclaimer.h"
 #include "src/storage/engine/table_files.h"
 #include "src/storage/file_system.h"
@@ -379,7 +380,7 @@ class BackgroundListener : public rocksdb::EventListener {
     if (error->IsShutdownInProgress()) return;
     // Its inputs are still there, and RocksDB tries again every second. As an error of the whole
     // store it would end the next flush, although that has room.
-    if (error->IsNoSpace() && reason == rocksdb::BackgroundErrorReason::kCompaction) {
+    if (IsNoSpaceForTable(*error) && reason == rocksdb::BackgroundErrorReason::kCompaction) {
       *error = rocksdb::Status::OK();
       if (lacks_room_) lacks_room_();
       return;
@@ -425,7 +426,7 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& dir,
     db_options.info_log = std::make_shared<SilentLogger>();
     status = rocksdb::DB::OpenForReadOnly(db_options, dir, families, &opened, &db);
   } else {
-    db_options.env = TableFileEnv();
+    db_options.env = ManifestGuardEnv();
     status = rocksdb::DB::Open(db_options, dir, families, &opened, &db);
   }
   if (!status.ok()) {

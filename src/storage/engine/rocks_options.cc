@@ -91,6 +91,9 @@ rocksdb::DBOptions MakeDbOptions(const RocksEngineOptions& options) {
   db.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory();
   db.max_background_jobs = std::max(2, options.background_threads_max);
   db.max_subcompactions = 1;
+  // Every checkpoint copies the MANIFEST. Below the 4 MiB that RocksDB reserves for it, appending
+  // needs no more space.
+  db.max_manifest_file_size = std::uint64_t{3} << 20;
   db.bytes_per_sync = std::uint64_t{1} << 20;
   db.strict_bytes_per_sync = true;
   db.max_open_files = options.open_files_max;

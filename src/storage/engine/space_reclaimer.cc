@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "rocksdb/options.h"
 #include "rocksdb/table_properties.h"
+#include "src/storage/engine/manifest_guard.h"
 #include "src/storage/engine/table_files.h"
 #include "src/storage/posix_file_system.h"
 
@@ -162,11 +163,11 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
       absl::SleepFor(absl::Milliseconds(50));
       continue;
     }
-    if (status.IsNoSpace() && ++refused < kRefusedMax && stuck.empty()) {
+    if (IsNoSpaceForTable(status) && ++refused < kRefusedMax && stuck.empty()) {
       AwaitRoom();
       continue;
     }
-    if (!status.ok() && !status.IsNoSpace()) return status;
+    if (!status.ok() && !IsNoSpaceForTable(status)) return status;
     if (!status.ok()) {
       result = status;
       stuck.insert(piece.files.begin(), piece.files.end());
