@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 #include <mutex>
+#include <optional>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -64,6 +66,7 @@ bool ApplyLoop::RunOnce() {
   FulfilFlushWishes();
   if (worked) ReleaseLogIfDue();
   if (compacting_ && clock_->Now() >= compact_at_) Compact();
+  if (counting_keys_ && clock_->Now() >= count_keys_at_) CountKeys();
   stats_are_old_ |= worked;
   RefreshStatsIfDue();
   return worked;
@@ -117,6 +120,7 @@ absl::Duration ApplyLoop::IdleTime() {
   const absl::Duration now = clock_->Now();
   absl::Duration wake_at = absl::InfiniteDuration();
   if (compacting_) wake_at = compact_at_;
+  if (counting_keys_) wake_at = std::min(wake_at, count_keys_at_);
   if (!flush_wishes_.empty()) wake_at = std::min(wake_at, now + kFlushCheckInterval);
   if (stats_are_old_) wake_at = std::min(wake_at, stats_taken_at_ + kStatsInterval);
   return std::max(absl::ZeroDuration(), wake_at - now);
@@ -131,18 +135,27 @@ void ApplyLoop::MakeSnapshotNow(const std::string& dir, SnapshotDone done) {
 }
 
 void ApplyLoop::ApplyPending() {
-  if (pending_.empty()) return;
+  while (!pending_.empty() && ApplyBatch()) {
+  }
+}
+
+bool ApplyLoop::ApplyBatch() {
   storage::ApplyOutput output;
   times_.began = clock_->Now();
-  absl::Status status = store_->state_machine().Apply(pending_, &output);
-  if (!status.ok()) return outputs_.fail_stop(status);
+  absl::Status status = store_->state_machine().ApplyPrefix(pending_, &output);
+  if (status.ok() && output.spilled) status = store_->engine().StartFlush();
+  if (!status.ok()) {
+    outputs_.fail_stop(status);
+    return false;
+  }
   times_.applied = clock_->Now();
-  Count(pending_.size(), times_.applied - times_.began, output);
+  const std::size_t applied = output.applied_index.value - pending_.front().id.index.value + 1;
+  Count(applied, times_.applied - times_.began, output);
   std::uint64_t bytes = 0;
-  for (const raft::Entry& entry : pending_) bytes += entry.data.size();
+  for (const raft::Entry& entry : std::span(pending_).first(applied)) bytes += entry.data.size();
   bytes_since_check_ += bytes;
   store_bytes_ += bytes;
-  pending_.clear();
+  pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(applied));
   applied_index_.store(output.applied_index.value, std::memory_order_relaxed);
   for (const storage::CommandResult& result : output.results) {
     if (std::holds_alternative<etcdserverpb::CompactionResponse>(result.response)) {
@@ -156,6 +169,21 @@ void ApplyLoop::ApplyPending() {
   if (soon) bytes_since_told_ = 0;
   outputs_.applied(output.applied_index, soon);
   outputs_.resolve(std::move(results));
+  return true;
+}
+
+// Like compaction, it pauses after each step for as long as the step took.
+void ApplyLoop::CountKeys() {
+  const absl::Duration began = clock_->Now();
+  const absl::StatusOr<bool> more = store_->state_machine().CountKeysStep();
+  counting_keys_ = more.ok() && *more;
+  if (!more.ok()) return outputs_.fail_stop(more.status());
+  const absl::Duration now = clock_->Now();
+  count_keys_at_ = now + (now - began);
+  if (const std::optional<std::uint64_t> keys = store_->state_machine().View()->key_count()) {
+    const std::lock_guard lock(stats_mutex_);
+    stats_.keys_estimate = *keys;
+  }
 }
 
 void ApplyLoop::Count(std::size_t entries, absl::Duration took,
@@ -201,6 +229,7 @@ void ApplyLoop::Install(const raft::SnapshotMeta& meta) {
   STELE_CHECK(store_->state_machine().applied_term() == meta.last.term);
   applied_index_.store(meta.last.index.value, std::memory_order_relaxed);
   BeginCompaction();
+  counting_keys_ = true;
   outputs_.store_replaced();
   outputs_.applied(meta.last.index, /*soon=*/true);
 }
@@ -271,7 +300,8 @@ void ApplyLoop::RefreshStatsIfDue() {
 void ApplyLoop::TakeStats() {
   stats_taken_at_ = clock_->Now();
   stats_are_old_ = false;
-  const storage::EngineStats stats = store_->engine().Stats();
+  storage::EngineStats stats = store_->engine().Stats();
+  stats.keys_estimate = store_->state_machine().View()->key_count().value_or(stats.keys_estimate);
   store_bytes_ = stats.bytes_on_disk + stats.memtable_bytes;
   const std::lock_guard lock(stats_mutex_);
   stats_ = stats;

@@ -131,6 +131,9 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   void FulfilFlushWishes();
   void MakeSnapshotNow(const std::string& dir, SnapshotDone done);
   void ApplyPending();
+  // Applies and publishes the first of `pending_`. False: the engine failed.
+  bool ApplyBatch();
+  void CountKeys();
   void Install(const raft::SnapshotMeta& meta);
   void Count(std::size_t entries, absl::Duration took, const storage::ApplyOutput& output);
   void BeginCompaction();
@@ -153,6 +156,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   absl::Duration compaction_began_;      // zero: none that is counted
   std::atomic<bool> compacting_ = true;  // finish what an earlier life began
   absl::Duration compact_at_;            // the next step is not before
+  bool counting_keys_ = true;            // of a store that was just opened
+  absl::Duration count_keys_at_;         // the next step is not before
   std::atomic<std::uint64_t> applied_index_;
   std::uint64_t released_index_ = 0;
   std::uint64_t flush_checked_at_ = 0;

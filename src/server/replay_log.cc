@@ -19,7 +19,8 @@ absl::Status ReplayLog(const storage::LogStore& log, raft::Index last,
           absl::StrCat("has no entry ", next.value, ", but had up to ", last.value));
     }
     storage::ApplyOutput output;
-    if (absl::Status status = state_machine->Apply(entries, &output); !status.ok()) return status;
+    absl::Status status = state_machine->ApplyPrefix(entries, &output);
+    if (!status.ok()) return status;
   }
   return absl::OkStatus();
 }

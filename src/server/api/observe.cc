@@ -48,6 +48,8 @@ void Observation::Watch(const std::string& key, const std::string& range_end,
   request.set_range_end(range_end);
   request.set_start_revision(start_revision);
   const bool any_key = !range_end.empty();
+  // Only a put can make the first leader, and a delete of the prefix can have millions of events.
+  if (any_key) request.add_filters(pb::WatchCreateRequest::NODELETE);
   const std::lock_guard lock(mutex_);
   if (over_) return;
   const std::uint64_t step = ++step_;

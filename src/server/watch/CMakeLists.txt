@@ -4,8 +4,10 @@ stele_library(stele_watch
     history_pass.cc
     internal_watch.cc
     key_range_map.cc
+    large_revision.cc
     watch_hub.cc
     watch_hub_feed.cc
+    watch_hub_large.cc
     watch_inbox.cc
     watch_requests.cc
     watch_response.cc

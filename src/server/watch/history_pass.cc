@@ -39,6 +39,11 @@ HistorySlice HistoryPass::ReadFromStore(const Watcher& watcher) {
     STELE_CHECK(batch.revision > previous);
     STELE_CHECK(batch.revision < slice.next);
     previous = batch.revision;
+    if (batch.too_large) {
+      slice.next = batch.revision;
+      slice.next_is_large = true;
+      break;
+    }
     HistorySlice::Revision& revision = slice.revisions.emplace_back();
     revision.revision = batch.revision;
     revision.events.reserve(batch.events.size());

@@ -35,6 +35,7 @@ struct HistorySlice {
   std::vector<Revision> revisions;
   // Where to go on: every event of the range below it is in `revisions` or before them.
   std::int64_t next = 0;
+  bool next_is_large = false;  // revision `next` does not fit into a slice
 };
 
 class HistoryPass {
@@ -53,6 +54,10 @@ class HistoryPass {
   const HistorySlice& Read(const Watcher& watcher);
   // Whether that slice was read already, for another watcher.
   bool HasRead(const Watcher& watcher) const { return slices_.contains(NameOf(watcher)); }
+
+  const storage::ReadView& view() const { return *view_; }
+  // For reads of view() that are not slices.
+  void AddBytesRead(std::size_t bytes) { bytes_read_ += bytes; }
 
   std::int64_t compact_revision() const { return view_->compact_revision(); }
   // What was read from the store so far; shared slices count once.

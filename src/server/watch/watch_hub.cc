@@ -87,7 +87,8 @@ WatchHub::WatchHub(const WatchOptions& options, WatchSurroundings surroundings)
       inbox_(std::make_shared<WatchInbox>(surroundings_.wake, options.inbox_bytes_max,
                                           &counters_.pending_events)),
       table_(&counters_),
-      published_revision_(options.current_revision) {}
+      published_revision_(options.current_revision),
+      large_memory_(std::make_shared<AnswerMemory>(options.large_response_bytes)) {}
 
 WatchHub::~WatchHub() { inbox_->Close(); }
 
@@ -306,7 +307,7 @@ void WatchHub::Handle(StreamDrained& drained) {
   WatchStream* stream = table_.FindStream(drained.stream);
   if (stream == nullptr) return;
   stream->measured_pass = 0;
-  stream->control_bytes = 0;
+  if (stream->fragmented == nullptr) stream->control_bytes = 0;
   table_.SetCongested(stream, false);
 }
 
@@ -362,6 +363,7 @@ void WatchHub::Handle(AuthChanged& /*changed*/) {
 
 void WatchHub::RemoveWatcher(Watcher* watcher) {
   WatchStream* stream = watcher->stream;
+  if (stream->fragmented != nullptr && stream->fragmented->watcher == watcher) EndFragments(stream);
   table_.RemoveWatcher(watcher);
   if (stream->half_closed && stream->watchers.empty()) done_.push_back(stream->id);
 }

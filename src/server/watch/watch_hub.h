@@ -16,6 +16,7 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -53,6 +54,11 @@ struct WatchOptions {
   // A response to a watch that allows fragments is split above this: the largest request plus
   // 512 KiB.
   std::size_t max_fragment_bytes = std::size_t{2} << 20U;
+  // The memory of responses that hold a whole large revision, because their watches do not allow
+  // fragments. A watch whose response alone is larger is canceled.
+  std::size_t large_response_bytes = kMessageBytesMax;
+  // So is one that has waited this long for other clients to read theirs.
+  absl::Duration large_response_timeout = absl::Minutes(1);
 
   // One slice of history for one watcher, and one pass for many.
   std::size_t slice_bytes = std::size_t{512} << 10U;
@@ -158,6 +164,7 @@ class WatchHub : public Pump {
   bool HasReached(const Watcher& watcher) const;
   bool MayReadHistory();
 
+  void FinishLiveEvents(std::int64_t revision);
   void OfferEvent(std::int64_t revision, EncodedEvent* event);
   void AddPending(Watcher* watcher, std::int64_t revision, const Call::Bytes& wire);
   void FallBack(Watcher* watcher);
@@ -166,9 +173,22 @@ class WatchHub : public Pump {
   bool FeedHistory(Watcher* watcher, HistoryPass* pass);
   bool WriteSlice(Watcher* watcher, const HistorySlice& slice, std::int64_t end);
   void CancelCompacted(Watcher* watcher, std::int64_t compact_revision);
+  void CancelWithReason(Watcher* watcher, const absl::Status& reason);
+
+  // Large revisions, in watch_hub_large.cc. The Feed functions return whether anything changed.
+  void DeferToHistory(const storage::EventBatch& batch);
+  bool FeedLargeRevision(Watcher* watcher, HistoryPass* pass);
+  bool FeedFragments(WatchStream* stream, HistoryPass* pass);
+  void EndFragments(WatchStream* stream);
+  bool FeedWholeRevision(HistoryPass* pass);
+  void FinishWholeRevision(const absl::Status& status);
+  void WriteChunks(Watcher* watcher, std::span<const LargeRevision::Chunk> chunks,
+                   bool is_fragment);
+  void MovePastLargeRevision(Watcher* watcher);
 
   const Call::Bytes& HeaderOf(std::int64_t revision);
   bool HasRoom(WatchStream* stream);
+  bool HasQueueRoom(WatchStream* stream);
   void WriteEvents(Watcher* watcher, const std::vector<Call::Bytes>& parts, std::size_t bytes);
   void WriteControl(WatchStream* stream, std::int64_t header_revision, const ControlAnswer& answer);
 
@@ -195,6 +215,11 @@ class WatchHub : public Pump {
   bool view_was_stale_ = false;
   bool memory_was_short_ = false;
   absl::Time history_read_at_ = absl::InfinitePast();
+
+  // Counts the responses of `large_response_bytes` until their clients have read them.
+  const std::shared_ptr<AnswerMemory> large_memory_;
+  std::unique_ptr<LargeRevision> whole_revision_;  // the one response being built, or null
+  absl::Time whole_revision_read_at_;
 
   std::uint64_t pass_ = 0;  // tells whether a stream's queued_bytes is fresh
   Call::Bytes header_;      // for header_revision_ and header_term_

@@ -50,6 +50,10 @@ void WatchHub::Handle(Publication& publication) {
   for (const storage::EventBatch& batch : publication.batches) {
     ++revision;
     STELE_CHECK(batch.revision == revision);  // no gap: synced watchers rely on it
+    if (batch.too_large) {
+      FinishLiveEvents(revision - 1);
+      DeferToHistory(batch);
+    }
     events += static_cast<std::int64_t>(batch.events.size());
     for (const storage::Event& event : batch.events) {
       groups_.clear();
@@ -59,8 +63,14 @@ void WatchHub::Handle(Publication& publication) {
       OfferEvent(batch.revision, &encoded);
     }
   }
-  published_revision_ = view->current_revision();
+  FinishLiveEvents(view->current_revision());
+  counters_.pending_events -= events;
+  publication.batches.clear();
+}
 
+// Writes what OfferEvent has collected, which is everything up to `revision`.
+void WatchHub::FinishLiveEvents(std::int64_t revision) {
+  published_revision_ = revision;
   for (Watcher* watcher : touched_) WritePending(watcher, published_revision_);
   touched_.clear();
   for (Watcher* watcher : lagging_) {
@@ -68,8 +78,6 @@ void WatchHub::Handle(Publication& publication) {
     table_.MoveToUnsynced(watcher);
   }
   lagging_.clear();
-  counters_.pending_events -= events;
-  publication.batches.clear();
 }
 
 // Gives one live event to the synced watchers in groups_.
@@ -151,6 +159,7 @@ bool WatchHub::CatchUp() {
   view_was_stale_ = false;
   if (!table_.HasAnyToFeed()) {
     if (counters_.slow_watchers == 0) counters_.lag = 0;
+    whole_revision_.reset();
     return false;
   }
   if (!MayReadHistory()) return false;
@@ -167,7 +176,9 @@ bool WatchHub::CatchUp() {
     // is given to all who want it: the next pass would read it again.
     const bool may_read = pass.bytes_read() < options_.pass_bytes &&
                           (turn == 0 || surroundings_.now() - began < options_.pass_time);
-    if (!may_read && !pass.HasRead(table_.FirstToFeed())) break;
+    const Watcher& first = table_.FirstToFeed();
+    const bool is_large = first.at_large_revision || first.stream->fragmented != nullptr;
+    if (!may_read && (is_large || !pass.HasRead(first))) break;
     Watcher* watcher = table_.NextToFeed();
     lag = std::max(lag, published_revision_ + 1 - watcher->next_revision);
     if (FeedHistory(watcher, &pass)) any = true;
@@ -179,7 +190,8 @@ bool WatchHub::CatchUp() {
 
 // Returns whether anything changed for the watcher.
 bool WatchHub::FeedHistory(Watcher* watcher, HistoryPass* pass) {
-  if (!HasRoom(watcher->stream)) return true;  // its stream has left the list
+  if (!HasQueueRoom(watcher->stream)) return true;  // its stream has left the list
+  if (watcher->stream->fragmented != nullptr) return FeedFragments(watcher->stream, pass);
   const std::int64_t compacted = std::max(compact_revision_, pass->compact_revision());
   if (Planted(Mutation::kCompactedWatcherSkips)) {
     watcher->next_revision = std::max(watcher->next_revision, compacted);
@@ -188,20 +200,20 @@ bool WatchHub::FeedHistory(Watcher* watcher, HistoryPass* pass) {
     CancelCompacted(watcher, compacted);
     return true;
   }
+  if (watcher->at_large_revision) return FeedLargeRevision(watcher, pass);
   const HistorySlice& slice = pass->Read(*watcher);
   if (!slice.status.ok()) {
     // The store could not be read. The client must know that its watch is over.
-    WatchStream* stream = watcher->stream;
-    const WatchId id = watcher->id;
-    RemoveWatcher(watcher);
-    WriteControl(stream, published_revision_,
-                 {.watch_id = id, .canceled = true, .cancel_reason = slice.status.message()});
+    CancelWithReason(watcher, slice.status);
     return true;
   }
   // A view may be ahead of what was published. Such events come live in a moment; leaving them
   // out here keeps one rule for both states: nobody is told more than the published revision.
   const std::int64_t end = std::min(slice.next, published_revision_ + 1);
-  if (end <= watcher->next_revision) return false;
+  if (end <= watcher->next_revision) {
+    watcher->at_large_revision = slice.next_is_large && slice.next == watcher->next_revision;
+    return watcher->at_large_revision;
+  }
   if (!WriteSlice(watcher, slice, end)) return true;
   if (watcher->next_revision == published_revision_ + 1) table_.MoveToSynced(watcher);
   return true;
@@ -247,6 +259,14 @@ void WatchHub::CancelCompacted(Watcher* watcher, std::int64_t compact_revision) 
   WriteControl(stream, 0, {.watch_id = id, .canceled = true, .compact_revision = compact_revision});
 }
 
+void WatchHub::CancelWithReason(Watcher* watcher, const absl::Status& reason) {
+  WatchStream* stream = watcher->stream;
+  const WatchId id = watcher->id;
+  RemoveWatcher(watcher);
+  WriteControl(stream, published_revision_,
+               {.watch_id = id, .canceled = true, .cancel_reason = reason.message()});
+}
+
 const Call::Bytes& WatchHub::HeaderOf(std::int64_t revision) {
   const std::uint64_t term = surroundings_.raft_term();
   if (header_ == nullptr || header_revision_ != revision || header_term_ != term) {
@@ -257,9 +277,14 @@ const Call::Bytes& WatchHub::HeaderOf(std::int64_t revision) {
   return header_;
 }
 
+// Whether a response may be written to the stream now.
+bool WatchHub::HasRoom(WatchStream* stream) {
+  return stream->fragmented == nullptr && HasQueueRoom(stream);
+}
+
 // Whether the stream may be given more. If not it is congested from here on, until it reports that
 // it drained.
-bool WatchHub::HasRoom(WatchStream* stream) {
+bool WatchHub::HasQueueRoom(WatchStream* stream) {
   if (stream->congested) return false;
   if (stream->measured_pass != pass_) {
     stream->measured_pass = pass_;
@@ -308,6 +333,10 @@ void WatchHub::WriteControl(WatchStream* stream, std::int64_t header_revision,
       inbox_->Post(StreamClosed{stream->id, status});
       return;
     }
+  }
+  if (stream->fragmented != nullptr) {
+    stream->fragmented->deferred.push_back(std::move(parts));
+    return;
   }
   stream->queued_bytes += bytes;
   stream->call->Write(parts);

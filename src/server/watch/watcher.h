@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "src/server/api/call.h"
 #include "src/server/watch/key_range_map.h"
+#include "src/server/watch/large_revision.h"
 
 namespace stele::server {
 
@@ -48,6 +49,8 @@ struct Watcher {
   std::int64_t next_revision = 0;
   // Nothing was sent since the last progress notification was due.
   bool idle = true;
+  // The revision at the cursor is too large to be read in one slice. Only while unsynced.
+  bool at_large_revision = false;
 
   // The serialised watch_id field, the same in every response; null for id 0.
   Call::Bytes id_field;
@@ -63,6 +66,14 @@ struct Watcher {
   std::int64_t pending_last_revision = 0;
   // The publication in hand could not be written: unsynced from its end on.
   bool lagging = false;
+};
+
+// A large revision that is being sent in fragments. Clients join consecutive fragments, so no other
+// response may be written to the stream until the last one.
+struct FragmentedRevision {
+  Watcher* watcher = nullptr;
+  LargeRevision events;
+  std::vector<std::vector<Call::Bytes>> deferred = {};  // created and canceled responses
 };
 
 struct WatchStream {
@@ -87,6 +98,7 @@ struct WatchStream {
   std::uint64_t measured_pass = 0;
   // Answers to requests written while congested.
   std::size_t control_bytes = 0;
+  std::unique_ptr<FragmentedRevision> fragmented;  // null: none is being sent
 
   // When progress is due next; infinite while no watcher wants it.
   absl::Time progress_at = absl::InfiniteFuture();

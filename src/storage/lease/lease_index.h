@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
+#include "src/storage/lease/key_page.h"
 
 namespace stele::storage {
 
@@ -18,5 +19,9 @@ std::string AttachmentKey(std::int64_t lease, std::string_view key);
 // Sorted.
 absl::StatusOr<std::vector<std::string>> AttachedKeys(const EngineSnapshot& snapshot,
                                                       std::int64_t lease);
+
+// The first of those that are not less than `from`.
+absl::StatusOr<KeyPage> AttachedKeyPage(const EngineSnapshot& snapshot, std::int64_t lease,
+                                        std::string_view from);
 
 }  // namespace stele::storage

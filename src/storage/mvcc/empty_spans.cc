@@ -161,4 +161,13 @@ void EmptySpans::Record(std::span<const EventBatch> events, std::int64_t revisio
   }
 }
 
+void EmptySpans::Reset(std::int64_t revision) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  spans_.clear();
+  recent_.clear();
+  to_join_.clear();
+  revision_ = revision;
+  recorded_since_ = revision;
+}
+
 }  // namespace stele::storage

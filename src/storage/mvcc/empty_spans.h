@@ -47,6 +47,8 @@ class EmptySpans {
 
   // For the apply thread, before any reader learns of `revision`.
   void Record(std::span<const EventBatch> events, std::int64_t revision);
+  // Replaces Record when the events are not available: drops everything that is known.
+  void Reset(std::int64_t revision);
 
   const EmptySpanLimits& limits() const { return limits_; }
 

@@ -19,6 +19,12 @@ namespace {
 // and an advanced cursor.
 constexpr std::size_t kBytesScannedMax = std::size_t{8} << 20;
 
+// A revision with more changes, or with more bytes of events in the interval, is `too_large`.
+constexpr std::uint32_t kRevisionChangesMax = 16'384;
+constexpr std::size_t kRevisionBytesMax = std::size_t{16} << 20;
+// The most records that ChangesByKey looks at.
+constexpr std::size_t kRecordsByKeyMax = 20'000;
+
 std::shared_ptr<const mvccpb::KeyValue> MakeKeyValue(const ChangeRecord& change) {
   auto kv = std::make_shared<mvccpb::KeyValue>();
   if (change.tombstone) {
@@ -49,6 +55,24 @@ absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> ReadPrevious(const Engin
 
 namespace {
 
+absl::StatusOr<Event> MakeEvent(const EngineSnapshot& snapshot, const ChangeRecord& change,
+                                bool with_prev_kv) {
+  Event event;
+  event.type = change.tombstone ? mvccpb::Event::DELETE : mvccpb::Event::PUT;
+  event.kv = MakeKeyValue(change);
+  event.prev = change.prev;
+  if (with_prev_kv) {
+    auto previous = ReadPrevious(snapshot, event);
+    if (!previous.ok()) return previous.status();
+    event.prev_kv = *std::move(previous);
+  }
+  return event;
+}
+
+std::size_t PreviousBytes(const Event& event) {
+  return event.prev_kv == nullptr ? 0 : event.prev_kv->key().size() + event.prev_kv->value().size();
+}
+
 // What a call has found so far.
 class Events {
  public:
@@ -63,24 +87,36 @@ class Events {
   bool IsFull() const { return bytes_ >= bounds_.bytes_max || revisions_ >= bounds_.revisions_max; }
 
   absl::Status Add(Revision revision, const ChangeRecord& change, std::size_t bytes) {
-    Event event;
-    event.type = change.tombstone ? mvccpb::Event::DELETE : mvccpb::Event::PUT;
-    event.kv = MakeKeyValue(change);
-    event.prev = change.prev;
     // The version before the first uncompacted revision may or may not be there still: never
     // answer by chance.
-    if (with_prev_kv_ && revision.main > compact_revision_) {
-      auto previous = ReadPrevious(snapshot_, event);
-      if (!previous.ok()) return previous.status();
-      event.prev_kv = *std::move(previous);
-    }
+    absl::StatusOr<Event> event =
+        MakeEvent(snapshot_, change, with_prev_kv_ && revision.main > compact_revision_);
+    if (!event.ok()) return event.status();
     if (revisions_ == 0 || batches_->back().revision != revision.main) {
       batches_->push_back(EventBatch{revision.main, {}});
       ++revisions_;
+      revision_bytes_ = 0;
     }
     bytes_ += bytes;
-    batches_->back().events.push_back(std::move(event));
+    revision_bytes_ += bytes + PreviousBytes(*event);
+    batches_->back().events.push_back(*std::move(event));
     return absl::OkStatus();
+  }
+
+  bool LastRevisionIsTooLarge() const { return revision_bytes_ > kRevisionBytesMax; }
+
+  // Removes the events of `revision`, the last that was read. Nothing may be added afterwards.
+  void Discard(std::int64_t revision) {
+    if (revisions_ == 0 || batches_->back().revision != revision) return;
+    batches_->pop_back();
+    --revisions_;
+  }
+
+  // Ends the result with a `too_large` batch. Returns the revision to continue from.
+  std::int64_t EndAtLargeRevision(std::int64_t revision) {
+    Discard(revision);
+    batches_->push_back({.revision = revision, .events = {}, .too_large = true});
+    return revision + 1;
   }
 
  private:
@@ -91,6 +127,7 @@ class Events {
   std::vector<EventBatch>* const batches_;
   std::size_t bytes_ = 0;
   std::size_t revisions_ = 0;
+  std::size_t revision_bytes_ = 0;  // of the last batch
 };
 
 // When the keys of the interval changed from revision `from` on, in order; kOutOfRange: there are
@@ -147,8 +184,58 @@ absl::Status ReadChanges(const EngineSnapshot& snapshot, const std::vector<Revis
     if (!*bytes || !DecodeChange(**bytes, revision, &change)) return DamagedRecord("event");
     absl::Status added = events->Add(revision, change, (*bytes)->size());
     if (!added.ok()) return added;
+    if (events->LastRevisionIsTooLarge()) {
+      *next = events->EndAtLargeRevision(revision.main);
+      break;
+    }
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<bool> HasTooManyChanges(const EngineSnapshot& snapshot, std::int64_t revision) {
+  std::string engine_key;
+  EncodeRevisionKey(Revision{revision, kRevisionChangesMax}, &engine_key);
+  const absl::StatusOr<std::optional<std::string>> bytes = snapshot.Get(Family::kRev, engine_key);
+  if (!bytes.ok()) return bytes.status();
+  return bytes->has_value();
+}
+
+absl::Status ScanChanges(const EngineSnapshot& snapshot, const KeyInterval& interval,
+                         std::int64_t from, Events* events, std::int64_t* next) {
+  std::string engine_key;
+  EncodeRevisionKey(Revision{from, 0}, &engine_key);
+  const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, "");
+  std::size_t bytes_scanned = 0;
+  std::int64_t last_seen = 0;
+  for (iterator->Seek(engine_key); iterator->Valid(); iterator->Next()) {
+    Revision revision;
+    ChangeRecord change;
+    if (!DecodeRevisionKey(iterator->key(), &revision) ||
+        !DecodeChange(iterator->value(), revision, &change)) {
+      return DamagedRecord("event");
+    }
+    if (revision.main != last_seen && last_seen != 0 &&
+        (events->IsFull() || bytes_scanned >= kBytesScannedMax)) {
+      *next = revision.main;
+      break;
+    }
+    last_seen = revision.main;
+    if (revision.sub >= kRevisionChangesMax) {
+      // The next call begins with this revision, and tries to read it by key.
+      events->Discard(revision.main);
+      *next = revision.main == from ? events->EndAtLargeRevision(from) : revision.main;
+      break;
+    }
+    bytes_scanned += iterator->key().size() + iterator->value().size();
+    if (!interval.Contains(change.key)) continue;
+    absl::Status added = events->Add(revision, change, iterator->value().size());
+    if (!added.ok()) return added;
+    if (events->LastRevisionIsTooLarge()) {
+      *next = events->EndAtLargeRevision(revision.main);
+      break;
+    }
+  }
+  return iterator->status();
 }
 
 }  // namespace
@@ -167,21 +254,34 @@ absl::Status ReadEventHistory(const EngineSnapshot& snapshot, const KeyInterval&
   // For less, a look at each key costs more than the whole history.
   constexpr std::size_t kFewRevisions = 16;
   const std::size_t few = std::min(bounds.revisions_max, kFewRevisions);
-  if (current_revision - from >= static_cast<std::int64_t>(few) && !interval.IsEmpty()) {
+  const absl::StatusOr<bool> is_large = HasTooManyChanges(snapshot, from);
+  if (!is_large.ok()) return is_large.status();
+  const bool is_long = current_revision - from >= static_cast<std::int64_t>(few);
+  if ((is_long || *is_large) && !interval.IsEmpty()) {
     // The more history there is, the more keys are looked at faster. Still no more than a slice of
     // history takes.
-    const auto records_max = std::clamp<std::size_t>(
-        static_cast<std::size_t>(current_revision - from) / 8, 1000, 20'000);
+    const auto records_max =
+        *is_large ? kRecordsByKeyMax
+                  : std::clamp<std::size_t>(static_cast<std::size_t>(current_revision - from) / 8,
+                                            1000, kRecordsByKeyMax);
     const auto changes = ChangesByKey(snapshot, interval, from, records_max);
     if (changes.ok()) return ReadChanges(snapshot, *changes, &events, next);
     if (!absl::IsOutOfRange(changes.status())) return changes.status();
   }
+  if (!*is_large) return ScanChanges(snapshot, interval, from, &events, next);
+  *next = events.EndAtLargeRevision(from);
+  return absl::OkStatus();
+}
 
+absl::StatusOr<RevisionPart> ReadEventPart(const EngineSnapshot& snapshot,
+                                           const KeyInterval& interval, Revision from,
+                                           bool with_prev_kv, std::size_t bytes_max) {
   std::string engine_key;
-  EncodeRevisionKey(Revision{from, 0}, &engine_key);
-  const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, "");
-  std::size_t bytes_scanned = 0;
-  std::int64_t last_seen = 0;
+  EncodeRevisionKey(Revision{from.main + 1, 0}, &engine_key);
+  const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, engine_key);
+  EncodeRevisionKey(from, &engine_key);
+  RevisionPart part;
+  std::size_t bytes = 0;
   for (iterator->Seek(engine_key); iterator->Valid(); iterator->Next()) {
     Revision revision;
     ChangeRecord change;
@@ -189,18 +289,19 @@ absl::Status ReadEventHistory(const EngineSnapshot& snapshot, const KeyInterval&
         !DecodeChange(iterator->value(), revision, &change)) {
       return DamagedRecord("event");
     }
-    if (revision.main != last_seen && last_seen != 0 &&
-        (events.IsFull() || bytes_scanned >= kBytesScannedMax)) {
-      *next = revision.main;
+    if (bytes != 0 && bytes >= bytes_max) {
+      part.next_sub = revision.sub;
       break;
     }
-    last_seen = revision.main;
-    bytes_scanned += iterator->key().size() + iterator->value().size();
+    bytes += iterator->key().size() + iterator->value().size();
     if (!interval.Contains(change.key)) continue;
-    absl::Status added = events.Add(revision, change, iterator->value().size());
-    if (!added.ok()) return added;
+    absl::StatusOr<Event> event = MakeEvent(snapshot, change, with_prev_kv);
+    if (!event.ok()) return event.status();
+    bytes += PreviousBytes(*event);
+    part.events.push_back(*std::move(event));
   }
-  return iterator->status();
+  if (!iterator->status().ok()) return iterator->status();
+  return part;
 }
 
 }  // namespace stele::storage

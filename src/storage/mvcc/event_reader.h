@@ -27,6 +27,12 @@ absl::Status ReadEventHistory(const EngineSnapshot& snapshot, const KeyInterval&
                               const EventReadBounds& bounds, std::vector<EventBatch>* batches,
                               std::int64_t* next);
 
+// See ReadView::ReadRevisionPart. REQUIRES: the revision, and with `with_prev_kv` the one before
+// it, is not compacted
+absl::StatusOr<RevisionPart> ReadEventPart(const EngineSnapshot& snapshot,
+                                           const KeyInterval& interval, Revision from,
+                                           bool with_prev_kv, std::size_t bytes_max);
+
 // See ReadView::Previous.
 absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> ReadPrevious(const EngineSnapshot& snapshot,
                                                                      const Event& event);

@@ -150,6 +150,14 @@ void KeyCounts::Record(std::span<const EventBatch> events, std::int64_t revision
   }
 }
 
+void KeyCounts::Reset(std::int64_t revision) {
+  const std::unique_lock<std::shared_mutex> lock(mutex_);
+  blocks_.clear();
+  recent_.clear();
+  recent_bytes_ = 0;
+  recorded_since_ = revision;
+}
+
 absl::StatusOr<std::int64_t> CountKeys(const KeySource& source, const KeyInterval& interval,
                                        std::int64_t revision, std::size_t most, KeyCounts* counts) {
   KeyCounts::Known known = counts->Lookup(interval, revision);

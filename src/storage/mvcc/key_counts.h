@@ -52,6 +52,8 @@ class KeyCounts {
   // For the apply thread, once the engine has the changes up to `revision` and before any reader
   // learns of it: in the other order a count between the two would miss them for ever.
   void Record(std::span<const EventBatch> events, std::int64_t revision);
+  // Replaces Record when the events are not available: drops everything that is known.
+  void Reset(std::int64_t revision);
 
   const KeyCountLimits& limits() const { return limits_; }
 

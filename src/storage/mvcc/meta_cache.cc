@@ -42,6 +42,14 @@ void MetaCache::Put(std::string_view key, const Meta& meta) {
   shard.metas.Put(ToAbsl(key), meta, BytesOf(key));
 }
 
+void MetaCache::Suspend() {
+  revision_ = -1;  // no view has this revision
+  for (Shard& shard : shards_) {
+    const std::lock_guard lock(shard.mutex);
+    shard.metas.Clear();
+  }
+}
+
 std::optional<MetaCache::Meta> MetaCache::FindAt(std::string_view key, std::int64_t revision) {
   Shard& shard = ShardOf(key);
   const std::lock_guard lock(shard.mutex);

@@ -33,6 +33,9 @@ class MetaCache {
   void Put(std::string_view key, const Meta& meta);
   // For the apply thread, before it puts what a revision changed.
   void set_revision(std::int64_t revision) { revision_ = revision; }
+  // For the apply thread, instead of a Put of every change: empties the cache and accepts no Offer
+  // until the next set_revision.
+  void Suspend();
 
   // For readers of a view: the state at its revision; nullopt if unknown.
   std::optional<Meta> FindAt(std::string_view key, std::int64_t revision);

@@ -1,8 +1,11 @@
 #include "src/storage/mvcc/pending_writes.h"
 
+#include <algorithm>
+
 #include "src/raft/check.h"
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/mutation.h"
+#include "src/storage/mvcc/event_reader.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/snapshot_source.h"
 
@@ -12,7 +15,9 @@ namespace stele::storage {
 class PendingCursor : public KeyCursor {
  public:
   PendingCursor(const PendingWrites& writes, const KeyInterval& interval)
-      : base_(LatestSource(writes.base(), writes.base_revision_, writes.memory_).Scan(interval)),
+      : base_(LatestSource(writes.base(), writes.base_revision_,
+                           writes.has_spilled_ ? nullptr : writes.memory_)
+                  .Scan(interval)),
         next_(writes.overlay_.lower_bound(interval.begin())),
         end_(interval.unbounded() ? writes.overlay_.end()
                                   : writes.overlay_.lower_bound(interval.end())) {
@@ -57,18 +62,20 @@ class PendingCursor : public KeyCursor {
 
 PendingWrites::PendingWrites(std::shared_ptr<const EngineSnapshot> base, ReadMemory* memory,
                              std::int64_t current_revision, std::vector<EventBatch>* events,
-                             WriteBatch* batch)
+                             WriteBatch* batch, Spilling spilling)
     : base_(std::move(base)),
       memory_(memory),
       base_revision_(current_revision),
       first_event_(events->size()),
       events_(events),
       batch_(batch),
+      spilling_(std::move(spilling)),
       current_revision_(current_revision) {}
 
 absl::StatusOr<std::optional<KeyMeta>> PendingWrites::Find(std::string_view key) const {
   const auto found = overlay_.find(key);
   if (found != overlay_.end()) return found->second;
+  if (has_spilled_) return LatestSource(*base_).Find(key);
   if (const std::optional<MetaCache::Meta> known = memory_->metas.Find(key)) return *known;
   absl::StatusOr<std::optional<KeyMeta>> stored = LatestSource(*base_).Find(key);
   if (stored.ok()) memory_->metas.Put(key, *stored);
@@ -81,7 +88,9 @@ std::unique_ptr<KeyCursor> PendingWrites::Scan(const KeyInterval& interval) cons
 
 absl::Status PendingWrites::Load(std::string_view key, const KeyMeta& meta,
                                  mvccpb::KeyValue* kv) const {
-  if (meta.mod.main <= base_revision_) return LoadVersion(*base_, key, meta, kv);
+  // Everything before the first change that has not spilled is in the snapshot.
+  const Revision first_pending{base_revision_ + 1, spilled_changes_};
+  if (meta.mod < first_pending) return LoadVersion(*base_, key, meta, kv);
   *kv = *EventOf(meta.mod).kv;
   STELE_CHECK(kv->key() == key);
   return absl::OkStatus();
@@ -90,8 +99,8 @@ absl::Status PendingWrites::Load(std::string_view key, const KeyMeta& meta,
 // The change of this pass, maybe of the draft, that made the version.
 const Event& PendingWrites::EventOf(const Revision& version) const {
   if (version.main == current_revision_ + 1) {
-    STELE_CHECK(version.sub < draft_.size());
-    return draft_[version.sub].event;
+    STELE_CHECK(version.sub - spilled_changes_ < draft_.size());
+    return draft_[version.sub - spilled_changes_].event;
   }
   const auto offset = static_cast<std::size_t>(version.main - base_revision_ - 1);
   STELE_CHECK(first_event_ + offset < events_->size());
@@ -102,8 +111,9 @@ const Event& PendingWrites::EventOf(const Revision& version) const {
 }
 
 Revision PendingWrites::NextRevision() const {
-  STELE_CHECK(draft_.size() < kSubMax);
-  return Revision{current_revision_ + 1, static_cast<std::uint32_t>(draft_.size())};
+  const std::size_t sub = spilled_changes_ + draft_.size();
+  STELE_CHECK(sub < kSubMax);
+  return Revision{current_revision_ + 1, static_cast<std::uint32_t>(sub)};
 }
 
 void PendingWrites::Put(std::string key, std::string value, std::int64_t lease,
@@ -125,7 +135,7 @@ void PendingWrites::Put(std::string key, std::string value, std::int64_t lease,
   Record(std::move(key), before, after, std::move(event));
 }
 
-void PendingWrites::Delete(std::string_view key, const KeyMeta& before) {
+absl::Status PendingWrites::Delete(std::string_view key, const KeyMeta& before) {
   auto kv = std::make_shared<mvccpb::KeyValue>();
   kv->set_key(key.data(), key.size());
   kv->set_mod_revision(current_revision_ + 1);
@@ -134,27 +144,81 @@ void PendingWrites::Delete(std::string_view key, const KeyMeta& before) {
   event.kv = std::move(kv);
   event.prev = before.mod;
   Record(std::string(key), before, std::nullopt, std::move(event));
+  draft_deletion_bytes_ += DeletionBytes(key);
+  return draft_deletion_bytes_ > spilling_.bytes ? Spill() : absl::OkStatus();
+}
+
+absl::Status PendingWrites::Spill() {
+  // The cache would have to be told of every key, and of every key again after a rollback.
+  if (!std::exchange(has_spilled_, true)) memory_->metas.Suspend();
+  WidenBounds();
+  STELE_CHECK(spilled_changes_ + draft_.size() < kSubMax);
+  for (const DraftChange& change : draft_) {
+    Encode(change, Revision{current_revision_ + 1, spilled_changes_++});
+  }
+  draft_.clear();
+  draft_deletion_bytes_ = 0;
+  overlay_.clear();
+  attachment_changes_.clear();
+  absl::StatusOr<std::shared_ptr<const EngineSnapshot>> written = spilling_.write();
+  if (!written.ok()) return written.status();
+  base_ = *std::move(written);
+  base_revision_ = current_revision_;
+  first_event_ = events_->size();
+  return absl::OkStatus();
+}
+
+void PendingWrites::WidenBounds() {
+  if (draft_.empty()) return;
+  const auto [first, last] = std::ranges::minmax_element(draft_, {}, &DraftChange::key);
+  if (!spilled_bounds_) spilled_bounds_ = KeyBounds{first->key, last->key};
+  if (first->key < spilled_bounds_->first) spilled_bounds_->first = first->key;
+  if (last->key > spilled_bounds_->last) spilled_bounds_->last = last->key;
+}
+
+absl::Status PendingWrites::VisitSpilledEvents(
+    const std::function<void(const Event&)>& visit) const {
+  constexpr std::size_t kPartBytes = std::size_t{256} << 10U;
+  const KeyInterval all_keys("", std::string_view("\0", 1));
+  for (std::optional<std::uint32_t> sub = 0; sub;) {
+    const absl::StatusOr<RevisionPart> part = ReadEventPart(
+        *base_, all_keys, Revision{current_revision_, *sub}, /*with_prev_kv=*/false, kPartBytes);
+    if (!part.ok()) return part.status();
+    std::ranges::for_each(part->events, std::cref(visit));
+    sub = part->next_sub;
+  }
+  std::ranges::for_each(unspilled_events_, std::cref(visit));
+  return absl::OkStatus();
 }
 
 void PendingWrites::Record(std::string key, const std::optional<KeyMeta>& before,
                            const std::optional<KeyMeta>& after, Event event) {
   const auto [position, inserted] = overlay_.try_emplace(key, after);
   if (!inserted) position->second = after;
+  draft_key_difference_ += (after ? 1 : 0) - (before ? 1 : 0);
   draft_.push_back({std::move(key), before, after, !inserted, std::move(event)});
 }
 
 void PendingWrites::Keep() {
-  if (draft_.empty()) return;
+  if (!HasDraft()) return;
   EventBatch events;
+  if (has_spilled_) {
+    WidenBounds();
+    events.too_large = true;
+    events.bounds = std::make_shared<const KeyBounds>(*std::move(spilled_bounds_));
+  }
   events.revision = current_revision_ + 1;
   events.events.reserve(draft_.size());
-  std::uint32_t sub = 0;
+  std::uint32_t sub = std::exchange(spilled_changes_, 0);
   for (DraftChange& change : draft_) {
     Encode(change, Revision{events.revision, sub++});
     events.events.push_back(std::move(change.event));
   }
+  if (events.too_large) unspilled_events_.swap(events.events);
   events_->push_back(std::move(events));
   draft_.clear();
+  draft_deletion_bytes_ = 0;
+  key_difference_ += std::exchange(draft_key_difference_, 0);
   ++current_revision_;
 }
 
@@ -211,6 +275,9 @@ void PendingWrites::Drop() {
     }
     draft_.pop_back();
   }
+  draft_deletion_bytes_ = 0;
+  draft_key_difference_ = 0;
+  spilled_changes_ = 0;
 }
 
 void PendingWrites::RememberChanges() {
@@ -221,21 +288,34 @@ void PendingWrites::RememberChanges() {
 
 absl::StatusOr<std::vector<std::string>> PendingWrites::LeaseKeys(std::int64_t lease) const {
   STELE_CHECK(!HasDraft());
-  absl::StatusOr<std::vector<std::string>> stored = AttachedKeys(*base_, lease);
-  if (!stored.ok()) return stored;
-  absl::btree_map<std::string, bool> attached;
-  for (std::string& key : *stored) attached.emplace(std::move(key), true);
-  const std::string prefix = AttachmentKey(lease, "");
-  for (auto change = attachment_changes_.lower_bound(prefix);
-       change != attachment_changes_.end() && change->first.compare(0, prefix.size(), prefix) == 0;
-       ++change) {
-    attached[change->first.substr(prefix.size())] = change->second;
-  }
   std::vector<std::string> keys;
-  for (const auto& [key, is_attached] : attached) {
-    if (is_attached) keys.push_back(key);
+  for (std::optional<std::string> from = ""; from;) {
+    absl::StatusOr<KeyPage> page = LeaseKeyPage(lease, *from);
+    if (!page.ok()) return page.status();
+    for (std::string& key : page->keys) keys.push_back(std::move(key));
+    from = std::move(page->next);
   }
   return keys;
+}
+
+absl::StatusOr<KeyPage> PendingWrites::LeaseKeyPage(std::int64_t lease,
+                                                    std::string_view from) const {
+  absl::StatusOr<KeyPage> page = AttachedKeyPage(*base_, lease, from);
+  if (!page.ok() || attachment_changes_.empty()) return page;
+  absl::btree_map<std::string, bool> attached;
+  for (std::string& key : page->keys) attached.emplace(std::move(key), true);
+  const std::string prefix = AttachmentKey(lease, "");
+  for (auto change = attachment_changes_.lower_bound(AttachmentKey(lease, from));
+       change != attachment_changes_.end() && change->first.starts_with(prefix); ++change) {
+    std::string key = change->first.substr(prefix.size());
+    if (page->next && key >= *page->next) break;
+    attached[std::move(key)] = change->second;
+  }
+  page->keys.clear();
+  for (const auto& [key, is_attached] : attached) {
+    if (is_attached) page->keys.push_back(key);
+  }
+  return page;
 }
 
 }  // namespace stele::storage

@@ -4,9 +4,14 @@
 // A command's changes come first into a draft: Keep makes them part of the pass, at one new
 // revision if there are any, Drop undoes them, so that a transaction that fails half-way leaves
 // nothing behind.
+//
+// A draft with many deletions spills: it is written to the engine in parts, together with the
+// earlier changes of the pass, and the snapshot is replaced by one that contains them. The pass
+// must end with that command (docs/store.md, "Large deletes").
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -23,12 +28,24 @@
 
 namespace stele::storage {
 
+// The memory that the deletion of a key uses until its pass ends, approximately: the event, the
+// overlay, and four records in the batch and again in the memtables.
+inline std::size_t DeletionBytes(std::string_view key) { return 512 + 10 * key.size(); }
+
 class PendingWrites : public KeySource {
  public:
+  struct Spilling {
+    std::size_t bytes = 0;  // of DeletionBytes in a draft
+    // Writes and clears the batch, with a state record that marks the revision as partial. Returns
+    // a snapshot that contains it.
+    std::function<absl::StatusOr<std::shared_ptr<const EngineSnapshot>>()> write;
+  };
+
   // `base` holds everything up to `current_revision`, and `memory` remembers some of it. Events are
   // appended to `events`, whose existing batches are older. The pointers outlive this.
   PendingWrites(std::shared_ptr<const EngineSnapshot> base, ReadMemory* memory,
-                std::int64_t current_revision, std::vector<EventBatch>* events, WriteBatch* batch);
+                std::int64_t current_revision, std::vector<EventBatch>* events, WriteBatch* batch,
+                Spilling spilling);
 
   // The newest state, draft included.
   absl::StatusOr<std::optional<KeyMeta>> Find(std::string_view key) const override;
@@ -38,14 +55,21 @@ class PendingWrites : public KeySource {
   // `before` is what Find says now.
   void Put(std::string key, std::string value, std::int64_t lease,
            const std::optional<KeyMeta>& before);
-  void Delete(std::string_view key, const KeyMeta& before);
+  // May spill, which invalidates cursors. An error is the engine's.
+  absl::Status Delete(std::string_view key, const KeyMeta& before);
 
   // Keys attached to a lease, sorted. REQUIRES: no draft
   absl::StatusOr<std::vector<std::string>> LeaseKeys(std::int64_t lease) const;
+  // The first of them that are not less than `from`. REQUIRES: the draft has not changed those
+  absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t lease, std::string_view from) const;
 
-  bool HasDraft() const { return !draft_.empty(); }
+  bool HasDraft() const { return !draft_.empty() || spilled_changes_ != 0; }
+  // A draft of this pass has spilled, whether it was kept or not.
+  bool has_spilled() const { return has_spilled_; }
+  // Keys that the kept changes created, less those they deleted.
+  std::int64_t key_difference() const { return key_difference_; }
   // Nothing of this pass has changed a key.
-  bool IsEmpty() const { return overlay_.empty(); }
+  bool IsEmpty() const { return overlay_.empty() && !has_spilled_; }
   // The changes of this pass. Valid as long as nobody appends to what it was given.
   std::span<const EventBatch> KeptEvents() const {
     return std::span<const EventBatch>(*events_).subspan(first_event_);
@@ -55,8 +79,12 @@ class PendingWrites : public KeySource {
   std::int64_t RevisionNow() const { return current_revision_ + (HasDraft() ? 1 : 0); }
   const EngineSnapshot& base() const { return *base_; }
 
+  // A draft that has spilled becomes a `too_large` batch.
   void Keep();
+  // The caller must roll back what has spilled (revision_rollback.h).
   void Drop();
+  // Calls `visit` with every event of the `too_large` batch, in order. REQUIRES: Keep made one
+  absl::Status VisitSpilledEvents(const std::function<void(const Event&)>& visit) const;
 
   // Tells the memory what changed, for the passes after this one. REQUIRES: no draft
   void RememberChanges();
@@ -76,20 +104,32 @@ class PendingWrites : public KeySource {
   void Record(std::string key, const std::optional<KeyMeta>& before,
               const std::optional<KeyMeta>& after, Event event);
   void Encode(const DraftChange& change, Revision revision);
+  absl::Status Spill();
+  void WidenBounds();
   Revision NextRevision() const;
   const Event& EventOf(const Revision& version) const;
 
-  const std::shared_ptr<const EngineSnapshot> base_;
+  std::shared_ptr<const EngineSnapshot> base_;
   ReadMemory* const memory_;
-  const std::int64_t base_revision_;
-  const std::size_t first_event_;  // position in `events_` of revision base_revision_ + 1
+  std::int64_t base_revision_;
+  std::size_t first_event_;  // position in `events_` of revision base_revision_ + 1
   std::vector<EventBatch>* const events_;
   WriteBatch* const batch_;
+  const Spilling spilling_;
 
   std::int64_t current_revision_;
   Overlay overlay_;                                        // nullopt: deleted
   absl::btree_map<std::string, bool> attachment_changes_;  // lease index key -> is attached
-  std::vector<DraftChange> draft_;
+  std::vector<DraftChange> draft_;                         // without what has spilled
+  std::size_t draft_deletion_bytes_ = 0;
+  std::int64_t draft_key_difference_ = 0;
+  std::int64_t key_difference_ = 0;
+
+  bool has_spilled_ = false;
+  std::uint32_t spilled_changes_ = 0;  // of the draft; they are in `base_`
+  std::optional<KeyBounds> spilled_bounds_;
+  std::vector<Event> unspilled_events_;  // the end of the `too_large` batch, not in `base_`
+
   std::string engine_key_;  // scratch
   std::string engine_value_;
 };

@@ -71,6 +71,13 @@ void RepeatedLists::Record(std::span<const EventBatch> events, std::int64_t revi
   }
 }
 
+void RepeatedLists::Reset(std::int64_t revision) {
+  const std::lock_guard lock(mutex_);
+  revision_ = revision;
+  lists_.clear();
+  bytes_ = 0;
+}
+
 void RepeatedLists::Remove(std::uint64_t ticket) {
   const auto list = std::find_if(lists_.begin(), lists_.end(),
                                  [&](const List& each) { return each.ticket == ticket; });

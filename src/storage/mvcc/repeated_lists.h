@@ -45,6 +45,8 @@ class RepeatedLists {
 
   // For the apply thread, before any reader learns of `revision`.
   void Record(std::span<const EventBatch> events, std::int64_t revision);
+  // Replaces Record when the events are not available: drops everything that is known.
+  void Reset(std::int64_t revision);
 
  private:
   struct List {

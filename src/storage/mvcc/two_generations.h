@@ -40,6 +40,12 @@ class TwoGenerations {
     Insert(Key(key), Slot{std::move(value), bytes});
   }
 
+  void Clear() {
+    young_ = {};
+    old_ = {};
+    young_bytes_ = 0;
+  }
+
  private:
   struct Slot {
     Value value;

@@ -20,6 +20,7 @@ stele_library(stele_store
     ../mvcc/empty_spans.cc
     ../mvcc/key_counts.cc
     ../mvcc/key_interval.cc
+    ../mvcc/key_total.cc
     ../mvcc/key_value_wire.cc
     ../mvcc/kv_hash.cc
     ../mvcc/latest_cursor.cc
@@ -29,6 +30,7 @@ stele_library(stele_store
     ../mvcc/range.cc
     ../mvcc/record_codec.cc
     ../mvcc/repeated_lists.cc
+    ../mvcc/revision_rollback.cc
     ../mvcc/snapshot_source.cc
     ../mvcc/value_cache.cc
     apply_alarm.cc

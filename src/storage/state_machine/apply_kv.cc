@@ -1,5 +1,6 @@
 // Put, DeleteRange and Compact.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,8 +32,11 @@ struct DoomedKey {
   KeyMeta meta;
 };
 
+// The first keys of the interval. Sets *next to the rest of it, if keys were left out.
 absl::StatusOr<std::vector<DoomedKey>> FindDoomed(const PendingWrites& writes,
-                                                  const KeyInterval& interval) {
+                                                  const KeyInterval& interval,
+                                                  std::optional<KeyInterval>* next) {
+  constexpr std::size_t kPageBytes = std::size_t{128} << 10U;
   std::vector<DoomedKey> doomed;
   if (interval.IsEmpty()) return doomed;
   if (interval.IsSingle()) {
@@ -42,7 +46,12 @@ absl::StatusOr<std::vector<DoomedKey>> FindDoomed(const PendingWrites& writes,
     return doomed;
   }
   const std::unique_ptr<KeyCursor> cursor = writes.Scan(interval);
-  for (; cursor->Valid(); cursor->Next()) {
+  for (std::size_t bytes = 0; cursor->Valid(); cursor->Next()) {
+    if (bytes >= kPageBytes) {
+      *next = interval.From(cursor->key());
+      break;
+    }
+    bytes += sizeof(DoomedKey) + cursor->key().size();
     doomed.push_back({std::string(cursor->key()), cursor->meta()});
   }
   if (!cursor->status().ok()) return cursor->status();
@@ -84,17 +93,21 @@ absl::Status ApplyDeleteRange(ApplyPass& pass, const etcdserverpb::DeleteRangeRe
                               etcdserverpb::DeleteRangeResponse* response) {
   ++pass.output.counts.deletes;
   if (request.key().empty()) return EmptyKeyError();
-  absl::StatusOr<std::vector<DoomedKey>> doomed =
-      FindDoomed(pass.writes, KeyInterval(request.key(), request.range_end()));
-  if (!doomed.ok()) return doomed.status();
-  for (const DoomedKey& key : *doomed) {
-    if (request.prev_kv()) {
-      absl::Status loaded = pass.writes.Load(key.key, key.meta, response->add_prev_kvs());
-      if (!loaded.ok()) return loaded;
+  std::optional<KeyInterval> rest(std::in_place, request.key(), request.range_end());
+  while (rest) {
+    const KeyInterval interval = *std::exchange(rest, std::nullopt);
+    absl::StatusOr<std::vector<DoomedKey>> doomed = FindDoomed(pass.writes, interval, &rest);
+    if (!doomed.ok()) return doomed.status();
+    for (const DoomedKey& key : *doomed) {
+      if (request.prev_kv()) {
+        absl::Status loaded = pass.writes.Load(key.key, key.meta, response->add_prev_kvs());
+        if (!loaded.ok()) return loaded;
+      }
+      absl::Status deleted = pass.writes.Delete(key.key, key.meta);
+      if (!deleted.ok()) return deleted;
     }
-    pass.writes.Delete(key.key, key.meta);
+    response->set_deleted(response->deleted() + std::ssize(*doomed));
   }
-  response->set_deleted(static_cast<std::int64_t>(doomed->size()));
   response->mutable_header()->set_revision(pass.writes.RevisionNow());
   return absl::OkStatus();
 }

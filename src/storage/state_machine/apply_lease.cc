@@ -1,6 +1,7 @@
 // LeaseGrant and LeaseRevoke.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,16 +40,21 @@ absl::Status ApplyLeaseRevoke(ApplyPass& pass, raft::Term entry_term,
   }
   if (!pass.leases.Contains(revoke.id())) return LeaseNotFoundError();
   if (revoke.expired_in_term() != 0) ++pass.output.counts.leases_expired;
-  absl::StatusOr<std::vector<std::string>> keys = pass.writes.LeaseKeys(revoke.id());
-  if (!keys.ok()) return keys.status();
-  for (const std::string& key : *keys) {
-    absl::StatusOr<std::optional<KeyMeta>> meta = pass.writes.Find(key);
-    if (!meta.ok()) return meta.status();
-    STELE_CHECK(meta->has_value());
-    STELE_CHECK((*meta)->lease == revoke.id());
-    pass.writes.Delete(key, **meta);
-    ++pass.output.counts.deletes;
+  for (std::optional<std::string> from = ""; from;) {
+    absl::StatusOr<KeyPage> page = pass.writes.LeaseKeyPage(revoke.id(), *from);
+    if (!page.ok()) return page.status();
+    for (const std::string& key : page->keys) {
+      absl::StatusOr<std::optional<KeyMeta>> meta = pass.writes.Find(key);
+      if (!meta.ok()) return meta.status();
+      STELE_CHECK(meta->has_value());
+      STELE_CHECK((*meta)->lease == revoke.id());
+      absl::Status deleted = pass.writes.Delete(key, **meta);
+      if (!deleted.ok()) return deleted;
+      ++pass.output.counts.deletes;
+    }
+    from = std::move(page->next);
   }
+  // After the keys: a spill writes the batch, and a rollback restores only keys.
   pass.leases.Revoke(revoke.id(), &pass.batch);
   pass.output.lease_changes.push_back({LeaseChange::Kind::kRevoked, revoke.id(), 0});
   return absl::OkStatus();

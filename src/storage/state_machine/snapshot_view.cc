@@ -32,12 +32,14 @@ Value ValueOrStop(absl::StatusOr<Value> value) {
 class SnapshotView : public ReadView {
  public:
   SnapshotView(std::shared_ptr<const EngineSnapshot> snapshot, const StoredState& state,
-               std::shared_ptr<const AuthState> auth, std::shared_ptr<ReadMemory> memory)
+               std::shared_ptr<const AuthState> auth, std::shared_ptr<ReadMemory> memory,
+               std::optional<std::uint64_t> key_count)
       : snapshot_(std::move(snapshot)),
         memory_(std::move(memory)),
         latest_(*snapshot_, state.current_revision, memory_.get()),
         state_(state),
-        auth_(std::move(auth)) {}
+        auth_(std::move(auth)),
+        key_count_(key_count) {}
 
   raft::Index applied_index() const override { return state_.applied.index; }
   std::int64_t current_revision() const override { return state_.current_revision; }
@@ -98,6 +100,24 @@ class SnapshotView : public ReadView {
                             batches, next);
   }
 
+  absl::StatusOr<RevisionPart> ReadRevisionPart(std::string_view key, std::string_view range_end,
+                                                Revision from, bool with_prev_kv,
+                                                std::size_t bytes_max) const override {
+    STELE_CHECK(from.main <= state_.current_revision);
+    if (from.main < state_.compact_revision) return CompactedError();
+    return ReadEventPart(*snapshot_, KeyInterval(key, range_end), from,
+                         with_prev_kv && from.main > state_.compact_revision, bytes_max);
+  }
+
+  std::optional<std::uint64_t> key_count() const override { return key_count_; }
+  absl::StatusOr<std::int64_t> CountRange(std::string_view key, std::string_view range_end,
+                                          std::size_t read_max) const override {
+    const KeyInterval interval(key, range_end);
+    if (interval.IsEmpty()) return 0;
+    return interval.IsSingle() ? latest_.KeySource::Count(interval, read_max)
+                               : latest_.Count(interval, read_max);
+  }
+
   absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> Previous(
       const Event& event) const override {
     return ReadPrevious(*snapshot_, event);
@@ -109,6 +129,9 @@ class SnapshotView : public ReadView {
   std::vector<LeaseChange> Leases() const override { return ValueOrStop(ReadLeases(*snapshot_)); }
   std::vector<std::string> LeaseKeys(std::int64_t id) const override {
     return ValueOrStop(AttachedKeys(*snapshot_, id));
+  }
+  absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view from) const override {
+    return AttachedKeyPage(*snapshot_, id, from);
   }
   std::vector<stelepb::MemberRecord> Members() const override {
     return ValueOrStop(ReadMembers(*snapshot_));
@@ -149,6 +172,7 @@ class SnapshotView : public ReadView {
   const LatestSource latest_;
   const StoredState state_;
   const std::shared_ptr<const AuthState> auth_;
+  const std::optional<std::uint64_t> key_count_;
 };
 
 class ViewTxnStore : public TxnStore {
@@ -211,9 +235,10 @@ absl::Status SnapshotView::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
 std::shared_ptr<const ReadView> MakeSnapshotView(std::shared_ptr<const EngineSnapshot> snapshot,
                                                  const StoredState& state,
                                                  std::shared_ptr<const AuthState> auth,
-                                                 std::shared_ptr<ReadMemory> memory) {
+                                                 std::shared_ptr<ReadMemory> memory,
+                                                 std::optional<std::uint64_t> key_count) {
   return std::make_shared<const SnapshotView>(std::move(snapshot), state, std::move(auth),
-                                              std::move(memory));
+                                              std::move(memory), key_count);
 }
 
 }  // namespace stele::storage

@@ -14,6 +14,7 @@ namespace stele::storage {
 std::shared_ptr<const ReadView> MakeSnapshotView(std::shared_ptr<const EngineSnapshot> snapshot,
                                                  const StoredState& state,
                                                  std::shared_ptr<const AuthState> auth,
-                                                 std::shared_ptr<ReadMemory> memory);
+                                                 std::shared_ptr<ReadMemory> memory,
+                                                 std::optional<std::uint64_t> key_count);
 
 }  // namespace stele::storage

@@ -47,10 +47,12 @@ StateDigest Extend(const StateDigest& before, const EntryEffects& effects) {
   hasher.Add(effects.current_revision);
   for (const EventBatch& batch : effects.events) {
     hasher.Add(batch.revision);
-    for (const Event& event : batch.events) {
+    const auto add = [&hasher](const Event& event) {
       hasher.Add(std::int64_t{event.type});
       hasher.Add(*event.kv);
-    }
+    };
+    if (batch.too_large) effects.visit_large_batch(add);
+    for (const Event& event : batch.events) add(event);
   }
   for (const LeaseChange& change : effects.lease_changes) {
     hasher.Add(static_cast<std::uint64_t>(change.kind));

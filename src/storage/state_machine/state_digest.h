@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 
@@ -19,6 +20,8 @@ struct EntryEffects {
   int answer_code = 0;  // of the command's status
   std::int64_t current_revision = 0;
   std::span<const EventBatch> events;
+  // Calls its argument with each event of a `too_large` batch, in order.
+  std::function<void(const std::function<void(const Event&)>&)> visit_large_batch;
   std::span<const LeaseChange> lease_changes;
   std::string_view members;  // the member table, serialised, if the entry changed it
   std::string_view alarms;   // the same of the alarms

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -24,6 +25,7 @@
 #include "src/raft/types.h"
 #include "src/storage/auth/auth_state.h"
 #include "src/storage/engine/engine.h"
+#include "src/storage/lease/key_page.h"
 #include "src/storage/mvcc/empty_span_limits.h"
 #include "src/storage/mvcc/key_count_limits.h"
 #include "src/storage/mvcc/range_bounds.h"
@@ -42,10 +44,26 @@ struct Event {
   Revision prev = {};
 };
 
+// The smallest and the largest key that a revision changed.
+struct KeyBounds {
+  std::string first;
+  std::string last;
+};
+
 // All changes of one revision, in order.
 struct EventBatch {
   std::int64_t revision = 0;
   std::vector<Event> events;
+  // The revision is too large to hold in memory: `events` is empty, and ReadView::ReadRevisionPart
+  // reads them.
+  bool too_large = false;
+  std::shared_ptr<const KeyBounds> bounds = nullptr;  // of such a revision, if known
+};
+
+// Consecutive events of one revision.
+struct RevisionPart {
+  std::vector<Event> events;
+  std::optional<std::uint32_t> next_sub;  // where the next part begins; none after the last part
 };
 
 // The answer to the command with this request id. Headers inside hold only the revision.
@@ -122,6 +140,8 @@ struct ApplyOutput {
   bool auth_changed = false;  // users, roles, or whether they count
   bool members_changed = false;
   bool alarms_changed = false;
+  // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
+  bool spilled = false;
   std::vector<StateCheckResult> state_checks;
   ApplyCounts counts;
 };
@@ -170,11 +190,32 @@ class ReadView {
   // Events of keys in [key, range_end) (range_end as in the API) with revision >= from, whole
   // revisions only, ascending, until about `bytes_max` or `revisions_max`. Sets *next to the
   // revision to go on from (current_revision() + 1 when all was read). prev_kv is filled if
-  // `with_prev_kv` and it is not compacted. kOutOfRange when from < compact_revision.
+  // `with_prev_kv` and it is not compacted. kOutOfRange when from < compact_revision. A batch that
+  // is `too_large` is the last one.
   virtual absl::Status ReadEvents(std::string_view key, std::string_view range_end,
                                   std::int64_t from, bool with_prev_kv, std::size_t bytes_max,
                                   std::size_t revisions_max, std::vector<EventBatch>* batches,
                                   std::int64_t* next) const = 0;
+
+  // The events of revision `from.main` in [key, range_end), starting at change `from.sub`. Reads
+  // about `bytes_max`, so a part that is not the last may be empty. prev_kv and errors as above.
+  // REQUIRES: from.main <= current_revision()
+  virtual absl::StatusOr<RevisionPart> ReadRevisionPart(std::string_view /*key*/,
+                                                        std::string_view /*range_end*/,
+                                                        Revision /*from*/, bool /*with_prev_kv*/,
+                                                        std::size_t /*bytes_max*/) const {
+    return absl::UnimplementedError("this view has no large revisions");
+  }
+
+  // The number of live keys; none until StateMachine::CountKeysStep has finished.
+  virtual std::optional<std::uint64_t> key_count() const { return std::nullopt; }
+  // The number of live keys in [key, range_end). kCancelled if that takes reading more than
+  // `read_max` keys; the range then holds more than that.
+  virtual absl::StatusOr<std::int64_t> CountRange(std::string_view /*key*/,
+                                                  std::string_view /*range_end*/,
+                                                  std::size_t /*read_max*/) const {
+    return absl::UnimplementedError("this view does not count keys");
+  }
 
   // What the key of the event was before it, null if it did not exist. REQUIRES: the event is of
   // the Apply call behind which the view was taken, as later ones may have removed the version.
@@ -187,6 +228,10 @@ class ReadView {
   virtual std::vector<LeaseChange> Leases() const = 0;
   virtual std::vector<std::string> LeaseKeys(std::int64_t id) const = 0;  // sorted
   virtual std::vector<stelepb::MemberRecord> Members() const = 0;         // by id
+  // The first keys of LeaseKeys that are not less than `from`.
+  virtual absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view /*from*/) const {
+    return KeyPage{.keys = LeaseKeys(id), .next = std::nullopt};
+  }
   // Ids that were members once and never will be again, ascending.
   virtual std::vector<std::uint64_t> RemovedMembers() const { return {}; }
   // The members that Bootstrap was given, by id.
@@ -231,11 +276,15 @@ struct StateMachineOptions {
   KeyCountLimits key_counts = {};
   EmptySpanLimits empty_spans = {};
   RepeatedListLimits repeated_lists = {};
+  // Memory that the deletions of one command may use before they are written to the engine in
+  // parts. Affects neither results nor the stored bytes.
+  std::size_t spill_bytes = std::size_t{16} << 20;
 };
 
 class StateMachine {
  public:
-  // Opens whatever the engine holds. `engine` outlives the state machine.
+  // Opens whatever the engine holds. `engine` outlives the state machine. Writes only to roll back
+  // a large delete that a crash interrupted.
   static absl::StatusOr<std::unique_ptr<StateMachine>> Open(Engine* engine,
                                                             const StateMachineOptions& options);
   virtual ~StateMachine() = default;
@@ -247,6 +296,13 @@ class StateMachine {
   // also carries applied index, term and revisions. A non-ok status means that the engine failed
   // and the process must stop.
   virtual absl::Status Apply(const std::vector<raft::Entry>& entries, ApplyOutput* output) = 0;
+  // The same, but stops early once `output` holds many deletions, so that memory does not grow with
+  // the number of entries. Applies at least one; `output->applied_index` is the last.
+  virtual absl::Status ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutput* output) = 0;
+
+  // Counts a bounded number of the keys that the store held when it was opened; returns whether
+  // more are left. See ReadView::key_count.
+  virtual absl::StatusOr<bool> CountKeysStep() = 0;
 
   // Removes a bounded number of superseded versions behind the compact revision; returns whether
   // more is left. Invisible to readers and identical in effect on every member.

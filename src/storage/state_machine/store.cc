@@ -1,5 +1,6 @@
 #include "src/storage/state_machine/store.h"
 
+#include <limits>
 #include <span>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "src/storage/membership/member_table.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/meta_keys.h"
+#include "src/storage/mvcc/revision_rollback.h"
 #include "src/storage/state_machine/snapshot_view.h"
 #include "src/storage/state_machine/state_digest.h"
 #include "src/storage/state_machine/txn.h"
@@ -28,6 +30,16 @@ std::string Digested(const MemberMap& members, ApplyRule rule) {
     stelepb::MemberRecord nameless = member;
     nameless.clear_name();
     nameless.AppendToString(&bytes);
+  }
+  return bytes;
+}
+
+std::size_t DeletionBytesOf(std::span<const EventBatch> batches) {
+  std::size_t bytes = 0;
+  for (const EventBatch& batch : batches) {
+    for (const Event& event : batch.events) {
+      if (event.type == mvccpb::Event::DELETE) bytes += DeletionBytes(event.kv->key());
+    }
   }
   return bytes;
 }
@@ -51,7 +63,7 @@ Store::Store(Engine* engine, const StateMachineOptions& options)
       batch_(engine->NewBatch()) {}
 
 absl::Status Store::Load() {
-  const std::shared_ptr<const EngineSnapshot> snapshot = engine_->Snapshot();
+  std::shared_ptr<const EngineSnapshot> snapshot = engine_->Snapshot();
   absl::StatusOr<std::optional<std::string>> bytes = snapshot->Get(Family::kMeta, kStateKey);
   if (!bytes.ok()) return bytes.status();
   if (*bytes) {
@@ -59,6 +71,13 @@ absl::Status Store::Load() {
     if (!state.ok()) return state.status();
     state_ = *state;
   }
+  if (std::exchange(state_.has_partial_revision, false)) {
+    absl::Status status = RollBackPartialRevision();
+    if (status.ok()) status = WriteState(batch_.get());
+    if (!status.ok()) return status;
+    snapshot = engine_->Snapshot();
+  }
+  key_total_.Start(snapshot);
   absl::Status opened = absl::OkStatus();
   if (!Planted(Mutation::kLeasesNotLoaded)) opened = leases_.Open(*snapshot);
   if (!opened.ok()) return opened;
@@ -99,11 +118,32 @@ absl::Status Store::Bootstrap(const std::vector<stelepb::MemberRecord>& members)
 }
 
 absl::Status Store::Apply(const std::vector<raft::Entry>& entries, ApplyOutput* output) {
+  return ApplyEntries(entries, std::numeric_limits<std::size_t>::max(), output);
+}
+
+absl::Status Store::ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutput* output) {
+  return ApplyEntries(entries, options_.spill_bytes, output);
+}
+
+absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries,
+                                 std::size_t deletion_bytes_max, ApplyOutput* output) {
   STELE_CHECK(writes_ == nullptr);
   BeginPass(output);
+  std::size_t deletion_bytes = 0;
   for (const raft::Entry& entry : entries) {
+    if (deletion_bytes > deletion_bytes_max) break;
+    if (writes_->has_spilled()) {
+      if (absl::Status status = CommitPass(); !status.ok()) return status;
+      BeginPass(output);
+    }
+    const std::size_t events_before = output->events.size();
     absl::Status status = ApplyEntry(entry, output);
     if (!status.ok()) return status;
+    deletion_bytes += DeletionBytesOf(std::span(output->events).subspan(events_before));
+    if (writes_->has_spilled()) {
+      output->spilled = true;
+      deletion_bytes += options_.spill_bytes + 1;  // its result need not wait for more entries
+    }
   }
   absl::Status committed = CommitPass();
   if (!committed.ok()) return committed;
@@ -119,21 +159,34 @@ ApplyPass Store::MakePass(ApplyOutput* output) {
 
 void Store::BeginPass(ApplyOutput* output) {
   batch_->Clear();
+  PendingWrites::Spilling spilling{
+      options_.spill_bytes, [this]() -> absl::StatusOr<std::shared_ptr<const EngineSnapshot>> {
+        if (absl::Status status = WritePartial(); !status.ok()) return status;
+        return engine_->Snapshot();
+      }};
   writes_ = std::make_unique<PendingWrites>(snapshot_, memory_.get(), state_.current_revision,
-                                            &output->events, batch_.get());
+                                            &output->events, batch_.get(), std::move(spilling));
 }
 
 absl::Status Store::CommitPass() {
   STELE_CHECK(!writes_->HasDraft());
   writes_->RememberChanges();
   const std::span<const EventBatch> events = writes_->KeptEvents();
+  const bool has_spilled = writes_->has_spilled();
+  key_total_.Add(writes_->key_difference());
   writes_.reset();
   if (Planted(Mutation::kStateApart) && engine_->Write(batch_.get()).ok()) batch_->Clear();
   absl::Status written = WriteState(batch_.get());
   if (!written.ok()) return written;
-  memory_->counts.Record(events, state_.current_revision);
-  memory_->empty_spans.Record(events, state_.current_revision);
-  memory_->lists.Record(events, state_.current_revision);
+  if (has_spilled) {
+    memory_->counts.Reset(state_.current_revision);
+    memory_->empty_spans.Reset(state_.current_revision);
+    memory_->lists.Reset(state_.current_revision);
+  } else {
+    memory_->counts.Record(events, state_.current_revision);
+    memory_->empty_spans.Record(events, state_.current_revision);
+    memory_->lists.Record(events, state_.current_revision);
+  }
   Publish();
   return absl::OkStatus();
 }
@@ -175,7 +228,12 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
   const std::string auth = auth_.TakeWritten();
   effects.auth = auth;
   output->alarms_changed |= alarms_changed_before;
+  absl::Status visited;
+  effects.visit_large_batch = [&](const auto& visit) {
+    visited = writes_->VisitSpilledEvents(visit);
+  };
   state_.digest = Extend(state_.digest, effects);
+  if (!visited.ok()) return visited;
   state_.applied = entry.id;
   if (Advance(entry, &terms_)) WriteTerms(terms_, batch_.get());
   if (command.has_state_check()) output->state_checks.push_back({entry.id.index, state_.digest});
@@ -207,6 +265,9 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
   } else {
     writes_->Drop();
     result.response = std::monostate();
+    if (writes_->has_spilled()) {
+      if (absl::Status status = RollBackPartialRevision(); !status.ok()) return status;
+    }
   }
   state_.current_revision = writes_->current_revision();
   result.revision = state_.current_revision;
@@ -290,12 +351,37 @@ absl::Status Store::WriteState(WriteBatch* batch) {
   return engine_->Write(batch);
 }
 
+absl::Status Store::WritePartial() {
+  StoredState partial = state_;
+  partial.has_partial_revision = true;
+  batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(partial));
+  absl::Status written = engine_->Write(batch_.get());
+  batch_->Clear();
+  return written;
+}
+
+absl::Status Store::RollBackPartialRevision() {
+  // A change takes about four times its bytes in a batch until it is flushed.
+  return RollBackRevision(*engine_->Snapshot(), state_.current_revision + 1,
+                          options_.spill_bytes / 4, batch_.get(),
+                          [this] { return WritePartial(); });
+}
+
 void Store::Publish() {
   snapshot_ = engine_->Snapshot();
   std::shared_ptr<const ReadView> view =
-      MakeSnapshotView(snapshot_, state_, auth_.state(), memory_);
+      MakeSnapshotView(snapshot_, state_, auth_.state(), memory_, key_total_.value());
   const std::lock_guard<std::mutex> lock(view_mutex_);
   view_.swap(view);  // the old view goes after the lock, if nobody reads it
+}
+
+absl::StatusOr<bool> Store::CountKeysStep() {
+  STELE_CHECK(writes_ == nullptr);
+  if (key_total_.value()) return false;
+  if (absl::Status status = key_total_.Step(); !status.ok()) return status;
+  if (!key_total_.value()) return true;
+  Publish();
+  return false;
 }
 
 absl::StatusOr<bool> Store::CompactStep() {

@@ -7,6 +7,7 @@
 
 #include "src/storage/engine/engine.h"
 #include "src/storage/lease/lease_table.h"
+#include "src/storage/mvcc/key_total.h"
 #include "src/storage/mvcc/pending_writes.h"
 #include "src/storage/mvcc/read_memory.h"
 #include "src/storage/state_machine/apply_pass.h"
@@ -22,6 +23,8 @@ class Store : public StateMachine {
 
   absl::Status Bootstrap(const std::vector<stelepb::MemberRecord>& members) override;
   absl::Status Apply(const std::vector<raft::Entry>& entries, ApplyOutput* output) override;
+  absl::Status ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutput* output) override;
+  absl::StatusOr<bool> CountKeysStep() override;
   absl::StatusOr<bool> CompactStep() override;
   bool CompactionFinished(std::int64_t revision) const override;
   std::shared_ptr<const ReadView> View() const override;
@@ -30,6 +33,9 @@ class Store : public StateMachine {
   absl::StatusOr<raft::EntryId> DurableApplied() const override;
 
  private:
+  // Stops after the entry with which the deletions in `output` exceed `deletion_bytes_max`.
+  absl::Status ApplyEntries(std::span<const raft::Entry> entries, std::size_t deletion_bytes_max,
+                            ApplyOutput* output);
   // Parses and applies one entry; begins a new pass first if the command needs that.
   absl::Status ApplyEntry(const raft::Entry& entry, ApplyOutput* output);
   // A failure is the engine's.
@@ -43,6 +49,10 @@ class Store : public StateMachine {
   void BeginPass(ApplyOutput* output);
   absl::Status CommitPass();
   absl::Status WriteState(WriteBatch* batch);
+  // Writes and clears the batch, with the state before the current entry marked as partial.
+  absl::Status WritePartial();
+  // Removes what the engine holds beyond the current revision. The state record stays marked.
+  absl::Status RollBackPartialRevision();
   void Publish();
 
   Engine* const engine_;
@@ -55,6 +65,7 @@ class Store : public StateMachine {
   stelepb::History terms_;  // with the last applied entry; its id and revision are not kept current
   AlarmTable alarms_;
   AuthTable auth_;
+  KeyTotal key_total_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one
   const std::shared_ptr<ReadMemory> memory_;        // the views' too
   std::unique_ptr<WriteBatch> batch_;

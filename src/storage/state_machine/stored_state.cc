@@ -8,6 +8,9 @@ namespace stele::storage {
 namespace {
 
 constexpr char kFormatVersion = 2;
+// Replaces the version while a revision is partly written, so that a program which cannot roll it
+// back refuses the store instead of applying the entry to half of its keys.
+constexpr char kPartialRevisionMark = '\x82';
 constexpr std::size_t kStoredStateBytes = 1 + 6 * 8 + 4 + 2 * 8;
 
 void AppendSigned(std::int64_t number, std::string* out) {
@@ -21,7 +24,7 @@ std::int64_t LoadSigned(const char* bytes) {
 }  // namespace
 
 std::string EncodeStoredState(const StoredState& state) {
-  std::string bytes(1, kFormatVersion);
+  std::string bytes(1, state.has_partial_revision ? kPartialRevisionMark : kFormatVersion);
   AppendBigEndian64(state.applied.index.value, &bytes);
   AppendBigEndian64(state.applied.term.value, &bytes);
   AppendSigned(state.current_revision, &bytes);
@@ -36,7 +39,7 @@ std::string EncodeStoredState(const StoredState& state) {
 
 absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("store: state record is empty");
-  if (bytes[0] != kFormatVersion) {
+  if (bytes[0] != kFormatVersion && bytes[0] != kPartialRevisionMark) {
     return absl::FailedPreconditionError(
         absl::StrCat("the store has format version ", static_cast<unsigned char>(bytes[0]),
                      "; this program knows only version ", static_cast<int>(kFormatVersion)));
@@ -46,6 +49,7 @@ absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   }
   const char* numbers = bytes.data() + 1;
   StoredState state;
+  state.has_partial_revision = bytes[0] == kPartialRevisionMark;
   state.applied.index.value = LoadBigEndian64(numbers);
   state.applied.term.value = LoadBigEndian64(numbers + 8);
   state.current_revision = LoadSigned(numbers + 16);

@@ -19,6 +19,8 @@ struct StoredState {
   std::int64_t compact_revision = -1;
   CompactionCursor compaction;
   StateDigest digest;  // behind `applied`
+  // The engine may hold changes of revision current_revision + 1, which must be rolled back.
+  bool has_partial_revision = false;
 
   friend bool operator==(const StoredState&, const StoredState&) = default;
 };

@@ -57,8 +57,16 @@ class FakeStore {
     }
     history_.push_back(batch);
     for (storage::Event& event : batch.events) event.prev_kv = nullptr;
-    return batch;
+    if (batch.events.size() <= events_max_) return batch;
+    const auto [first, last] = std::ranges::minmax(changes, {}, &Change::key);
+    return {batch.revision,
+            {},
+            true,
+            std::make_shared<storage::KeyBounds>(storage::KeyBounds{first.key, last.key})};
   }
+
+  // Revisions with more events are `too_large`. Before the first one is applied.
+  void set_events_max(std::size_t events) { events_max_ = events; }
 
   void Compact(std::int64_t revision) {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -141,6 +149,10 @@ class FakeStore {
         storage::EventBatch found;
         found.revision = *next;
         const auto position = static_cast<std::size_t>(*next - kFirstRevision);
+        if (store_->history_[position].events.size() > store_->events_max_) {
+          batches->push_back({(*next)++, {}, true});
+          break;
+        }
         for (const storage::Event& event : store_->history_[position].events) {
           if (!range.Contains(event.kv->key())) continue;
           found.events.push_back(event);
@@ -150,6 +162,32 @@ class FakeStore {
         if (!found.events.empty()) batches->push_back(std::move(found));
       }
       return absl::OkStatus();
+    }
+    absl::StatusOr<storage::RevisionPart> ReadRevisionPart(std::string_view key,
+                                                           std::string_view range_end,
+                                                           storage::Revision from,
+                                                           bool with_prev_kv,
+                                                           std::size_t bytes_max) const override {
+      const std::lock_guard<std::mutex> lock(store_->mutex_);
+      ++store_->reads_;
+      if (!store_->failure_.ok()) return store_->failure_;
+      if (from.main < compacted_) return absl::OutOfRangeError("compacted");
+      const KeyRange range{std::string(key), std::string(range_end)};
+      const std::vector<storage::Event>& events =
+          store_->history_[static_cast<std::size_t>(from.main - kFirstRevision)].events;
+      storage::RevisionPart part;
+      std::size_t bytes = 0;
+      for (std::uint32_t sub = from.sub; sub < events.size(); ++sub) {
+        if (bytes >= bytes_max) {
+          part.next_sub = sub;
+          break;
+        }
+        bytes += events[sub].kv->key().size() + events[sub].kv->value().size();
+        if (!range.Contains(events[sub].kv->key())) continue;
+        part.events.push_back(events[sub]);
+        if (!with_prev_kv) part.events.back().prev_kv = nullptr;
+      }
+      return part;
     }
     absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> Previous(
         const storage::Event& event) const override {
@@ -181,6 +219,7 @@ class FakeStore {
   mutable std::mutex mutex_;
   std::int64_t current_revision_ = 1;
   std::int64_t compact_revision_ = -1;
+  std::size_t events_max_ = SIZE_MAX;
   mutable int reads_ = 0;
   mutable int previous_reads_ = 0;
   const storage::AuthState* auth_ = nullptr;

@@ -6,6 +6,7 @@ stele_test(stele_store_test WHOLE TIMEOUT 180
     key_codec_test.cc
     empty_spans_test.cc
     key_counts_test.cc
+    large_delete_test.cc
     member_apply_test.cc
     meta_cache_test.cc
     random_commands.cc

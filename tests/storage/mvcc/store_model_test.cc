@@ -2,6 +2,8 @@
 #include "tests/storage/mvcc/store_model.h"
 
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,6 +59,7 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
                               .answer_bytes_max = random_->Below(2000),
                               .answers_max = random_->Below(4),
                               .bytes_max = random_->Below(4000)};
+    if (spills_) options.spill_bytes = random_->Below(3) * 600;  // after one to three deletions
     auto opened = StateMachine::Open(&engine_->engine(), options);
     ASSERT_TRUE(opened.ok()) << opened.status();
     store_ = *std::move(opened);
@@ -114,6 +117,10 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
     for (std::size_t i = 0; i < output.events.size(); ++i) {
       const EventBatch& batch = output.events[i];
       ASSERT_EQ(batch.revision, before + 1 + static_cast<std::int64_t>(i));
+      if (batch.too_large) {
+        ASSERT_NO_FATAL_FAILURE(CheckLargeBatch(batch));
+        continue;
+      }
       std::vector<EventText> texts;
       for (Event event : batch.events) {
         auto previous = store_->View()->Previous(event);
@@ -123,6 +130,40 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
       }
       ASSERT_EQ(texts, model_.EventsOf(batch.revision));
     }
+  }
+
+  void CheckLargeBatch(const EventBatch& batch) {
+    ASSERT_TRUE(spills_);
+    ASSERT_TRUE(batch.events.empty());
+    ++large_batches_;
+    const std::shared_ptr<const ReadView> view = store_->View();
+    if (batch.revision <= view->compact_revision()) return;  // by a later entry of the same call
+    std::vector<EventText> texts;
+    std::set<std::string> keys;
+    for (std::optional<std::uint32_t> sub = 0; sub;) {
+      const absl::StatusOr<RevisionPart> part = view->ReadRevisionPart(
+          "", std::string(1, '\0'), {batch.revision, *sub}, true, random_->Below(100));
+      ASSERT_TRUE(part.ok()) << part.status();
+      for (const Event& event : part->events) {
+        texts.push_back(DescribeEvent(batch.revision, event, true));
+        keys.insert(event.kv->key());
+      }
+      sub = part->next_sub;
+    }
+    ASSERT_EQ(texts, model_.EventsOf(batch.revision));
+    ASSERT_EQ(batch.bounds->first, *keys.begin());
+    ASSERT_EQ(batch.bounds->last, *keys.rbegin());
+  }
+
+  // Counts at the first step after each open, so that it overlaps with what was applied.
+  void CheckKeyCount() {
+    ASSERT_EQ(store_->CountKeysStep(), absl::StatusOr<bool>(false));
+    etcdserverpb::RangeRequest all;
+    all.set_key(std::string(1, '\0'));
+    all.set_range_end(all.key());
+    etcdserverpb::RangeResponse expected;
+    ASSERT_TRUE(model_.Range(all, &expected).ok());
+    ASSERT_EQ(store_->View()->key_count(), static_cast<std::uint64_t>(expected.count()));
   }
 
   void CheckRanges(const ReadView& view) {
@@ -239,6 +280,7 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
     ASSERT_NO_FATAL_FAILURE(CheckRanges(*view));
     ASSERT_NO_FATAL_FAILURE(CheckEvents(*view));
     ASSERT_NO_FATAL_FAILURE(CheckLeases(*view));
+    ASSERT_NO_FATAL_FAILURE(CheckKeyCount());
     if (old_view_ != nullptr) {
       ASSERT_NO_FATAL_FAILURE(CheckOldView(*old_view_));
     }
@@ -305,6 +347,8 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
   std::vector<std::int64_t> compacted_at_;
   std::uint64_t term_ = 2;
   int crashes_ = 0;
+  bool spills_ = false;
+  int large_batches_ = 0;
 };
 
 TEST_P(StoreModelTest, AgreesWithTheModel) {
@@ -314,6 +358,16 @@ TEST_P(StoreModelTest, AgreesWithTheModel) {
     ASSERT_NO_FATAL_FAILURE(Run(seed, 60));
   }
   EXPECT_GT(crashes_, 3);
+}
+
+// The bytes, and so the digest, are compared with those of a store that never spills.
+TEST_P(StoreModelTest, AgreesWithTheModelWhenDeletesSpill) {
+  spills_ = true;
+  const std::uint64_t seeds = GetParam() == EngineKind::kMem ? 100 : 8;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    ASSERT_NO_FATAL_FAILURE(Run(seed, 60));
+  }
+  EXPECT_GT(large_batches_, 100);
 }
 
 INSTANTIATE_TEST_SUITE_P(Engines, StoreModelTest,

@@ -1,0 +1,15 @@
+// A bounded part of a sorted list of keys.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace stele::storage {
+
+struct KeyPage {
+  std::vector<std::string> keys;    // sorted; may be empty although more pages follow
+  std::optional<std::string> next;  // where the next page begins; none after the last page
+};
+
+}  // namespace stele::storage
