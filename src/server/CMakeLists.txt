@@ -36,6 +36,7 @@ stele_library(stele_server
     api/health.cc api/key_intervals.cc api/kv.cc api/large_answers.cc api/leader_bound_streams.cc api/lease.cc
     api/lock.cc api/maintenance.cc api/method_rows.cc api/observe.cc api/propose.cc api/queue_entry.cc api/queue_keys.cc
     api/queue_wait.cc api/quota.cc api/range_stream.cc api/reflection.cc api/snapshot.cc api/validate.cc
+    api/delete_limit.cc memory_budget.cc
     audit/audit_log.cc audit/audited_call.cc
     auth/auth_gate.cc auth/checked_passwords.cc auth/failed_logins.cc auth/field_rows.cc auth/hash_pool.cc
     auth/jwt.cc auth/jwt_key.cc auth/method_access.cc auth/password.cc auth/token_table.cc

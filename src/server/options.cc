@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "google/protobuf/stubs/common.h"
 #include "src/server/auth/jwt.h"
+#include "src/server/memory_budget.h"
 #include "src/server/tls_options.h"
 
 namespace stele::server {
@@ -117,6 +118,7 @@ absl::Status CheckClientLimits(const Options& options) {
       {"stele-max-pending-writes", options.max_pending_writes},
       {"stele-max-stream-watches", options.max_stream_watches},
       {"stele-watch-memory-bytes", options.watch_memory_bytes},
+      {"stele-max-delete-keys", options.max_delete_keys},
       {"stele-max-leases", options.max_leases}};
   for (const auto& [flag, number] : numbers) {
     if (number == 0) return Invalid(fmt::format("--{}: must be at least 1", flag));
@@ -138,6 +140,13 @@ absl::Status CheckClientLimits(const Options& options) {
   if (options.client_memory_bytes < (1U << 20U)) {
     return Invalid(fmt::format("--stele-client-memory-bytes: {} is less than 1 MiB",
                                options.client_memory_bytes));
+  }
+  if (options.large_response_bytes != 0 && options.large_response_bytes < (1U << 20U)) {
+    return Invalid(fmt::format("--stele-large-response-bytes: {} is less than 1 MiB",
+                               options.large_response_bytes));
+  }
+  if (options.cache_bytes != 0 && options.cache_bytes < kCacheBytesMin) {
+    return Invalid(fmt::format("--stele-cache-bytes: {} is less than 16 MiB", options.cache_bytes));
   }
   return absl::OkStatus();
 }

@@ -59,8 +59,11 @@ struct Options {
   std::uint64_t max_leases = 0;
   std::uint64_t failed_login_rate = 0;  // 0: any
   std::uint64_t max_snapshots = 0;
+  std::uint64_t max_delete_keys = 0;
+  std::uint64_t large_response_bytes = 0;  // 0: by the memory limit (memory_budget.h)
 
   std::int64_t quota_backend_bytes = 0;  // 0: the default of 2 GiB; negative: no quota
+  std::uint64_t cache_bytes = 0;         // 0: by the memory limit (memory_budget.h)
   std::uint64_t disk_reserve_bytes = 0;
   std::uint64_t snapshot_bandwidth = 0;  // bytes per second; 0: no bound
   std::uint64_t backup_bandwidth = 0;    // the same of backups

@@ -28,6 +28,8 @@ OF_REQUESTS = {
     "stele-max-pending-writes": "2", "stele-max-stream-watches": "3",
     "stele-watch-memory-bytes": "2000", "stele-max-leases": "2", "stele-failed-login-rate": "1",
     "stele-max-snapshots": "1", "max-txn-ops": "2"}
+OF_DELETES = {"stele-max-delete-keys": "15000", "stele-large-response-bytes": "1048576",
+              "stele-cache-bytes": "16777216"}
 
 
 class LimitsTest(unittest.TestCase):
@@ -166,10 +168,53 @@ class LimitsTest(unittest.TestCase):
         self.expect_hit("watches", lambda: self.assertEqual(
             ask(2), ["", "stele: too many watches on this member"]))
 
+    def test_limits_of_deletes(self):
+        client = WireClient(self.start({**OF_DELETES, "max-txn-ops": "20000"}).clients[0])
+        self.addCleanup(client.close)
+
+        def between(first, end, **fields):
+            return dict(key=b"%05d" % first, range_end=b"%05d" % end, **fields)
+
+        def deletes(*ranges):
+            return [dict(request_delete_range=each) for each in ranges]
+
+        def expect_refusal(flag, method, **request):
+            before = client.call("Maintenance", "Status").header.revision
+            code, text = failure_of(lambda: client.call("KV", method, **request))
+            self.assertEqual(code, "INVALID_ARGUMENT")
+            self.assertRegex(text, f"{flag}.*split it")
+            self.assertEqual(client.call("Maintenance", "Status").header.revision, before)
+        for first in range(0, 60_000, 20_000):
+            client.txn(success=[dict(request_put=dict(key=b"%05d" % n, value=bytes(50)))
+                                for n in range(first, first + 20_000)])
+        too_many = "15000 keys .--stele-max-delete-keys"
+        expect_refusal(too_many, "DeleteRange", **between(0, 15_001))
+        expect_refusal(too_many, "DeleteRange", key=b"\0", range_end=b"\0")
+        expect_refusal(too_many, "Txn", success=deletes(between(9000, 16_001), between(0, 8000)))
+        expect_refusal(too_many, "Txn", failure=[
+            dict(request_txn=dict(success=deletes(between(0, 15_001))))])
+        expect_refusal("2048 keys with prev_kv .--stele-large-response-bytes", "DeleteRange",
+                       **between(0, 2049, prev_kv=True))
+
+        self.assertEqual(client.delete(**between(0, 15_000)).deleted, 15_000)
+        # Keys in overlapping ranges count once, and only one branch is applied.
+        done = client.txn(success=deletes(between(15_000, 25_000), between(20_000, 30_000)),
+                          failure=deletes(between(30_000, 45_000)))
+        self.assertEqual([each.response_delete_range.deleted for each in done.responses],
+                         [10_000, 5000])
+        self.assertEqual(len(client.delete(**between(30_000, 32_048, prev_kv=True)).prev_kvs), 2048)
+
+        # The events of the first transaction exceed what a response without fragments may have.
+        history = client.watch(key=b"\0", range_end=b"\0", start_revision=2)
+        self.addCleanup(history.cancel)
+        next(history)
+        self.assertRegex(next(history).cancel_reason, "revision 2 .*--stele-large-response-bytes")
+
     def test_no_flag_is_forgotten(self):
         page = pathlib.Path(__file__).resolve().parents[2] / "docs/limits.md"
         named = set(re.findall(r"`--(stele-[a-z-]+)`", page.read_text(encoding="utf-8")))
-        self.assertEqual(named - set(OF_CONNECTIONS) - set(OF_CALLS) - set(OF_REQUESTS), set())
+        self.assertEqual(named - set(OF_CONNECTIONS) - set(OF_CALLS) - set(OF_REQUESTS) -
+                         set(OF_DELETES), set())
 
 
 def random_bytes(count):

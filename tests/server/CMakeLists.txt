@@ -10,6 +10,7 @@ stele_test(stele_server_test
     membership/join_plan_test.cc membership/member_rules_test.cc meters_test.cc method_table_test.cc open_files_test.cc
     parse_request_test.cc peer_gate_test.cc proposals_test.cc queue_keys_test.cc quota_test.cc reads_test.cc
     reflection_test.cc service_report_test.cc slow_requests_test.cc state_tally_test.cc thread_runner_test.cc
+    memory_budget_test.cc
     validate_test.cc
   LIBS stele_server stele_engine_mem)
 # What the command line, the environment and the file say.

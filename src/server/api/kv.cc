@@ -78,6 +78,7 @@ struct Kv {
   ApiMeters* meters;
   std::shared_ptr<LimitHits> hits;
   std::shared_ptr<LargeAnswers> large_answers;
+  DeleteLimit delete_limit;
 
   void Range(CallPtr call, std::unique_ptr<pb::RangeRequest> request) const;
   void Put(CallPtr call, std::unique_ptr<pb::PutRequest> request) const;
@@ -94,6 +95,9 @@ struct Kv {
   // Proposes and answers with the result's response.
   template <class Response>
   void AnswerFromApply(const CallPtr& call, stelepb::Command* command) const;
+  // The same, unless the command deletes too many keys.
+  template <class Response>
+  void AnswerWithinDeleteLimit(const CallPtr& call, stelepb::Command* command) const;
 };
 
 template <class Reply>
@@ -112,6 +116,14 @@ void Kv::AnswerFromApply(const CallPtr& call, stelepb::Command* command) const {
   proposer->ProposeFor(call, command, [facts = facts, call](storage::CommandResult result) {
     if (!result.status.ok()) return call->Finish(result.status);
     ReplyWithHeader(*facts, call.get(), &std::get<Response>(result.response));
+  });
+}
+
+template <class Response>
+void Kv::AnswerWithinDeleteLimit(const CallPtr& call, stelepb::Command* command) const {
+  if (!delete_limit.NeedsCount(*command)) return AnswerFromApply<Response>(call, command);
+  delete_limit.Count(call, std::move(*command), [kv = *this, call](stelepb::Command* admitted) {
+    kv.AnswerFromApply<Response>(call, admitted);
   });
 }
 
@@ -156,7 +168,7 @@ void Kv::DeleteRange(const CallPtr& call, std::unique_ptr<pb::DeleteRangeRequest
   }
   stelepb::Command command;
   command.set_allocated_delete_range(request.release());
-  AnswerFromApply<pb::DeleteRangeResponse>(call, &command);
+  AnswerWithinDeleteLimit<pb::DeleteRangeResponse>(call, &command);
 }
 
 void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
@@ -189,7 +201,7 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
   }
   stelepb::Command command;
   command.set_allocated_txn(request.release());
-  AnswerFromApply<pb::TxnResponse>(call, &command);
+  AnswerWithinDeleteLimit<pb::TxnResponse>(call, &command);
 }
 
 void Kv::Compact(CallPtr call, std::unique_ptr<pb::CompactionRequest> request) const {
@@ -216,9 +228,10 @@ void Kv::Compact(CallPtr call, std::unique_ptr<pb::CompactionRequest> request) c
 void AddKvMethods(const KvLimits& limits, const ClientPorts& ports,
                   std::shared_ptr<const Quota> quota, MethodRows* rows) {
   const NodeFacts* const facts = ports.facts;
-  const auto kv = std::make_shared<const Kv>(Kv{limits, facts, ports.proposer, ports.reader,
-                                                ports.guard, ports.compaction, std::move(quota),
-                                                ports.meters, ports.hits, ports.large_answers});
+  const auto kv = std::make_shared<const Kv>(
+      Kv{limits, facts, ports.proposer, ports.reader, ports.guard, ports.compaction,
+         std::move(quota), ports.meters, ports.hits, ports.large_answers,
+         DeleteLimit(limits.deletes, ports.reader, ports.large_answers)});
   const auto row = [&](auto request, const char* path, auto method) {
     using Request = decltype(request);
     rows->AddUnary<Request>(path, facts,

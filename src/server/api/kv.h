@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "src/server/api/delete_limit.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/api/ports.h"
 #include "src/server/api/quota.h"
@@ -11,6 +12,7 @@ namespace stele::server {
 
 struct KvLimits {
   int txn_ops_max = 128;
+  DeleteLimits deletes = {};
 };
 
 // Adds the rows of etcdserverpb.KV but RangeStream.

@@ -47,6 +47,13 @@ FlagGroup ClientLimitFlags() {
                 "What all watches may fill, 256 bytes and its keys each; more are refused."),
           Works("stele-max-leases", FlagKind::kUint, "1000000", &Options::max_leases,
                 "Leases at a time; more are not granted."),
+          Works("stele-max-delete-keys", FlagKind::kUint, "10000000", &Options::max_delete_keys,
+                "Keys that the range deletes of one request may cover; a larger delete is refused "
+                "before it is proposed."),
+          Works("stele-large-response-bytes", FlagKind::kUint, "0", &Options::large_response_bytes,
+                "Memory for the responses to a large delete: its events for watches without "
+                "fragments, or its previous key-values. 0: 3/8 of the cgroup's memory limit, at "
+                "most 2 GiB."),
           Works("stele-failed-login-rate", FlagKind::kUint, "10", &Options::failed_login_rate,
                 "Wrong passwords of a user in a second from one address. 0: any number."),
           Works("stele-max-snapshots", FlagKind::kUint32, "2", &Options::max_snapshots,

@@ -30,6 +30,9 @@ FlagGroup StorageFlags() {
           Works("disk-reserve-bytes", FlagKind::kUint, "67108864", &Options::disk_reserve_bytes,
                 "Size of the file kept for the day the disk is full, at most 1/8 of the disk. "
                 "0: none."),
+          Works("stele-cache-bytes", FlagKind::kUint, "0", &Options::cache_bytes,
+                "Memory for the store's caches and memtables, at least 16 MiB. 0: a quarter of the "
+                "cgroup's memory limit, at most 216 MiB."),
           Works("backup-bandwidth", FlagKind::kUint, "268435456", &Options::backup_bandwidth,
                 "Bytes a second at which a backup is sent to a client. 0: no bound."),
           Works("scrub-interval", FlagKind::kUint, "86400", &Options::scrub_interval_s,

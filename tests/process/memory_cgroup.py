@@ -1,0 +1,42 @@
+"""A cgroup with a memory limit for servers under test, below the cgroup of the test itself."""
+
+import os
+import pathlib
+
+_MOUNTS = pathlib.Path("/sys/fs/cgroup")
+
+
+def _own_cgroup():
+    """The directory of this process's memory cgroup and the name of its limit file."""
+    paths = {}
+    for line in pathlib.Path("/proc/self/cgroup").read_text(encoding="utf-8").splitlines():
+        _, controllers, path = line.split(":", 2)
+        paths[controllers] = path.lstrip("/")
+    if "memory" in paths:
+        return _MOUNTS / "memory" / paths["memory"], "memory.limit_in_bytes"
+    return _MOUNTS / paths.get("", ""), "memory.max"
+
+
+class MemoryCgroup:
+    """Raises OSError where the test may not make one."""
+
+    def __init__(self, limit_bytes):
+        parent, limit_file = _own_cgroup()
+        if not (parent / limit_file).exists():
+            raise FileNotFoundError(parent / limit_file)
+        self.directory = parent / f"stele-test-{os.getpid()}"
+        self.directory.mkdir()
+        try:
+            (self.directory / limit_file).write_text(str(limit_bytes), encoding="ascii")
+        except OSError:
+            self.remove()
+            raise
+
+    def wrap(self, command):
+        """A command that enters the cgroup and then becomes `command`."""
+        procs = str(self.directory / "cgroup.procs")
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', procs, *command]
+
+    def remove(self):
+        """Its processes must have ended."""
+        self.directory.rmdir()

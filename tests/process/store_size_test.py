@@ -1,0 +1,76 @@
+"""What a member reports and derives about its store: the number of keys and the size of its caches.
+usage: store_size_test.py --server STELED"""
+
+import re
+import sys
+import tempfile
+import unittest
+
+from etcdctl_cluster import Cluster
+from memory_cgroup import MemoryCgroup
+from metrics_page import scrape
+from wire_client import WireClient, eventually
+
+SERVER = None
+
+
+class StoreSizeTest(unittest.TestCase):
+    def start(self):
+        directory = tempfile.TemporaryDirectory(prefix="stele-store-size-")
+        self.addCleanup(directory.cleanup)
+        cluster = Cluster(SERVER, f"{directory.name}/run", members=1, flags=["--max-txn-ops=10000"])
+        self.addCleanup(cluster.stop)
+        return cluster
+
+    def test_keys_total_is_the_number_of_live_keys(self):
+        cluster = self.start()
+        client = WireClient(cluster.clients[0])
+        self.addCleanup(client.close)
+
+        def expect_keys(count):
+            eventually(lambda: scrape(cluster.clients[0]).value(
+                "etcd_debugging_mvcc_keys_total") == count)
+        for _ in range(3):
+            client.txn(success=[dict(request_put=dict(key=b"%04d" % n)) for n in range(10_000)])
+        expect_keys(10_000)
+        client.delete(b"0", range_end=b"1")
+        expect_keys(9000)
+        cluster.restart_member(0, cluster.commands[0])
+        client.put(b"5000")
+        client.put(b"new")
+        expect_keys(9001)
+
+    def cache_mib(self, cluster, command):
+        cluster.restart_member(0, command)
+        log = (cluster.directory / "m0.log").read_text()
+        sizes = re.findall(r"caches and memtables use up to (\d+) MiB", log)
+        return int(sizes[-1]) if sizes else None
+
+    def test_caches_follow_the_flag(self):
+        cluster = self.start()
+        command = cluster.commands[0] + [f"--stele-cache-bytes={40 << 20}"]
+        self.assertEqual(self.cache_mib(cluster, command), 40)
+
+    def test_caches_fit_into_the_cgroup(self):
+        try:
+            cgroup = MemoryCgroup(128 << 20)
+        except OSError as error:
+            self.skipTest(f"cannot make a cgroup: {error}")
+        self.addCleanup(cgroup.remove)
+        cluster = self.start()
+        cache_mib = self.cache_mib(cluster, cgroup.wrap(cluster.commands[0]))
+        client = WireClient(cluster.clients[0])
+        self.addCleanup(client.close)
+        keys = [b"%d" % n for n in range(3000)]  # 200 MB, which would fill the default caches
+        for key in keys:
+            client.put(key, bytes(64 << 10))
+        for key in keys:
+            client.range(key)
+        self.assertEqual(cache_mib, 32)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 3 or sys.argv[1] != "--server":
+        sys.exit(__doc__)
+    SERVER = sys.argv[2]
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)

@@ -1,0 +1,86 @@
+#include "src/server/memory_budget.h"
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+namespace stele::server {
+namespace {
+
+constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+
+class CgroupTest : public ::testing::Test {
+ protected:
+  ~CgroupTest() override { std::filesystem::remove_all(root_); }
+
+  void Write(const std::string& path, const std::string& text) const {
+    const std::filesystem::path file = root_ + path;
+    std::filesystem::create_directories(file.parent_path());
+    std::ofstream(file) << text << '\n';
+  }
+  std::optional<std::uint64_t> Limit() const { return CgroupMemoryLimit(root_); }
+
+ private:
+  const std::string root_ = ::testing::TempDir() + "/stele-cgroup-" + std::to_string(getpid());
+};
+
+TEST_F(CgroupTest, Version2TakesTheSmallestLimitOnThePath) {
+  EXPECT_EQ(Limit(), std::nullopt);
+  Write("/proc/self/mountinfo", "30 23 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw");
+  Write("/proc/self/cgroup", "0::/system.slice/stele.service");
+  Write("/sys/fs/cgroup/system.slice/stele.service/memory.max", "max");
+  EXPECT_EQ(Limit(), std::nullopt);
+  Write("/sys/fs/cgroup/system.slice/memory.max", "3000");
+  EXPECT_EQ(Limit(), 3000U);
+  Write("/sys/fs/cgroup/system.slice/stele.service/memory.high", "2000");
+  EXPECT_EQ(Limit(), 2000U);
+}
+
+TEST_F(CgroupTest, Version2InANamespace) {
+  Write("/proc/self/mountinfo", "30 23 0:26 / /sys/fs/cgroup ro - cgroup2 cgroup rw");
+  Write("/proc/self/cgroup", "0::/");
+  Write("/sys/fs/cgroup/memory.max", "1000");
+  EXPECT_EQ(Limit(), 1000U);
+}
+
+TEST_F(CgroupTest, Version1WithASubtreeMounted) {
+  Write("/proc/self/mountinfo",
+        "31 30 0:27 /pod\\134x2d1 /sys/fs/cgroup/cpu ro - cgroup cgroup rw,cpu\n"
+        "32 30 0:28 /pod\\134x2d1 /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory");
+  Write("/proc/self/cgroup", "5:cpu:/other\n4:memory:/pod\\x2d1\n0::/");
+  Write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712");
+  EXPECT_EQ(Limit(), std::nullopt);
+  Write("/sys/fs/cgroup/memory/memory.stat", "cache 1\nhierarchical_memory_limit 5000");
+  EXPECT_EQ(Limit(), 5000U);
+  Write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "4000");
+  EXPECT_EQ(Limit(), 4000U);
+}
+
+TEST(MemoryBudgetTest, WithoutALimitTheDefaultsApply) {
+  const MemoryBudget budget = PlanMemory(0, 0, std::nullopt);
+  const storage::StateMachineOptions defaults;
+  EXPECT_EQ(budget.block_cache_bytes, 128 * kMiB);
+  EXPECT_EQ(budget.memtable_bytes, 24 * kMiB);
+  EXPECT_EQ(budget.state_machine.meta_cache_bytes, defaults.meta_cache_bytes);
+  EXPECT_EQ(budget.state_machine.value_cache_bytes, defaults.value_cache_bytes);
+  EXPECT_EQ(budget.state_machine.repeated_lists.bytes_max, defaults.repeated_lists.bytes_max);
+  EXPECT_EQ(budget.large_response_bytes, 2048 * kMiB - 1);
+}
+
+TEST(MemoryBudgetTest, FollowsTheLimitUnlessAFlagIsGiven) {
+  EXPECT_EQ(PlanMemory(0, 0, 8192 * kMiB).cache_bytes(), 216 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, 256 * kMiB).cache_bytes(), 64 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, 256 * kMiB).large_response_bytes, 96 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, kMiB).cache_bytes(), kCacheBytesMin);
+  EXPECT_LT(PlanMemory(0, 0, kMiB).block_cache_bytes, kCacheBytesMin);
+  const MemoryBudget given = PlanMemory(1024 * kMiB, kMiB, 256 * kMiB);
+  EXPECT_EQ(given.cache_bytes(), 1024 * kMiB);
+  EXPECT_EQ(given.memtable_bytes, 24 * kMiB);
+  EXPECT_EQ(given.large_response_bytes, kMiB);
+}
+
+}  // namespace
+}  // namespace stele::server
