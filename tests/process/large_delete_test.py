@@ -16,7 +16,7 @@ import unittest
 import wire_client
 from etcdctl_cluster import Cluster
 from memory_cgroup import MemoryCgroup
-from wire_client import WireClient, eventually
+from wire_client import WireClient, eventually, failure_of
 
 SERVER = None
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -63,8 +63,8 @@ class LargeDeleteTest(unittest.TestCase):
         cls.filled = cls.data.rename(cls.cluster.directory / "filled")
         command = cls.cluster.commands[0]
         # Without a cgroup the member is given the cache size that it would derive from one.
-        cls.cluster.commands[0] = (cls.cgroup.wrap(command) if cls.cgroup else
-                                   command + [f"--stele-cache-bytes={min(LIMIT_MIB // 4, 216) << 20}"])
+        caches = f"--stele-cache-bytes={min(LIMIT_MIB // 4, 216) << 20}"
+        cls.cluster.commands[0] = cls.cgroup.wrap(command) if cls.cgroup else command + [caches]
 
     def setUp(self):
         shutil.copytree(self.filled, self.data)
@@ -103,9 +103,11 @@ class LargeDeleteTest(unittest.TestCase):
         self.assertEqual([(kv.value, kv.lease) for kv in old.kvs], [(b"value", LEASE)])
         self.hashes.add(self.client.call("Maintenance", "HashKV").hash)
         self.assertEqual(len(self.hashes), 1)
-        status = pathlib.Path(f"/proc/{self.cluster.processes[0].pid}/status").read_text()
-        peak_mib = int(re.search(r"VmHWM:\s*(\d+) kB", status)[1]) >> 10
-        print(f"{KEYS} keys, {seconds:.1f} s, peak RSS {peak_mib} MiB ... ", end="", file=sys.stderr)
+        process = pathlib.Path(f"/proc/{self.cluster.processes[0].pid}")
+        peak_mib = int(re.search(r"VmHWM:\s*(\d+) kB", (process / "status").read_text())[1]) >> 10
+        ticks = sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:13]))
+        print(f"{KEYS} keys, {seconds:.1f} s, {ticks / os.sysconf('SC_CLK_TCK'):.1f} CPU seconds, "
+              f"peak RSS {peak_mib} MiB ... ", end="", file=sys.stderr)
         self.assertLess(peak_mib, LIMIT_MIB)
 
     def watch(self, **create):
@@ -158,13 +160,19 @@ class LargeDeleteTest(unittest.TestCase):
         def tables():
             return set(self.data.glob("member/store/*/*.sst"))
         before = tables()
+        written = set()
+
+        def is_partly_durable():
+            written.update(tables() - before)
+            return len(written) > 6 + 2 * SCALE  # a flush writes up to four tables
         call = self.client.start("KV", "DeleteRange", **RANGE)
-        # A flush writes up to four tables, so a part of the delete is durable by then.
-        eventually(lambda: self.is_deleted() or len(tables() - before) > 8)
+        eventually(lambda: self.is_deleted() or is_partly_durable())
         self.cluster.kill_member(0)
         call.cancel()
         self.began = time.monotonic()
         self.start()
+        # gRPC may send the first call on the connection to the killed process.
+        eventually(lambda: not self.is_running() or not failure_of(self.is_deleted))
         self.expect_deleted()
 
 
