@@ -29,20 +29,20 @@ std::optional<std::uint64_t> IndexOfStore(absl::string_view name) {
 
 }  // namespace
 
-CurrentStore::CurrentStore(storage::FileSystem* fs, std::string dir, OpenEngine open_engine)
-    : fs_(fs), dir_(std::move(dir)), open_engine_(std::move(open_engine)) {}
+CurrentStore::CurrentStore(storage::FileSystem* fs, std::string dir, OpenEngine open_engine,
+                           const storage::StateMachineOptions& options)
+    : fs_(fs), dir_(std::move(dir)), open_engine_(std::move(open_engine)), options_(options) {}
 
-absl::StatusOr<std::unique_ptr<CurrentStore>> CurrentStore::Open(storage::FileSystem* fs,
-                                                                 const std::string& dir,
-                                                                 const std::string& keep,
-                                                                 OpenEngine open_engine) {
+absl::StatusOr<std::unique_ptr<CurrentStore>> CurrentStore::Open(
+    storage::FileSystem* fs, const std::string& dir, const std::string& keep,
+    OpenEngine open_engine, const storage::StateMachineOptions& options) {
   if (!fs->Exists(dir)) {
     // What is durable in a directory is lost with the directory's own name.
     absl::Status status = fs->CreateDir(dir);
     if (status.ok()) status = fs->SyncDir(std::filesystem::path(dir).parent_path());
     if (!status.ok()) return status;
   }
-  std::unique_ptr<CurrentStore> store(new CurrentStore(fs, dir, std::move(open_engine)));
+  std::unique_ptr<CurrentStore> store(new CurrentStore(fs, dir, std::move(open_engine), options));
   const absl::StatusOr<std::string> in_force = StoreInForce(fs, dir);
   if (!in_force.ok()) return in_force.status();
   const std::string& name = *in_force;
@@ -105,7 +105,7 @@ absl::StatusOr<std::shared_ptr<CurrentStore::Opened>> CurrentStore::OpenNamed(
   if (!engine.ok()) return engine.status();
   opened->engine = *std::move(engine);
   absl::StatusOr<std::unique_ptr<storage::StateMachine>> state_machine =
-      storage::StateMachine::Open(opened->engine.get(), {});
+      storage::StateMachine::Open(opened->engine.get(), options_);
   if (!state_machine.ok()) return state_machine.status();
   opened->state_machine = *std::move(state_machine);
   return opened;

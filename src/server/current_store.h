@@ -36,10 +36,9 @@ class CurrentStore {
 
   // Opens what CURRENT names, or makes an empty store. `keep`: a directory that a pending install
   // still needs, not removed; may be empty.
-  static absl::StatusOr<std::unique_ptr<CurrentStore>> Open(storage::FileSystem* fs,
-                                                            const std::string& dir,
-                                                            const std::string& keep,
-                                                            OpenEngine open_engine);
+  static absl::StatusOr<std::unique_ptr<CurrentStore>> Open(
+      storage::FileSystem* fs, const std::string& dir, const std::string& keep,
+      OpenEngine open_engine, const storage::StateMachineOptions& options = {});
 
   storage::StateMachine& state_machine() { return *opened_->state_machine; }
   storage::Engine& engine() { return *opened_->engine; }
@@ -89,7 +88,8 @@ class CurrentStore {
     std::unique_ptr<storage::StateMachine> state_machine;
   };
 
-  CurrentStore(storage::FileSystem* fs, std::string dir, OpenEngine open_engine);
+  CurrentStore(storage::FileSystem* fs, std::string dir, OpenEngine open_engine,
+               const storage::StateMachineOptions& options);
   absl::StatusOr<std::shared_ptr<Opened>> OpenNamed(const std::string& name);
   absl::Status RemoveLeftovers(const std::string& keep);
   absl::Status PointAt(const std::string& name);
@@ -98,6 +98,7 @@ class CurrentStore {
   storage::FileSystem* const fs_;
   const std::string dir_;
   const OpenEngine open_engine_;
+  const storage::StateMachineOptions options_;
   Background background_;
   BeforeSwitch before_switch_;
   const std::shared_ptr<InUse> in_use_ = std::make_shared<InUse>();

@@ -242,9 +242,13 @@ absl::Status Node::OpenStore() {
   engine.flush_lacks_room = [this] { disk_space_->MakeRoom(); };
   engine.open_files_max = StoreFiles(OpenFileLimit());
   engine.table_file_bytes = LogOptions().segment_bytes / 2;
+  engine.block_cache_bytes = memory_budget_.block_cache_bytes;
+  engine.memtable_bytes = memory_budget_.memtable_bytes;
+  spdlog::info("caches and memtables use up to {} MiB", memory_budget_.cache_bytes() >> 20U);
   auto store = CurrentStore::Open(
       &file_system_, data_dir_->store(), SnapshotStoreName(base),
-      [engine](const std::string& dir) { return storage::OpenRocksEngine(dir, engine); });
+      [engine](const std::string& dir) { return storage::OpenRocksEngine(dir, engine); },
+      memory_budget_.state_machine);
   if (!store.ok()) return store.status();
   store_ = *std::move(store);
   store_->set_before_switch([this](storage::Engine* former, storage::Engine* next) {
@@ -423,6 +427,7 @@ void Node::MakeWatchHub() {
   options.progress_interval = options_.watch_progress_interval;
   options.stream_watches_max = options_.max_stream_watches;
   options.watcher_bytes_max = options_.watch_memory_bytes;
+  options.large_response_bytes = memory_budget_.large_response_bytes;
   options.memory = answer_memory_;
   options.hits = limit_hits_;
   WatchSurroundings surroundings;

@@ -39,6 +39,7 @@
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/membership/join_plan.h"
 #include "src/server/membership/membership.h"
+#include "src/server/memory_budget.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/node_parts.h"
 #include "src/server/options.h"
@@ -231,6 +232,8 @@ class Node final : public NodeFacts {
   storage::PosixFileSystem file_system_;
   BootTimeClock clock_;
   const std::shared_ptr<LimitHits> limit_hits_ = std::make_shared<LimitHits>();
+  const MemoryBudget memory_budget_ =
+      PlanMemory(options_.cache_bytes, options_.large_response_bytes, CgroupMemoryLimit());
   const std::shared_ptr<AnswerMemory> answer_memory_ =
       std::make_shared<AnswerMemory>(options_.client_memory_bytes);
   std::unique_ptr<DataDir> data_dir_;

@@ -52,7 +52,8 @@ void Node::MakeMethods() {
   const std::int64_t ttl_min = (3 * options_.election_timeout_ms / 2 + 999) / 1000;
   AddClientMethods(
       ports,
-      {.kv = {static_cast<int>(options_.max_txn_ops)},
+      {.kv = {static_cast<int>(options_.max_txn_ops),
+              {options_.max_delete_keys, memory_budget_.large_response_bytes}},
        .lease = {ttl_min, &leader_bound_streams_, options_.max_leases,
                  [this] { return lease_keeper_->lease_count(); }},
        .range_stream = {options_.max_request_bytes},

@@ -32,9 +32,8 @@ bool OnlyLooks(const google::protobuf::Message& request) {
 }
 
 storage::KeysOfLease KeysIn(const storage::ReadView& view) {
-  return [&view](std::int64_t lease) -> absl::StatusOr<std::vector<std::string>> {
-    return view.LeaseKeys(lease);
-  };
+  return
+      [&view](std::int64_t lease, std::string_view from) { return view.LeaseKeyPage(lease, from); };
 }
 
 stelepb::Caller CallerOf(const Call& call) {

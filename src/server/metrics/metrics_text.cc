@@ -92,7 +92,7 @@ void AddStore(const MetricValues& values, Families* families) {
                   values.node.bytes_on_disk);
   families->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of live data, estimated.",
                   values.node.bytes_in_use);
-  families->Gauge("etcd_debugging_mvcc_keys_total", "Keys, estimated.", values.node.keys_estimate);
+  families->Gauge("etcd_debugging_mvcc_keys_total", "Live keys.", values.node.keys_estimate);
   families->Gauge("etcd_debugging_mvcc_current_revision", "The current revision.",
                   values.current_revision);
   families->Gauge("etcd_debugging_mvcc_compact_revision", "The compact revision.",

@@ -1,6 +1,7 @@
 #include "src/storage/auth/request_needs.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "src/storage/auth/auth_errors.h"
@@ -40,12 +41,15 @@ absl::Status CheckKeysOf(const AuthState& auth, const stelepb::Caller& caller, K
   std::ranges::sort(leases);
   leases.erase(std::unique(leases.begin(), leases.end()), leases.end());
   for (const std::int64_t lease : leases) {
-    absl::StatusOr<std::vector<std::string>> keys = keys_of_lease(lease);
-    if (!keys.ok()) return keys.status();
-    std::vector<KeyNeed> needs;
-    needs.reserve(keys->size());
-    for (const std::string& key : *keys) needs.push_back({access, key, {}});
-    if (absl::Status refused = auth.CheckKeys(caller, needs); !refused.ok()) return refused;
+    for (std::optional<std::string> from = ""; from;) {
+      absl::StatusOr<KeyPage> page = keys_of_lease(lease, *from);
+      if (!page.ok()) return page.status();
+      std::vector<KeyNeed> needs;
+      needs.reserve(page->keys.size());
+      for (const std::string& key : page->keys) needs.push_back({access, key, {}});
+      if (absl::Status refused = auth.CheckKeys(caller, needs); !refused.ok()) return refused;
+      from = std::move(page->next);
+    }
   }
   return absl::OkStatus();
 }

@@ -14,6 +14,7 @@
 #include "proto/command.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/storage/auth/auth_state.h"
+#include "src/storage/lease/key_page.h"
 
 namespace stele::storage {
 
@@ -41,8 +42,9 @@ void AddNeeds(const etcdserverpb::DeleteRangeRequest& request, RequestNeeds* nee
 void AddNeeds(const etcdserverpb::TxnRequest& request, RequestNeeds* needs);
 void AddNeeds(const etcdserverpb::WatchCreateRequest& request, RequestNeeds* needs);
 
-// The keys that are attached to a lease; none if there is no such lease.
-using KeysOfLease = std::function<absl::StatusOr<std::vector<std::string>>(std::int64_t lease)>;
+// The first keys of a lease that are not less than `from`; none if there is no such lease.
+using KeysOfLease =
+    std::function<absl::StatusOr<KeyPage>(std::int64_t lease, std::string_view from)>;
 
 // Whether the caller may do what needs that. A failure of `keys_of_lease` is returned as it is.
 absl::Status CheckNeeds(const AuthState& auth, const stelepb::Caller& caller,

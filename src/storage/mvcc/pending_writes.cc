@@ -286,18 +286,6 @@ void PendingWrites::RememberChanges() {
   for (const auto& [key, meta] : overlay_) memory_->metas.Put(key, meta);
 }
 
-absl::StatusOr<std::vector<std::string>> PendingWrites::LeaseKeys(std::int64_t lease) const {
-  STELE_CHECK(!HasDraft());
-  std::vector<std::string> keys;
-  for (std::optional<std::string> from = ""; from;) {
-    absl::StatusOr<KeyPage> page = LeaseKeyPage(lease, *from);
-    if (!page.ok()) return page.status();
-    for (std::string& key : page->keys) keys.push_back(std::move(key));
-    from = std::move(page->next);
-  }
-  return keys;
-}
-
 absl::StatusOr<KeyPage> PendingWrites::LeaseKeyPage(std::int64_t lease,
                                                     std::string_view from) const {
   absl::StatusOr<KeyPage> page = AttachedKeyPage(*base_, lease, from);

@@ -58,9 +58,8 @@ class PendingWrites : public KeySource {
   // May spill, which invalidates cursors. An error is the engine's.
   absl::Status Delete(std::string_view key, const KeyMeta& before);
 
-  // Keys attached to a lease, sorted. REQUIRES: no draft
-  absl::StatusOr<std::vector<std::string>> LeaseKeys(std::int64_t lease) const;
-  // The first of them that are not less than `from`. REQUIRES: the draft has not changed those
+  // The first keys attached to a lease that are not less than `from`.
+  // REQUIRES: the draft has changed none of those
   absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t lease, std::string_view from) const;
 
   bool HasDraft() const { return !draft_.empty() || spilled_changes_ != 0; }

@@ -45,8 +45,9 @@ absl::Status ApplyAuth(ApplyPass& pass, raft::Index index, const stelepb::AuthCh
 absl::Status RefusedByAuth(const ApplyPass& pass, const stelepb::Command& command) {
   const std::shared_ptr<const AuthState>& auth = pass.auth.state();
   if (!auth->enabled()) return absl::OkStatus();
-  return CheckCommand(*auth, command,
-                      [&pass](std::int64_t lease) { return pass.writes.LeaseKeys(lease); });
+  return CheckCommand(*auth, command, [&pass](std::int64_t lease, std::string_view from) {
+    return pass.writes.LeaseKeyPage(lease, from);
+  });
 }
 
 }  // namespace stele::storage

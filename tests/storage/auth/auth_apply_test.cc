@@ -160,9 +160,9 @@ TEST_F(AuthApplyTest, TheKeysOfALeaseAreReadOnceAndNotForRoot) {
     stelepb::Caller caller;
     caller.set_user(user);
     caller.set_auth_revision(Revision());
-    return CheckNeeds(View()->auth(), caller, needs, [&](std::int64_t) {
+    return CheckNeeds(View()->auth(), caller, needs, [&](std::int64_t, std::string_view) {
       ++reads;
-      return absl::StatusOr<std::vector<std::string>>({attached});
+      return absl::StatusOr<KeyPage>(KeyPage{{attached}, std::nullopt});
     });
   };
   EXPECT_TRUE(check("anna").ok());
