@@ -93,9 +93,18 @@ TEST(LeaseDeadlinesTest, APauseExtendsWhoIsNotExpiring) {
   leases.Grant(1, 10, At(0));
   leases.Grant(2, 20, At(0));
   leases.TakeExpired(At(10), 9);
-  leases.ExtendLiving(At(30));
+  leases.ExtendLiving(At(30), absl::Seconds(15));
   EXPECT_FALSE(leases.Renew(1, At(30))) << "its revoke counts in this term";
-  EXPECT_EQ(leases.Find(2)->deadline, At(50));
+  EXPECT_EQ(leases.Find(2)->deadline, At(35));
+}
+
+TEST(LeaseDeadlinesTest, APauseNeitherGivesMoreThanTheTtlNorShortens) {
+  LeaseDeadlines leases;
+  leases.Grant(1, 10, At(29));
+  leases.Grant(2, 10, At(31));
+  leases.ExtendLiving(At(30), absl::Seconds(15));
+  EXPECT_EQ(leases.Find(1)->deadline, At(40));
+  EXPECT_EQ(leases.Find(2)->deadline, At(41));
 }
 
 }  // namespace

@@ -340,6 +340,32 @@ TEST_F(LeaseKeeperTest, AfterAPauseOfTheProcessNobodyDiesForNotHavingRenewed) {
   EXPECT_EQ(proposer_.commands.size(), 1u);
 }
 
+TEST_F(LeaseKeeperTest, APauseExtendsALeaseOnlyByItsLength) {
+  BecomeLeader(4);
+  Grant(7, 10);
+  Pass(absl::Seconds(6));
+  // The keeper sleeps as planned, and the process is then paused for 3 s.
+  clock_.Advance(keeper_.IdleTime() + absl::Seconds(3));
+  Run();
+  Pass(absl::Milliseconds(3250));
+  EXPECT_THAT(proposer_.commands, IsEmpty());
+  Pass(absl::Milliseconds(250));
+  EXPECT_EQ(proposer_.commands.size(), 1u) << "13 s after the grant";
+}
+
+TEST_F(LeaseKeeperTest, ALeaseExpiresEvenIfEverySleepEndsInAPause) {
+  BecomeLeader(4);
+  Grant(7, 10);
+  const auto run_half_a_second_then_pause = [this] {
+    clock_.Advance(absl::Milliseconds(500) + absl::Seconds(2));
+    Run();
+  };
+  for (int round = 0; round < 19; ++round) run_half_a_second_then_pause();
+  EXPECT_THAT(proposer_.commands, IsEmpty());
+  run_half_a_second_then_pause();
+  EXPECT_EQ(proposer_.commands.size(), 1u);
+}
+
 TEST_F(LeaseKeeperTest, ARevokeThatFailedIsProposedAgain) {
   BecomeLeader(4);
   Grant(7, 2);

@@ -43,10 +43,13 @@ void LeaseDeadlines::ExtendAll(absl::Duration now, absl::Duration grace) {
   }
 }
 
-void LeaseDeadlines::ExtendLiving(absl::Duration now) {
+void LeaseDeadlines::ExtendLiving(absl::Duration now, absl::Duration pause) {
   for (auto& [id, lease] : leases_) {
     if (lease.expiring) continue;
-    SetDeadline(id, &lease, std::max(lease.deadline, now + absl::Seconds(lease.ttl_seconds)));
+    // A lease that was granted or renewed after the pause began has not lost that much time.
+    const absl::Duration extended =
+        std::min(lease.deadline + pause, now + absl::Seconds(lease.ttl_seconds));
+    SetDeadline(id, &lease, std::max(lease.deadline, extended));
   }
 }
 

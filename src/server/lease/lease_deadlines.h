@@ -38,8 +38,9 @@ class LeaseDeadlines {
   // does, who cannot know when the last renewal was. Never earlier than any promise made. Nothing
   // is expiring any more: revokes that were proposed in earlier terms do not count.
   void ExtendAll(absl::Duration now, absl::Duration grace);
-  // The same within a term, where proposed revokes do count: who is expiring gets nothing.
-  void ExtendLiving(absl::Duration now);
+  // Moves every deadline by the length of a pause that ended at `now`, but not beyond a whole TTL
+  // from `now`. An expiring lease gets nothing, because its proposed revoke counts in this term.
+  void ExtendLiving(absl::Duration now, absl::Duration pause);
 
   // Marks up to `most` overdue leases as expiring and returns them, soonest first.
   std::vector<std::int64_t> TakeExpired(absl::Duration now, std::size_t most);

@@ -48,9 +48,11 @@ void LeaseKeeper::OnRoleChange(const RaftLoop::RoleChange& change) { inputs_.Pos
 
 bool LeaseKeeper::RunOnce() {
   const absl::Duration now = clock_->Now();
-  if (is_leader_ && now - last_pass_ > options_.election_timeout + options_.expiry_interval) {
+  // The planned sleep is not part of a pause, or frequent pauses would stop leases from aging.
+  const absl::Duration pause = now - last_pass_ - options_.expiry_interval;
+  if (is_leader_ && pause > options_.election_timeout) {
     // The process was stopped or the machine slept: nobody could renew meanwhile.
-    deadlines_.ExtendLiving(now);
+    deadlines_.ExtendLiving(now, pause);
   }
   last_pass_ = now;
   inputs_.TakeAll(&batch_);
