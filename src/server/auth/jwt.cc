@@ -61,6 +61,14 @@ std::optional<std::int64_t> WholeNumber(const Json& object, const char* name) {
   return static_cast<std::int64_t>(number);
 }
 
+// The optional claim `nbf` (RFC 7519, section 4.1.5). nullopt if it is not a number.
+std::optional<absl::Time> NotBefore(const Json& body) {
+  const auto found = body.find("nbf");
+  if (found == body.end()) return absl::InfinitePast();
+  if (!found->is_number()) return std::nullopt;
+  return absl::UnixEpoch() + absl::Seconds(found->get<double>());
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<JwtOptions>> ParseAuthToken(std::string_view text) {
@@ -135,13 +143,14 @@ std::optional<TokenClaims> Jwt::Verify(std::string_view token) const {
     const std::lock_guard lock(mutex_);
     const auto found = known_.find(name);
     if (found != known_.end()) {
-      if (now < found->second.ends_at) return found->second.claims;
+      if (now >= found->second.begins_at && now < found->second.ends_at)
+        return found->second.claims;
       known_.erase(found);
       return std::nullopt;
     }
   }
   std::optional<Known> known = Look(token);
-  if (!known || now >= known->ends_at) return std::nullopt;
+  if (!known || now < known->begins_at || now >= known->ends_at) return std::nullopt;
   const std::lock_guard lock(mutex_);
   if (known_.size() >= kKnownMax) known_.clear();
   return (known_[name] = *std::move(known)).claims;
@@ -165,10 +174,12 @@ std::optional<Jwt::Known> Jwt::Look(std::string_view token) const {
   }
   const std::optional<std::int64_t> revision = WholeNumber(body, "revision");
   const std::optional<std::int64_t> exp = WholeNumber(body, "exp");
-  if (!revision || *revision < 0 || !exp) return std::nullopt;
+  const std::optional<absl::Time> not_before = NotBefore(body);
+  if (!revision || *revision < 0 || !exp || !not_before) return std::nullopt;
   Known known;
   known.claims.user = body["username"].get<std::string>();
   known.claims.auth_revision = static_cast<std::uint64_t>(*revision);
+  known.begins_at = *not_before;
   known.ends_at = absl::FromUnixSeconds(*exp);
   if (known.claims.user.empty()) return std::nullopt;
   return known;

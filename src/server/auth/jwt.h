@@ -1,5 +1,5 @@
 // JSON Web Tokens as etcd makes them: claims `username`, `revision` and `exp`, signed with the one
-// algorithm that --auth-token names.
+// algorithm that --auth-token names. A token from another signer may also have `nbf`.
 //
 // Immutable but for what is remembered; any thread.
 #pragma once
@@ -46,6 +46,7 @@ class Jwt final : public TokenSigner {
  private:
   struct Known {
     TokenClaims claims;
+    absl::Time begins_at;
     absl::Time ends_at;
   };
   std::optional<Known> Look(std::string_view token) const;

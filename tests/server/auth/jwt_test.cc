@@ -152,6 +152,30 @@ TEST(Jwt, OddClaimsAreRefused) {
   EXPECT_TRUE(jwt.Verify(good).has_value());
 }
 
+TEST(Jwt, ATokenIsRefusedBeforeItsNbf) {
+  absl::Time now = absl::FromUnixSeconds(1'700'000'000);
+  const Jwt jwt("HS256", *JwtKey::Make("HS256", "", "secret"), absl::Minutes(5),
+                [&now] { return now; });
+  const auto accepts = [&jwt](const std::string& nbf) {
+    const std::string text =
+        Encoded(R"({"alg":"HS256"})") + "." +
+        Encoded(R"({"username":"u","revision":1,"exp":1900000000,"nbf":)" + nbf + "}");
+    const std::string signature = *(*JwtKey::Make("HS256", "", "secret"))->Sign(text);
+    return jwt.Verify(text + "." + Encoded(signature)).has_value();
+  };
+  for (const char* nbf : {"1700000000", "1699999999.5", "0", "-1"}) {
+    EXPECT_TRUE(accepts(nbf)) << nbf;
+  }
+  for (const char* nbf : {"1700000001", "1700000000.5", "18446744073709551615", "1e300", "null",
+                          "true", R"("1")", "[1]"}) {
+    EXPECT_FALSE(accepts(nbf)) << nbf;
+  }
+  now += absl::Seconds(1);
+  EXPECT_TRUE(accepts("1700000001"));
+  now -= absl::Seconds(1);
+  EXPECT_FALSE(accepts("1700000001")) << "the cache of verified tokens must check it, too";
+}
+
 TEST(Jwt, KeysMustFitTheAlgorithm) {
   const Pems ec = PemsFor("ES256");
   const Pems rsa = PemsFor("RS256");
