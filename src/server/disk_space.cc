@@ -1,11 +1,16 @@
 #include "src/server/disk_space.h"
 
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
+#include <random>
+#include <span>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
@@ -40,7 +45,28 @@ const char* NameOf(DiskSpace::Level level) {
   return "";
 }
 
+// Random bytes, because a file system may compress or deduplicate any others.
+absl::Status FillWithRandomBytes(storage::WritableFile* file, std::uint64_t size) {
+  constexpr std::size_t kChunkBytes = std::size_t{1} << 20U;
+  std::mt19937_64 random(std::random_device{}());
+  std::vector<std::uint64_t> words(kChunkBytes / sizeof(std::uint64_t));
+  for (std::uint64_t offset = 0; offset < size; offset += kChunkBytes) {
+    std::ranges::generate(words, std::ref(random));
+    const std::size_t length = std::min<std::uint64_t>(kChunkBytes, size - offset);
+    absl::Status written = file->WriteAt(offset, std::as_bytes(std::span(words)).first(length));
+    if (!written.ok()) return written;
+  }
+  return file->Sync();
+}
+
 }  // namespace
+
+std::optional<std::uint64_t> OccupiedBytes(const std::string& path) {
+  constexpr std::uint64_t kStatBlockBytes = 512;
+  struct stat file {};
+  if (stat(path.c_str(), &file) != 0) return std::nullopt;
+  return static_cast<std::uint64_t>(file.st_blocks) * kStatBlockBytes;
+}
 
 absl::StatusOr<DiskSize> MeasureDisk(const std::string& path) {
   struct statvfs facts {};
@@ -54,8 +80,12 @@ absl::StatusOr<DiskSize> MeasureDisk(const std::string& path) {
                   takes_files ? std::uint64_t{facts.f_bavail} * facts.f_frsize : 0};
 }
 
-DiskSpace::DiskSpace(Options options, storage::FileSystem* fs, Measure measure)
-    : options_(std::move(options)), fs_(fs), measure_(std::move(measure)) {}
+DiskSpace::DiskSpace(Options options, storage::FileSystem* fs, Measure measure,
+                     MeasureFile occupied_bytes)
+    : options_(std::move(options)),
+      fs_(fs),
+      measure_(std::move(measure)),
+      occupied_bytes_(std::move(occupied_bytes)) {}
 
 bool DiskSpace::RunOnce() {
   // A disk that cannot even be measured shows by other errors.
@@ -77,10 +107,7 @@ void DiskSpace::Look(const DiskSize& size) {
   const std::uint64_t usual = options_.reserve_bytes > 0
                                   ? reserve_bytes_
                                   : std::min(kUsualReserve, size.total / kShareOfDisk);
-  if (!held_ && options_.reserve_bytes > 0) {
-    const auto there = fs_->FileSize(options_.reserve_path);
-    held_ = there.ok() && *there >= reserve_bytes_;
-  }
+  if (!held_ && options_.reserve_bytes > 0) held_ = AdoptReserve();
   const bool compaction_lacks_room = compaction_lacks_room_.exchange(false);
   if (held_ && (available < usual / 8 || (compaction_lacks_room && level() == Level::kShort))) {
     GiveUpReserve();
@@ -102,10 +129,29 @@ void DiskSpace::Look(const DiskSize& size) {
 
 std::uint64_t DiskSpace::RoomBesideCompactions() const { return kBetweenLooks + keeps_level_; }
 
+// Whether an earlier run of the process left a complete reserve.
+bool DiskSpace::AdoptReserve() {
+  const absl::StatusOr<std::uint64_t> size = fs_->FileSize(options_.reserve_path);
+  if (!size.ok() || *size < reserve_bytes_) return false;
+  if (!ReserveIsSparse()) return true;
+  // It may be partly filled, and only a reserve that is held is released when the disk is full.
+  (void)fs_->Remove(options_.reserve_path);
+  return false;
+}
+
+bool DiskSpace::ReserveIsSparse() const {
+  const std::optional<std::uint64_t> occupied = occupied_bytes_(options_.reserve_path);
+  // Some file systems only estimate the block count, so it need not reach the size.
+  return occupied.has_value() && *occupied < reserve_bytes_ / 8 * 7;
+}
+
 bool DiskSpace::MakeReserve() {
   auto file = fs_->OpenForWrite(options_.reserve_path);
   absl::Status status = file.status();
   if (status.ok()) status = (*file)->Allocate(reserve_bytes_);
+  // On ZFS, and where fallocate is not supported, Allocate succeeds and leaves a sparse file. The
+  // block count is not checked again after filling, because ZFS updates it seconds later.
+  if (status.ok() && ReserveIsSparse()) status = FillWithRandomBytes(file->get(), reserve_bytes_);
   held_ = status.ok();
   if (!held_) {
     if (file.ok()) file->reset();

@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -38,6 +39,10 @@ struct DiskSize {
 // Of the disk that holds `path`.
 absl::StatusOr<DiskSize> MeasureDisk(const std::string& path);
 
+// The bytes of disk that the file occupies, which are fewer than its size if it is sparse. nullopt
+// if that cannot be determined.
+std::optional<std::uint64_t> OccupiedBytes(const std::string& path);
+
 class DiskSpace final : public Pump {
  public:
   enum class Level : std::uint8_t { kEnough, kShort, kExhausted };
@@ -47,8 +52,10 @@ class DiskSpace final : public Pump {
     std::uint64_t reserve_bytes = std::uint64_t{64} << 20U;
   };
   using Measure = std::function<absl::StatusOr<DiskSize>()>;
+  using MeasureFile = std::function<std::optional<std::uint64_t>(const std::string& path)>;
 
-  DiskSpace(Options options, storage::FileSystem* fs, Measure measure);
+  DiskSpace(Options options, storage::FileSystem* fs, Measure measure,
+            MeasureFile occupied_bytes = OccupiedBytes);
 
   // What compactions have to leave: for the time that they take, they must not make the level a
   // worse one.
@@ -66,6 +73,8 @@ class DiskSpace final : public Pump {
 
  private:
   void Look(const DiskSize& size);
+  bool AdoptReserve();
+  bool ReserveIsSparse() const;
   bool MakeReserve();
   void GiveUpReserve();
   void Publish(Level level, std::uint64_t available);
@@ -73,6 +82,7 @@ class DiskSpace final : public Pump {
   const Options options_;
   storage::FileSystem* const fs_;
   const Measure measure_;
+  const MeasureFile occupied_bytes_;
   std::function<void(Level)> changed_;
   std::uint64_t reserve_bytes_ = 0;            // what a whole reserve has on this disk
   std::atomic<std::uint64_t> keeps_level_{0};  // bytes that must be available for that

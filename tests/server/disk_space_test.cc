@@ -1,5 +1,7 @@
 #include "src/server/disk_space.h"
 
+#include <algorithm>
+#include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -115,6 +117,24 @@ TEST_F(DiskSpaceTest, TellsOfEveryChangeOnce) {
   space_.set_changed([&](Level level) { heard.push_back(level); });
   for (const std::uint64_t free : {500U, 500U, 70U, 60U, 10U, 10U, 500U, 500U}) LookWith(free);
   EXPECT_EQ(heard, (std::vector<Level>{Level::kShort, Level::kExhausted, Level::kEnough}));
+}
+
+TEST(DiskSpaceWithSparseFilesTest, FillsTheReserveOnceEvenIfTheBlockCountLags) {
+  sim::SimFileSystem fs(1);
+  constexpr std::uint64_t kBytes = kMiB + 5;
+  DiskSpace space(
+      {.reserve_path = kReserve, .reserve_bytes = kBytes}, &fs,
+      [] {
+        return DiskSize{80 * kMiB, 60 * kMiB};
+      },
+      [](const std::string&) { return 0U; });
+  space.RunOnce();
+  const std::string content = fs.ReadAll(kReserve).value();
+  EXPECT_EQ(content.size(), kBytes);
+  EXPECT_LT(std::ranges::count(content, '\0'), 8192);
+  space.RunOnce();
+  EXPECT_TRUE(fs.ReadAll(kReserve).value() == content);
+  EXPECT_EQ(space.level(), Level::kEnough);
 }
 
 TEST(DiskSpaceOnASmallDiskTest, TakesAnEighthForTheReserve) {
