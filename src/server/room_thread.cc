@@ -29,6 +29,8 @@ struct SchedulingAttributes {
 
 void BeginRoomThread(const std::string& name) {
   pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+  // sched_setattr also sets the policy, and one that the operator chose must stay.
+  if (::sched_getscheduler(0) != SCHED_OTHER) return;
   SchedulingAttributes attributes;
   attributes.nice = ::getpriority(PRIO_PROCESS, 0);
   // Older kernels take no notice of it, and a sandbox may forbid the call.

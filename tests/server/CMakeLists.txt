@@ -23,5 +23,6 @@ stele_test(stele_flags_test
 stele_test(stele_server_disk_test
   SOURCES apply_loop_test.cc data_dir_test.cc disk_space_test.cc renewal_test.cc scrub_test.cc snapshot_install_test.cc
   LIBS stele_server stele_engine_mem stele_sim_file_system)
+stele_test(stele_scheduling_test SOURCES scheduling_test.cc LIBS stele_room_thread stele_engine_rocks)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -1,6 +1,7 @@
 #include "src/storage/engine/table_files.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
@@ -140,7 +141,9 @@ void WriteAsCompaction(rocksdb::DB* db, std::function<std::uint64_t()> room_for_
   };
   // On Linux this is the calling thread's. A quarter of the weight of others: never starved.
   constexpr int kNice = 6;
-  ::setpriority(PRIO_PROCESS, 0, kNice);
+  // Relative to the main thread, whose nice value is the operator's choice.
+  ::setpriority(PRIO_PROCESS, 0,
+                ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid())) + kNice);
 }
 
 void WriteAsFlush(rocksdb::DB* db, std::function<void()> lacks_room) {
