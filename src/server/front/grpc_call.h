@@ -27,6 +27,7 @@ class GrpcCall final : public Call, public std::enable_shared_from_this<GrpcCall
            absl::Time deadline, std::shared_ptr<const PeerFacts> peer);
 
   std::optional<std::string> Metadata(std::string_view name) const override;
+  // On the clock of MonotonicNow().
   absl::Time deadline() const override { return deadline_; }
   std::string peer() const override { return peer_->address; }
   std::string certificate_name() const override { return peer_->certificate_name; }

@@ -8,6 +8,7 @@
 #include "src/server/front/grpc_headers.h"
 #include "src/server/front/http2_session.h"
 #include "src/server/front/http_reason.h"
+#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {
@@ -185,7 +186,7 @@ void ServerStream::OnRequestEnd() {
     return AbortCall(absl::InternalError("a unary call without a request message"));
   }
   // A timer of a nanosecond would come after the answer; a client that does not wait is not served.
-  if (deadline_timer_ != EventLoop::TimerId() && absl::Now() >= call_->deadline()) {
+  if (deadline_timer_ != EventLoop::TimerId() && MonotonicNow() >= call_->deadline()) {
     return AbortCall(DeadlineError());
   }
   const std::string request = std::exchange(request_, std::string());
@@ -225,9 +226,9 @@ void ServerStream::StartCall() {
   parts_messages_ = !unary && FindField(head_.fields, "user-agent").value_or("").find("grpc-") ==
                                   std::string::npos;
   const bool has_deadline = timeout != absl::InfiniteDuration();
-  call_ = std::make_shared<GrpcCall>(state_->loop.mailbox(), this, std::move(head_.fields),
-                                     has_deadline ? absl::Now() + timeout : absl::InfiniteFuture(),
-                                     session_->peer());
+  call_ = std::make_shared<GrpcCall>(
+      state_->loop.mailbox(), this, std::move(head_.fields),
+      has_deadline ? MonotonicNow() + timeout : absl::InfiniteFuture(), session_->peer());
   if (has_deadline) {
     deadline_timer_ = state_->loop.SetTimer(timeout, [this] {
       deadline_timer_ = EventLoop::TimerId();

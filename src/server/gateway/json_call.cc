@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/server/front/absl_view.h"
 #include "src/server/gateway/json_errors.h"
+#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {
@@ -43,9 +44,9 @@ JsonCall::JsonCall(Settings settings, EventLoop* loop, HttpResponder* responder,
             OnAnswer(std::move(json), message_bytes);
           })) {
   const bool has_deadline = timeout != absl::InfiniteDuration();
-  call_ = std::make_shared<GrpcCall>(loop->mailbox(), this, std::move(fields),
-                                     has_deadline ? absl::Now() + timeout : absl::InfiniteFuture(),
-                                     std::move(peer));
+  call_ = std::make_shared<GrpcCall>(
+      loop->mailbox(), this, std::move(fields),
+      has_deadline ? MonotonicNow() + timeout : absl::InfiniteFuture(), std::move(peer));
   if (has_deadline) {
     deadline_timer_ = loop->SetTimer(timeout, [this] {
       deadline_timer_ = EventLoop::TimerId();

@@ -11,6 +11,7 @@ stele_test(front_test SOURCES front_test.cc LIBS front_test_service)
 stele_test(front_hostile_test SOURCES hostile_test.cc LIBS front_test_service)
 stele_test(front_handshake_test SOURCES handshake_test.cc LIBS front_test_service)
 stele_test(front_goodbye_test SOURCES goodbye_test.cc LIBS front_test_service)
+stele_test(front_clock_step_test SOURCES clock_step_test.cc LIBS front_test_service)
 
 # Foreign clients against a server process of their own.
 add_executable(front_test_server test_server_main.cc)
