@@ -25,6 +25,7 @@ stele_library(stele_front
     loop_mailbox.cc
     open_calls.cc
     output_buffer.cc
+    peer_resolver.cc
     request_head.cc
     server_connection.cc
     server_stream.cc

@@ -23,6 +23,7 @@
 #include "src/server/front/event_loop.h"
 #include "src/server/front/grpc_client_stream.h"
 #include "src/server/front/output_buffer.h"
+#include "src/server/front/peer_resolver.h"
 #include "src/server/front/socket_address.h"
 
 namespace stele::server {
@@ -31,7 +32,7 @@ struct GrpcClientOptions {
   std::string address;  // "host:port" or "unix:/path"
   // Finds what to connect to; may block. Tests have their own.
   std::function<absl::StatusOr<std::vector<SocketAddress>>(std::string_view)> resolve =
-      ParseSocketAddress;
+      ResolvePeerAddress;
   std::shared_ptr<StreamLayer> tls;                   // null: none
   absl::Duration connect_timeout = absl::Seconds(5);  // to resolve, and then for all addresses
   std::size_t max_receive_message_bytes = 64 * 1024 * 1024;

@@ -11,6 +11,7 @@ stele_test(front_test SOURCES front_test.cc LIBS front_test_service)
 stele_test(front_hostile_test SOURCES hostile_test.cc LIBS front_test_service)
 stele_test(front_handshake_test SOURCES handshake_test.cc LIBS front_test_service)
 stele_test(front_goodbye_test SOURCES goodbye_test.cc LIBS front_test_service)
+stele_test(front_peer_resolver_test SOURCES peer_resolver_test.cc LIBS stele_front)
 stele_test(front_clock_step_test SOURCES clock_step_test.cc LIBS front_test_service)
 
 # Foreign clients against a server process of their own.
@@ -24,7 +25,7 @@ add_test(NAME front_interop.etcdctl
   COMMAND /usr/bin/python3 ${interop}/etcdctl_test.py $<TARGET_FILE:front_test_server>)
 set_tests_properties(front_interop.python_grpc front_interop.etcdctl PROPERTIES
   TIMEOUT 120 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-# Debian's npm pulls in hundreds of packages, so packages.txt leaves it out; machines that have npm
+# Debian's npm pulls in hundreds of packages, so packages-test.txt leaves it out; machines that have npm
 # run this one too.
 find_program(NPM_PROGRAM npm)
 if(NPM_PROGRAM)
