@@ -105,6 +105,17 @@ stele_wire_test(stele_range_stream_test range_stream_test.py)
 stele_wire_test(stele_old_history_test old_history_test.py)
 stele_wire_test(stele_one_way_test one_way_test.py)
 
+# The sanitizers' runtime refuses to start after a preloaded library.
+if(NOT STELE_SANITIZE)
+  add_library(stele_host_faults_preload MODULE host_faults_preload.cc)
+  target_link_libraries(stele_host_faults_preload PRIVATE stele_options ${CMAKE_DL_LIBS})
+  add_test(NAME stele_host_faults_test
+           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_faults_test.py
+                   --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled
+                   --preload $<TARGET_FILE:stele_host_faults_preload>)
+  set_tests_properties(stele_host_faults_test PROPERTIES TIMEOUT 180 LABELS process)
+endif()
+
 # Clients of other people, unchanged. A program ends with 77 where its client is not installed.
 function(stele_client_test name)
   add_test(NAME ${name} COMMAND ${ARGN} --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
