@@ -8,8 +8,9 @@ import time
 
 from .load import Case, LoadFailed, attempt
 from .member import Cluster, StartFailed
+from .references import reference_program
 
-ETCDCTL = "/usr/bin/etcdctl"
+ETCDCTL = reference_program("etcdctl")
 PROBE_RATE = 1000
 BEFORE_EVENT_S = 1.5  # the probe runs so long before something happens
 SETTLE_S = 2

@@ -9,7 +9,7 @@ stele_test(stele_load_test
 set(python /usr/bin/python3 -B)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME bench_workloads.etcd
-  COMMAND ${python} ${here}/workloads_smoke.py $<TARGET_FILE:stele-bench> /usr/bin/etcd)
+  COMMAND ${python} ${here}/workloads_smoke.py $<TARGET_FILE:stele-bench> etcd)
 add_test(NAME bench_workloads.steled
   COMMAND ${python} ${here}/workloads_smoke.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
 set_tests_properties(bench_workloads.etcd bench_workloads.steled PROPERTIES TIMEOUT 120)

@@ -58,12 +58,12 @@ stele_test(stele_conformance_cases_test
 # All beside Debian's etcd. STELE_CONFORMANCE_PROGRAMS and STELE_CONFORMANCE_WATCH_PROGRAMS in the
 # environment say how many programs there are.
 add_test(NAME stele_conformance_cases
-         COMMAND stele-conformance cases --reference-server /usr/bin/etcd
+         COMMAND stele-conformance cases --reference-server etcd
                  --cases ${CMAKE_CURRENT_SOURCE_DIR}/cases)
 add_test(NAME stele_conformance_programs
-         COMMAND stele-conformance programs --reference-server /usr/bin/etcd)
+         COMMAND stele-conformance programs --reference-server etcd)
 add_test(NAME stele_conformance_watches
-         COMMAND stele-conformance watches --threads 2 --reference-server /usr/bin/etcd)
+         COMMAND stele-conformance watches --threads 2 --reference-server etcd)
 set_tests_properties(
   stele_conformance_cases stele_conformance_programs stele_conformance_watches PROPERTIES
   TIMEOUT 600 LABELS process)

@@ -123,6 +123,15 @@ absl::Status FindServers(Flags* flags) {
     flags->reference_server = FindProgram("etcd").string();
     flags->no_reference = flags->reference_server.empty();
   }
+  // A name without a directory is looked up like a command.
+  if (const std::filesystem::path name = flags->reference_server;
+      !name.empty() && !name.has_parent_path() && !std::filesystem::exists(name)) {
+    flags->reference_server = FindProgram(name).string();
+    if (flags->reference_server.empty()) {
+      return absl::NotFoundError("there is no " + name.string() +
+                                 " in PATH; give --reference-server a path");
+    }
+  }
   return absl::OkStatus();
 }
 

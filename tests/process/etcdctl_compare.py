@@ -130,9 +130,9 @@ def run_session(etcdctl, binary, directory, sessions, failures):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--reference", default="/usr/bin/etcd")
+    parser.add_argument("--reference", default="etcd")
     parser.add_argument("--server", required=True, help="$STELE_SERVER_BINARY wins")
-    parser.add_argument("--etcdctl", default="/usr/bin/etcdctl")
+    parser.add_argument("--etcdctl", default="etcdctl")
     parser.add_argument("--show", action="store_true", help="print the reference's output")
     options = parser.parse_args()
     server = os.environ.get("STELE_SERVER_BINARY", options.server)

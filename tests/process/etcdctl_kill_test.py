@@ -180,7 +180,7 @@ def run(binary, cluster):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--server", required=True, help="$STELE_SERVER_BINARY wins")
-    parser.add_argument("--etcdctl", default="/usr/bin/etcdctl")
+    parser.add_argument("--etcdctl", default="etcdctl")
     options = parser.parse_args()
     server = os.environ.get("STELE_SERVER_BINARY", options.server)
     with tempfile.TemporaryDirectory(prefix="stele-etcdctl-") as top:

@@ -179,7 +179,7 @@ class Run:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--server", required=True)
-    parser.add_argument("--etcdctl", default="/usr/bin/etcdctl")
+    parser.add_argument("--etcdctl", default="etcdctl")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="stele-etcdctl-") as directory:
         run = Run(options.server, options.etcdctl, directory)

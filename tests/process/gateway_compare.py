@@ -45,7 +45,7 @@ class GatewayCompareTest(unittest.TestCase):
     def setUp(self):
         """A member of each, empty."""
         self.servers = []
-        for name, binary, flags in (("etcd", "/usr/bin/etcd", []),
+        for name, binary, flags in (("etcd", "etcd", []),
                                     ("stele", SERVER, ["--bcrypt-cost=4"])):
             cluster = Cluster(binary, f"{self.directory.name}/{name}", members=1, flags=flags)
             self.addCleanup(cluster.stop)

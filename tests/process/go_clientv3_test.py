@@ -62,7 +62,7 @@ def main():
     arguments = argparse.ArgumentParser()
     arguments.add_argument("directory", type=pathlib.Path)
     arguments.add_argument("--server", required=True)
-    arguments.add_argument("--reference", default="/usr/bin/etcd")
+    arguments.add_argument("--reference", default="etcd")
     arguments.add_argument("--scene", default="")
     wanted = arguments.parse_args()
     if shutil.which("go") is None or not CLIENT.is_dir():

@@ -17,7 +17,7 @@ from metrics_page import scrape
 from wire_client import WireClient, eventually
 
 SERVER = None
-ETCD = "/usr/bin/etcd"
+ETCD = "etcd"
 DOCUMENT = pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md"
 
 

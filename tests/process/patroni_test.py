@@ -28,6 +28,7 @@ PATIENCE_S = 90
 USER = "postgres"  # PostgreSQL does not run as root.
 # The shortest that Patroni takes.
 TTL_S = 20
+UNPACKED = pathlib.Path(__file__).resolve().parents[2] / "build/reference/root/usr"
 
 
 def configuration(directory, name, hosts, rest, port):
@@ -53,6 +54,16 @@ def configuration(directory, name, hosts, rest, port):
             "parameters": {"unix_socket_directories": f"{directory}/{name}"}}})
 
 
+def patroni_command(directory):
+    """USER may have no access to the source tree, so the unpacked Patroni runs from a copy."""
+    if not (UNPACKED / "bin/patroni").exists():
+        return ["patroni"]
+    shutil.copytree(UNPACKED / "lib/python3/dist-packages", directory / "modules")
+    shutil.copy(UNPACKED / "bin/patroni", directory)
+    subprocess.run(["chmod", "-R", "a+rX", directory / "modules", directory / "patroni"], check=True)
+    return ["env", f"PYTHONPATH={directory}/modules", str(directory / "patroni")]
+
+
 class Node:
     """One Patroni with its PostgreSQL."""
 
@@ -63,6 +74,7 @@ class Node:
         self.rest, self.port = free_ports(2)
         self.file = directory / f"{name}.yml"
         self.file.write_text(configuration(directory, name, hosts, self.rest, self.port))
+        self.command = patroni_command(self.directory)
         shutil.chown(self.directory, USER)
         self.process = None
         self.last_words = ""
@@ -73,7 +85,7 @@ class Node:
             self.process = subprocess.Popen(
                 ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
                  "setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups", "--pdeathsig=KILL",
-                 "patroni", str(self.file)],
+                 *self.command, str(self.file)],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.directory,
                 preexec_fn=die_with_parent)
 
