@@ -10,6 +10,7 @@ set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 
 option(STELE_SLOW_CHECKS "Check invariants whose cost grows with the data" OFF)
 option(STELE_FUZZ "Only the fuzzers, for libFuzzer: the preset fuzz" OFF)
+option(STELE_PROGRAMS_ONLY "Only steled and stele, which need no test or benchmark library" OFF)
 set(STELE_SANITIZE "" CACHE STRING "Sanitizers for our code: address,undefined or thread")
 
 # Debian's gRPC library is not instrumented, so the thread sanitizer sees false races in whatever
@@ -29,7 +30,6 @@ find_package(Protobuf 3.21 REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(RocksDB 7.8 REQUIRED)
 find_package(spdlog 1.10 REQUIRED)
-find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(yaml-cpp 0.7 REQUIRED)
 find_package(prometheus-cpp REQUIRED)
@@ -41,9 +41,13 @@ pkg_check_modules(DEFLATE REQUIRED IMPORTED_TARGET libdeflate>=1.14)
 find_library(ISAL_LIBRARY isal REQUIRED)
 find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
 
-enable_testing()
-find_package(GTest REQUIRED)
-find_package(benchmark REQUIRED)
+if(NOT STELE_PROGRAMS_ONLY)
+  enable_testing()
+  find_package(CLI11 2.1 REQUIRED)
+  find_package(GTest REQUIRED)
+  find_package(benchmark REQUIRED)
+  stele_tests_use_references()
+endif()
 
 if(STELE_FUZZ)
   add_subdirectory(tests/fuzz)
@@ -52,6 +56,13 @@ endif()
 
 add_subdirectory(proto)
 add_subdirectory(src)
+stele_parsed_messages(
+  stele_store stele_backup_state stele_restore stele_requests stele_watch stele_gateway stele_server
+  stele_options_parser stele_node)
+if(STELE_PROGRAMS_ONLY)
+  return()
+endif()
+
 if(NOT STELE_WITHOUT_GRPC)
   add_subdirectory(examples)
 endif()
@@ -59,8 +70,6 @@ add_subdirectory(tests)
 add_subdirectory(bench)
 
 stele_parsed_messages(
-  stele_store stele_backup_state stele_restore stele_requests stele_watch stele_gateway stele_server
-  stele_options_parser stele_node
   stele_store_test stele_auth_store_test stele_watch_test stele_gateway_test stele_auth_test
   stele_server_test
   stele_sim_world stele_sim_test stele_sim_full_world stele_sim_full_test)

@@ -1,5 +1,13 @@
 include(GoogleTest)
 
+# Puts build/reference/bin, which tools/unpack_references fills, first in the PATH of every test.
+# ctest reads the file written here before it starts a test, and tests inherit its environment.
+function(stele_tests_use_references)
+  set(script ${CMAKE_BINARY_DIR}/reference_path.cmake)
+  file(WRITE ${script} "set(ENV{PATH} \"${CMAKE_SOURCE_DIR}/build/reference/bin:\$ENV{PATH}\")\n")
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${script})
+endfunction()
+
 # stele_test(NAME SOURCES file... LIBS target... [TIMEOUT seconds] [LABELS label...]
 #            [ARGS argument...] [WHOLE])
 # Registers every case with ctest. Every case has a time limit. WHOLE registers the program as one

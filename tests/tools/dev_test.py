@@ -1,0 +1,178 @@
+"""What ./dev decides, seen in a copy of it whose apt, sudo, CMake and programs only log calls."""
+
+import os
+import pathlib
+import pty
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(SOURCE / "tests/process"))
+
+from etcdctl_cluster import free_ports  # noqa: E402
+
+NOBODY = 65534
+WITH_SERVICES = {"etcd-server", "prometheus", "patroni", "e2fsprogs", "man-db", "debhelper"}
+# What each fake does after it has logged its arguments.
+FAKES = {
+    "apt-get": 'case " $* " in *" --simulate "*) echo "$PLAN";; *" download "*) touch x.deb;; esac',
+    "dpkg-query": '[ "$1 $2" != "-L sshd" ] || echo /lib/systemd/system/ssh.service',
+    "dpkg-deb": "",
+    "sudo": 'case $1 in -n) exit 1;; -v) exit 0;; esac; exec "$@"',
+    "cmake": '[ "$1" = --preset ] || exit 0; touch build/release/build.ninja\n'
+             'echo "STELE_PROGRAMS_ONLY:BOOL=${3#*=}" > build/release/CMakeCache.txt',
+    "ctest": 'echo "path $PATH" >> "$CALLS"',
+    "../build/release/bin/steled": "exec sleep 30",
+    # Healthy once all members have started.
+    "../build/release/bin/stele": '[ "$(grep -c ^steled "$CALLS")" -ge "$MEMBERS" ]',
+}
+
+
+def free_range(count):
+    """The first of `count` consecutive free ports."""
+    for first in free_ports(100):
+        try:
+            for port in range(first, first + count):
+                socket.create_server(("127.0.0.1", port)).close()
+            return first
+        except OSError:
+            continue
+    raise RuntimeError(f"no {count} consecutive free ports")
+
+
+class DevTest(unittest.TestCase):
+    def setUp(self):
+        holder = tempfile.TemporaryDirectory(prefix="stele-dev-")
+        self.addCleanup(holder.cleanup)
+        self.tree = pathlib.Path(holder.name).resolve()
+        for file in SOURCE / "dev", *SOURCE.glob("packages*.txt"), *SOURCE.glob("tools/*"):
+            copy = self.tree / file.relative_to(SOURCE)
+            copy.parent.mkdir(exist_ok=True)
+            if file.is_file():
+                shutil.copy(file, copy)
+        (self.tree / "fakes").mkdir()
+        (self.tree / "build/release/bin").mkdir(parents=True)
+        for name, body in FAKES.items():
+            fake = self.tree / "fakes" / name
+            fake.write_text(f'#!/bin/sh\necho "{fake.name} $*" >> "$CALLS"\n{body}\n')
+            fake.chmod(0o755)
+        self.log = self.tree / "calls"
+        self.log.touch()
+        subprocess.run(["chmod", "-R", "a+rwX", self.tree], check=True)
+        self.port = free_range(6)
+
+    def dev(self, *words, stdin=subprocess.DEVNULL, **variables):
+        """Runs without root, so that a command that escaped the fakes could install nothing."""
+        self.log.write_text("")
+        environment = {"PATH": f"{self.tree}/fakes:/usr/bin:/bin", "CALLS": str(self.log),
+                       "MEMBERS": "1", **variables}
+        return subprocess.run([self.tree / "dev", *words], env=environment, stdin=stdin, text=True,
+                              capture_output=True, timeout=60, check=False, cwd=self.tree,
+                              user=NOBODY if os.geteuid() == 0 else None)
+
+    def on_terminal(self, *words, **variables):
+        master, terminal = pty.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, terminal)
+        return self.dev(*words, stdin=terminal, **variables)
+
+    def up(self, *words, **variables):
+        return self.on_terminal("up", "--once", "--port", str(self.port), *words, **variables)
+
+    def calls(self, program):
+        lines = (line.split() for line in self.log.read_text().splitlines())
+        return [words[1:] for words in lines if words[:1] == [program]]
+
+    def apt_packages(self, verb):
+        return {package for call in self.calls("apt-get")
+                if verb in call and "--simulate" not in call
+                for package in call[call.index(verb) + 1:]}
+
+    def configured_with(self):
+        return [call[2] for call in self.calls("cmake") if call[0] == "--preset"]
+
+    def test_up_installs_only_what_the_build_needs(self):
+        done = self.up()
+        self.assertEqual(done.returncode, 0, done.stderr)
+        installed = self.apt_packages("install")
+        self.assertLessEqual({"g++", "cmake", "librocksdb-dev"}, installed)
+        for_tests = {"libgtest-dev", "libbenchmark-dev", "clang", "python3", "etcd-client"}
+        self.assertEqual(installed & (WITH_SERVICES | for_tests), set())
+        self.assertEqual(self.apt_packages("download"), set())
+
+    def test_test_unpacks_the_packages_that_have_services(self):
+        self.on_terminal("test")
+        self.assertIn("libgtest-dev", self.apt_packages("install"))
+        self.assertEqual(self.apt_packages("install") & WITH_SERVICES, set())
+        self.assertLessEqual(WITH_SERVICES, self.apt_packages("download"))
+        self.assertEqual(self.calls("path")[0][0].split(":")[0], f"{self.tree}/build/reference/bin")
+        self.on_terminal("test")
+        self.assertEqual(self.apt_packages("download"), set(), "downloaded a second time")
+
+    def test_test_after_up_gets_the_tests_and_up_keeps_them(self):
+        self.up()
+        self.assertEqual(self.configured_with(), ["-DSTELE_PROGRAMS_ONLY=ON"])
+        self.on_terminal("test")
+        self.assertEqual(self.configured_with(), ["-DSTELE_PROGRAMS_ONLY=OFF"])
+        self.up()
+        self.assertEqual(self.configured_with(), [])
+
+    def test_a_busy_port_stops_up_before_it_installs_or_builds(self):
+        for busy in self.port, self.port + 5:
+            with socket.create_server(("127.0.0.1", busy)):
+                done = self.up("--members", "3")
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"already listens on 127.0.0.1:{busy}.*--port")
+            self.assertEqual(self.log.read_text(), "")
+
+    def test_port_moves_every_member_and_its_data(self):
+        done = self.up("--members=3", MEMBERS="3")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        members = [dict(zip(call[::2], call[1::2])) for call in sorted(self.calls("steled"))]
+        urls = [each[f"--listen-{kind}-urls"] for each in members for kind in ("client", "peer")]
+        self.assertEqual(urls, [f"http://127.0.0.1:{self.port + i}" for i in range(6)])
+        self.assertEqual(members[0]["--data-dir"], f"./m1-{self.port}.stele")
+
+    def test_default_ports(self):
+        script = 'source tools/ports.sh; client_ports "$DEFAULT_PORT" 3'
+        ports = subprocess.check_output(["bash", "-c", script], cwd=self.tree, text=True)
+        self.assertEqual(ports.split(), ["2379", "22379", "32379"])
+
+    def test_an_invalid_port_is_refused(self):
+        for port in "", "0", "08", "-1", "http", "65535", "9" * 20:
+            self.assertIn("--port is a number from 1 to", self.dev("up", f"--port={port}").stderr)
+            self.assertEqual(self.log.read_text(), "")
+
+    def test_sudo_may_ask_for_a_password_on_a_terminal(self):
+        done = self.on_terminal("build")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(["-v"], self.calls("sudo"))
+
+    def test_without_a_terminal_the_command_to_run_is_printed(self):
+        done = self.dev("build")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("sudo apt-get install --no-install-recommends", done.stderr)
+        self.assertEqual(self.calls("apt-get"), [])
+
+    def test_an_installed_service_is_neither_upgraded_nor_removed(self):
+        for plan in "Inst sshd [1] (2 Debian [amd64])", "Remv sshd [1]":
+            done = self.up(PLAN=plan)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("which have services: sshd", done.stderr)
+            self.assertEqual(self.apt_packages("install"), set())
+
+    def test_a_library_may_be_upgraded_and_no_service_is_restarted_for_it(self):
+        done = self.up(PLAN="Inst libssl3 [1] (2 Debian [amd64])")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("NEEDRESTART_SUSPEND=1", self.calls("sudo")[-1])
+
+
+if __name__ == "__main__":
+    if "VERSION_CODENAME=bookworm" not in pathlib.Path("/etc/os-release").read_text():
+        print("skipped: ./dev installs packages on Debian 12 only")
+        sys.exit(77)
+    unittest.main()
