@@ -67,12 +67,12 @@ class DebianRoot:
         shutil.copy("/etc/resolv.conf", self.path / "etc/resolv.conf")
         (self.path / "etc/hosts").write_text("127.0.0.1 localhost\n::1 localhost\n")
 
-    def run(self, *words, code=0):
+    def run(self, *words, code=0, timeout=300):
         """What the command prints; all of it is in the error if it does not end with the code."""
         environment = {"PATH": _PATH, "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
         done = subprocess.run([*self.enter, *words], env=environment, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              stdin=subprocess.DEVNULL, timeout=300, check=False)
+                              stdin=subprocess.DEVNULL, timeout=timeout, check=False)
         assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}"
         return done.stdout
 
@@ -152,7 +152,7 @@ class BootedRoot(DebianRoot):
             subprocess.run(["umount", "--recursive", self.path / mounted], check=True)
         self.container = subprocess.Popen(
             ["systemd-nspawn", "--boot", f"--directory={self.path}", "--private-network",
-             "--register=no", "--keep-unit", "--console=pipe", "--quiet"],
+             "--register=no", "--keep-unit", "--console=pipe", "--quiet", "--timezone=off"],
             stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
         children = pathlib.Path(f"/proc/{self.container.pid}/task/{self.container.pid}/children")
         deadline = time.monotonic() + PATIENCE_S
