@@ -2,9 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/server/log_pace.h"
+#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {
@@ -24,7 +24,7 @@ std::string SlowRequestText(const SlowRequest& request) {
 
 void WarnOfSlow(const std::vector<SlowRequest>& requests) {
   static LogPace pace;
-  const std::optional<std::uint64_t> left_out = pace.Admit(absl::Now());
+  const std::optional<std::uint64_t> left_out = pace.Admit(MonotonicNow());
   if (!left_out) return;
   if (*left_out > 0) spdlog::warn("slow requests: {} more batches", *left_out);
   for (std::size_t i = 0; i < requests.size() && i < kNamedMax; ++i) {

@@ -13,6 +13,7 @@
 #include "proto/command.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/server/auth/method_access.h"
+#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {
@@ -129,7 +130,7 @@ class AuditedCall final : public Call {
   AuditedCall(std::shared_ptr<Call> call, ordered_json line, NoteAudit note)
       : call_(std::move(call)),
         note_(std::move(note)),
-        began_(absl::Now()),
+        began_(MonotonicNow()),
         line_(std::move(line)) {}
   ~AuditedCall() override { NoteOnce(absl::CancelledError(), 0); }
   AuditedCall(const AuditedCall&) = delete;
@@ -169,7 +170,7 @@ class AuditedCall final : public Call {
   void NoteOnce(const absl::Status& status, std::int64_t revision) {
     if (noted_.exchange(true)) return;
     AddOutcome(*this, status, revision, &line_);
-    line_["took_ms"] = absl::ToInt64Milliseconds(absl::Now() - began_);
+    line_["took_ms"] = absl::ToInt64Milliseconds(MonotonicNow() - began_);
     note_(line_.dump());
   }
 

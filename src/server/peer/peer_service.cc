@@ -5,11 +5,11 @@
 #include <string>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/server/log_pace.h"
+#include "src/server/monotonic_time.h"
 #include "src/server/peer/codec.h"
 #include "src/server/url.h"
 
@@ -232,7 +232,7 @@ void AddPeerMethods(const PeerIdentity& identity, PeerServiceOutputs outputs, Pe
     row.on_stream = [identity, shared, gate, pace,
                      make_handler](std::shared_ptr<Call> call) -> std::unique_ptr<CallHandler> {
       if (absl::Status refused = Admit(identity, *shared, gate, call); !refused.ok()) {
-        if (const auto left_out = pace->Admit(absl::Now())) {
+        if (const auto left_out = pace->Admit(MonotonicNow())) {
           if (*left_out > 0) spdlog::warn("refused {} more calls of members", *left_out);
           spdlog::warn("refusing {}: {}", call->peer(), std::string(refused.message()));
         }

@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
+#include "src/server/monotonic_time.h"
 #include "src/server/tls/tls_stream.h"
 
 namespace stele::server {
@@ -98,7 +98,7 @@ std::unique_ptr<ByteStream> TlsLayer::Wrap(std::unique_ptr<ByteStream> lower,
   // A dialer's failures are told by whoever dials.
   if (role_ == TlsRole::kListener) {
     failed = [name = policy_.name, other, pace = failures_](std::string_view cause) {
-      const std::optional<std::uint64_t> left_out = pace->Admit(absl::Now());
+      const std::optional<std::uint64_t> left_out = pace->Admit(MonotonicNow());
       if (!left_out) return;
       if (*left_out > 0) spdlog::warn("TLS of the {}: {} more handshakes failed", name, *left_out);
       spdlog::warn("TLS of the {}: handshake with {} failed: {}", name, other, cause);
