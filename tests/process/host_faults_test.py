@@ -63,6 +63,35 @@ class HostFaultsTest(unittest.TestCase):
         # TTL is rounded down, and up to 0.5 s of a pause is not given back.
         self.assertGreaterEqual(remaining, 60 - (time.monotonic() - began - pause) - 2)
 
+    def test_a_pause_that_changes_the_leader_does_not_renew_a_lease(self):
+        self.start(members=3)
+        clients = [WireClient(address) for address in self.cluster.clients]
+        for client in clients:
+            self.addCleanup(client.close)
+
+        def leads(client):
+            status = client.call("Maintenance", "Status")
+            return status.leader == status.header.member_id
+
+        began = time.monotonic()
+        lease = self.client.call("Lease", "LeaseGrant", TTL=60).ID
+        for _ in range(2):
+            time.sleep(3)
+            (leader,) = [i for i, client in enumerate(clients) if leads(client)]
+            others = clients[:leader] + clients[leader + 1:]
+            paused_at = time.monotonic()
+            self.cluster.processes[leader].send_signal(signal.SIGSTOP)
+            time.sleep(2)
+            while not any(map(leads, others)):
+                self.assertLess(time.monotonic(), paused_at + 20, "no other leader was elected")
+                time.sleep(0.05)
+            self.cluster.processes[leader].send_signal(signal.SIGCONT)
+        deadline = time.monotonic() + 2  # a whole TTL would take longer to fall that far
+        while (remaining := others[0].call("Lease", "LeaseTimeToLive", ID=lease).TTL) > 54:
+            self.assertLess(time.monotonic(), deadline, f"{remaining} s are left")
+            time.sleep(0.05)
+        self.assertGreaterEqual(remaining, 60 - (time.monotonic() - began) - 1, "it ends early")
+
     def test_a_cluster_forms_when_every_lookup_outlasts_the_connect_timeout(self):
         self.start(NamedCluster, members=3)
         self.client.put(b"key", b"value")

@@ -74,6 +74,10 @@ class FakeForwarder final : public LeaseForwarder {
     asked.push_back(leader.value);
     dones.push_back(std::move(done));
   }
+  void HandOver(raft::NodeId, LeaseHandover handover) override {
+    handovers.push_back(std::move(handover));
+  }
+  std::vector<LeaseHandover> handovers;
   std::vector<std::uint64_t> asked;
   std::vector<LeaseClock::Done> dones;
 };
@@ -364,6 +368,51 @@ TEST_F(LeaseKeeperTest, ALeaseExpiresEvenIfEverySleepEndsInAPause) {
   EXPECT_THAT(proposer_.commands, IsEmpty());
   run_half_a_second_then_pause();
   EXPECT_EQ(proposer_.commands.size(), 1u);
+}
+
+TEST_F(LeaseKeeperTest, ALeaderThatIsDeposedInAPauseHandsOverWhatIsLeft) {
+  BecomeLeader(4);
+  Grant(7, 10);
+  Pass(absl::Seconds(6));
+  clock_.Advance(keeper_.IdleTime() + absl::Seconds(3));
+  Follow(2);
+  ASSERT_EQ(forwarder_.handovers.size(), 1U);
+  EXPECT_EQ(forwarder_.handovers[0].term, raft::Term{4});
+  EXPECT_THAT(forwarder_.handovers[0].remaining,
+              ElementsAre(std::pair(std::int64_t{7}, absl::Milliseconds(3500))));
+  Pass(absl::Seconds(5));
+  BecomeLeader(10);
+  Follow(2);
+  EXPECT_EQ(forwarder_.handovers.size(), 1U) << "no pause came before this one";
+}
+
+TEST_F(LeaseKeeperTest, AHandoverShortensOnlyWhatWasNotPromisedSince) {
+  for (const std::int64_t id : {7, 8, 9}) Grant(id, 10);
+  Pass(absl::Seconds(9));
+  Revoked(9);
+  Grant(9, 10);  // the former leader still knows the first lease with this id
+  BecomeLeader(5);
+  Ask(8, /*renew=*/true);
+  reader_.Confirm();
+  const absl::Duration left = absl::Seconds(3);
+  keeper_.OnHandover({raft::Term{4}, {{7, left}, {8, left}, {9, left}}});
+  Run();
+  Pass(left - absl::Milliseconds(250));
+  EXPECT_THAT(proposer_.commands, IsEmpty());
+  Pass(absl::Milliseconds(250));
+  ASSERT_EQ(proposer_.commands.size(), 1U);
+  EXPECT_EQ(proposer_.commands[0].lease_revoke().id(), 7);
+  Pass(absl::Milliseconds(6750));
+  EXPECT_EQ(proposer_.commands.size(), 1U);
+}
+
+TEST_F(LeaseKeeperTest, AHandoverIsIgnoredIfAnotherLeaderMayHaveComeBetween) {
+  Grant(7, 10);
+  Pass(absl::Seconds(9));
+  BecomeLeader(6);
+  keeper_.OnHandover({raft::Term{4}, {{7, absl::Seconds(1)}}});
+  Pass(absl::Seconds(10));
+  EXPECT_THAT(proposer_.commands, IsEmpty());
 }
 
 TEST_F(LeaseKeeperTest, ARevokeThatFailedIsProposedAgain) {

@@ -13,7 +13,8 @@ void LeaseDeadlines::Grant(std::int64_t id, std::int64_t ttl_seconds, absl::Dura
   auto [entry, inserted] = leases_.try_emplace(id);
   if (!inserted) return;
   entry->second.ttl_seconds = ttl_seconds;
-  SetDeadline(id, &entry->second, now + absl::Seconds(ttl_seconds));
+  entry->second.promised = now + absl::Seconds(ttl_seconds);
+  SetDeadline(id, &entry->second, entry->second.promised);
 }
 
 void LeaseDeadlines::Remove(std::int64_t id) {
@@ -31,7 +32,8 @@ const LeaseDeadlines::Lease* LeaseDeadlines::Find(std::int64_t id) const {
 bool LeaseDeadlines::Renew(std::int64_t id, absl::Duration now) {
   auto entry = leases_.find(id);
   if (entry == leases_.end() || entry->second.expiring) return false;
-  SetDeadline(id, &entry->second, now + absl::Seconds(entry->second.ttl_seconds));
+  entry->second.promised = now + absl::Seconds(entry->second.ttl_seconds);
+  SetDeadline(id, &entry->second, entry->second.promised);
   return true;
 }
 
@@ -51,6 +53,13 @@ void LeaseDeadlines::ExtendLiving(absl::Duration now, absl::Duration pause) {
         std::min(lease.deadline + pause, now + absl::Seconds(lease.ttl_seconds));
     SetDeadline(id, &lease, std::max(lease.deadline, extended));
   }
+}
+
+void LeaseDeadlines::Shorten(std::int64_t id, absl::Duration deadline) {
+  auto entry = leases_.find(id);
+  if (entry == leases_.end() || entry->second.expiring) return;
+  Lease& lease = entry->second;
+  SetDeadline(id, &lease, std::min(lease.deadline, std::max(lease.promised, deadline)));
 }
 
 std::vector<std::int64_t> LeaseDeadlines::TakeExpired(absl::Duration now, std::size_t most) {

@@ -20,6 +20,8 @@ class LeaseDeadlines {
     std::int64_t ttl_seconds = 0;
     absl::Duration deadline;
     bool expiring = false;  // its revoke has been proposed
+    // A whole TTL after the last grant or renewal that this member saw.
+    absl::Duration promised = {};
   };
 
   void Clear();
@@ -41,6 +43,9 @@ class LeaseDeadlines {
   // Moves every deadline by the length of a pause that ended at `now`, but not beyond a whole TTL
   // from `now`. An expiring lease gets nothing, because its proposed revoke counts in this term.
   void ExtendLiving(absl::Duration now, absl::Duration pause);
+  // Takes back what ExtendAll gave, once `deadline` is known to cover the promises of earlier
+  // leaders. What this member has promised itself stays.
+  void Shorten(std::int64_t id, absl::Duration deadline);
 
   // Marks up to `most` overdue leases as expiring and returns them, soonest first.
   std::vector<std::int64_t> TakeExpired(absl::Duration now, std::size_t most);

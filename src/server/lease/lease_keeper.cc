@@ -38,6 +38,8 @@ void LeaseKeeper::AnswerPeer(std::int64_t lease_id, bool renew, Done done) {
   inputs_.Post(Input(Question{lease_id, renew, true, clock_->Now(), std::move(done)}));
 }
 
+void LeaseKeeper::OnHandover(LeaseHandover handover) { inputs_.Post(Input(std::move(handover))); }
+
 void LeaseKeeper::OnLeaseChanges(std::vector<storage::LeaseChange> changes) {
   inputs_.Post(Input(Facts{std::move(changes)}));
 }
@@ -53,6 +55,10 @@ bool LeaseKeeper::RunOnce() {
   if (is_leader_ && pause > options_.election_timeout) {
     // The process was stopped or the machine slept: nobody could renew meanwhile.
     deadlines_.ExtendLiving(now, pause);
+  }
+  // With the planned sleep before it, this much can be long enough for an election.
+  if (is_leader_ && deadlines_.size() > 0 && pause > options_.election_timeout / 4) {
+    paused_until_ = now;
   }
   last_pass_ = now;
   inputs_.TakeAll(&batch_);
@@ -139,15 +145,53 @@ void LeaseKeeper::Handle(RaftLoop::RoleChange change) {
   leader_ = change.leader;
   term_ = change.term;
   const absl::Duration now = clock_->Now();
+  const bool is_deposed = was_leader && (!is_leader_ || term_ != former_term);
+  if (is_deposed && now - paused_until_ < 3 * options_.election_timeout) {
+    handover_ = MakeHandover(former_term, now);
+  }
   if (is_leader_ && (!was_leader || term_ != former_term)) {
     if (!Planted(Mutation::kNewLeaderKeepsDeadlines)) {
       deadlines_.ExtendAll(now, options_.election_timeout);
     }
     expire_at_ = now;
   }
+  if (handover_ && leader_ != raft::kNoNode) {
+    is_leader_ ? Handle(*handover_) : forwarder_->HandOver(leader_, *std::move(handover_));
+    handover_.reset();
+  }
   retry_at_ = now;
   // A new leader gives every lease more time.
   for (Question& question : waiting_) question.awaits_revoke = false;
+}
+
+// This member answers no renewal after it was deposed, so these times cover all that it promised.
+LeaseHandover LeaseKeeper::MakeHandover(raft::Term term, absl::Duration now) const {
+  LeaseHandover handover{term, {}};
+  for (const std::int64_t id : deadlines_.IdsByDeadline()) {
+    handover.remaining.emplace_back(id, deadlines_.Find(id)->deadline - now);
+  }
+  return handover;
+}
+
+void LeaseKeeper::Handle(const LeaseHandover& handover) {
+  if (!is_leader_ || !DirectlyFollows(handover.term)) return;
+  const absl::Duration now = clock_->Now();
+  for (const auto& [id, remaining] : handover.remaining) {
+    // A holder that waited for the paused leader needs time to reach this one.
+    deadlines_.Shorten(id, now + std::max(remaining, options_.election_timeout));
+  }
+  expire_at_ = std::min(expire_at_, deadlines_.NextDeadline().value_or(absl::InfiniteDuration()));
+}
+
+// Whether no leader between `term` and this one can have renewed a lease. A leader answers a
+// renewal only after it has committed an entry of its term, which would be in this member's
+// history.
+bool LeaseKeeper::DirectlyFollows(raft::Term term) const {
+  if (term.value + 1 == term_.value) return true;
+  const stelepb::History history = reader_->Serializable()->history();
+  return std::ranges::any_of(history.terms(), [&](const stelepb::TermStart& start) {
+    return start.term() == term_.value && start.previous_term() == term.value;
+  });
 }
 
 void LeaseKeeper::Handle(Confirmed confirmed) {

@@ -14,6 +14,8 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -28,12 +30,20 @@
 
 namespace stele::server {
 
+// The time that each lease had left when a leader was deposed during a pause.
+struct LeaseHandover {
+  raft::Term term;  // in which it led
+  std::vector<std::pair<std::int64_t, absl::Duration>> remaining;
+};
+
 // How a follower asks its leader. Any thread; `done` exactly once, within a bounded time.
 class LeaseForwarder {
  public:
   virtual ~LeaseForwarder() = default;
   virtual void Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
                    LeaseClock::Done done) = 0;
+  // Best effort: without it, the leader gives every lease its whole TTL.
+  virtual void HandOver(raft::NodeId leader, LeaseHandover handover) = 0;
 };
 
 class LeaseKeeper final : public Pump, public LeaseClock {
@@ -58,6 +68,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void Ask(std::int64_t lease_id, bool renew, Done done) override;
   void List(ListDone done) override;
   void AnswerPeer(std::int64_t lease_id, bool renew, Done done);
+  void OnHandover(LeaseHandover handover);
 
   // In apply order.
   void OnLeaseChanges(std::vector<storage::LeaseChange> changes);
@@ -98,7 +109,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     std::int64_t lease_id = 0;
   };
   using Input = std::variant<Question, ListWish, Facts, Replaced, RaftLoop::RoleChange, Confirmed,
-                             Forwarded, RevokeFailed>;
+                             Forwarded, RevokeFailed, LeaseHandover>;
 
   void Handle(Question question);
   void Handle(ListWish wish);
@@ -108,8 +119,11 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void Handle(Confirmed confirmed);
   void Handle(Forwarded forwarded);
   void Handle(RevokeFailed failed);
+  void Handle(const LeaseHandover& handover);
 
   void Reload();
+  LeaseHandover MakeHandover(raft::Term term, absl::Duration now) const;
+  bool DirectlyFollows(raft::Term term) const;
   void Answer(Question question);
   void Forward(Question question);
   void ForwardMore();
@@ -137,6 +151,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   absl::Duration retry_at_;        // of waiting_
   absl::Duration expire_at_;       // the next look at the deadlines
   absl::Duration last_pass_;
+  absl::Duration paused_until_ = -absl::InfiniteDuration();  // the last pause as a leader
+  std::optional<LeaseHandover> handover_;                    // until the next leader is known
 };
 
 }  // namespace stele::server

@@ -148,6 +148,18 @@ void AnswerLease(const PeerIdentity& identity, LeaseKeeper* leases, std::shared_
                      });
 }
 
+void TakeLeases(const PeerIdentity& identity, LeaseKeeper* leases, Call* call,
+                std::string_view bytes) {
+  stelepb::LeaseHandover wire;
+  if (!TakeQuestion(identity, bytes, call, &wire)) return;
+  LeaseHandover handover{raft::Term{wire.term()}, {}};
+  for (const stelepb::LeaseHandover::Lease& lease : wire.leases()) {
+    handover.remaining.emplace_back(lease.id(), absl::Milliseconds(lease.remaining_ms()));
+  }
+  leases->OnHandover(std::move(handover));
+  call->Reply(stelepb::LeaseHandoverReply().SerializeAsString());
+}
+
 stelepb::MemberList ListOf(const PeerIdentity& identity,
                            const std::vector<stelepb::MemberRecord>& members) {
   stelepb::MemberList list;
@@ -252,6 +264,12 @@ void AddPeerMethods(const PeerIdentity& identity, PeerServiceOutputs outputs, Pe
       "/stelepb.Peer/AskLease",
       [identity, leases](std::shared_ptr<Call> call, std::string_view bytes) {
         AnswerLease(identity, leases, std::move(call), bytes);
+      },
+      rows);
+  AddUnary(
+      "/stelepb.Peer/HandOverLeases",
+      [identity, leases](const std::shared_ptr<Call>& call, std::string_view bytes) {
+        TakeLeases(identity, leases, call.get(), bytes);
       },
       rows);
   AddUnary(

@@ -219,6 +219,22 @@ void PeerTransport::Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
   if (!posted) (*shared)(absl::UnavailableError("shutting down"));
 }
 
+void PeerTransport::HandOver(raft::NodeId leader, LeaseHandover handover) {
+  stelepb::LeaseHandover wire;
+  wire.set_cluster_id(identity_.cluster_id);
+  wire.set_term(handover.term.value);
+  for (const auto& [id, remaining] : handover.remaining) {
+    stelepb::LeaseHandover::Lease* const lease = wire.add_leases();
+    lease->set_id(id);
+    lease->set_remaining_ms(absl::ToInt64Milliseconds(remaining) + 1);  // never rounded down
+  }
+  loop_->Post([this, leader, bytes = wire.SerializeAsString()] {
+    PeerLink* link = Link(leader);
+    if (link == nullptr) return;
+    link->Ask("/stelepb.Peer/HandOverLeases", bytes, kAskTimeout, [](const auto& /*reply*/) {});
+  });
+}
+
 void PeerTransport::AskChange(
     raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
     std::function<void(absl::StatusOr<std::vector<stelepb::MemberRecord>>)> answer) {

@@ -83,6 +83,7 @@ class PeerTransport final : public Transport, public LeaseForwarder {
   void Send(std::vector<raft::Message> messages) override;
   // LeaseForwarder
   void Ask(raft::NodeId leader, std::int64_t lease_id, bool renew, LeaseClock::Done done) override;
+  void HandOver(raft::NodeId leader, LeaseHandover handover) override;
   // Asks a member what it remembers of this one, and links to the members that it names. Any
   // thread; the answer comes on the loop's.
   void AskAdmission(raft::NodeId peer, const stelepb::AdmissionQuestion& question,

@@ -46,6 +46,7 @@ class DaemonRooms final : public Application,
     std::function<void(raft::NodeId from, raft::NodeId to, std::int64_t lease, bool renew,
                        server::LeaseClock::Done done)>
         ask_lease;
+    std::function<void(raft::NodeId from, raft::NodeId to, server::LeaseHandover)> hand_over;
   };
 
   DaemonRooms(Member* member, Surroundings around);
@@ -84,6 +85,9 @@ class DaemonRooms final : public Application,
   server::NodeStatus Status() const override { return {}; }
   void Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
            server::LeaseClock::Done done) override;
+  void HandOver(raft::NodeId leader, server::LeaseHandover handover) override {
+    around_.hand_over(member_->id(), leader, std::move(handover));
+  }
 
  private:
   class CrashingEngine;

@@ -146,6 +146,16 @@ DaemonRooms::Surroundings FullWorld::SurroundingsOfRooms() {
                             server::LeaseClock::Done done) {
     AskLease(from, to, lease, renew, std::move(done));
   };
+  around.hand_over = [this](raft::NodeId from, raft::NodeId to, server::LeaseHandover handover) {
+    if (network_.IsBlocked(from, to)) return;
+    queue_.After(20 + questions_.Exponential(swarm_.delay_mean), [this, to, handover] {
+      Member* leader = Find(to);
+      if (!leader->is_up()) return;
+      leader->InThisLife(queue_.now(), [leader, handover] {
+        ClientPort::RoomsOf(leader)->leases()->OnHandover(handover);
+      });
+    });
+  };
   return around;
 }
 
