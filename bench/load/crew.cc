@@ -13,7 +13,7 @@
 #include "bench/load/monotonic_clock.h"
 #include "bench/load/worker.h"
 #include "bench/load/workload_table.h"
-#include "src/server/room_thread.h"
+#include "src/base/room_thread.h"
 
 namespace stele::load {
 namespace {

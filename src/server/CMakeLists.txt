@@ -1,7 +1,7 @@
 # What the rooms count.
 stele_library(stele_meters SOURCES metrics/front_meters.cc metrics/limit_hits.cc metrics/meter.cc LIBS absl::time)
 
-stele_library(stele_room_thread SOURCES room_thread.cc LIBS Threads::Threads)
+stele_library(stele_room_thread SOURCES ../base/room_thread.cc LIBS Threads::Threads)
 
 add_subdirectory(front)
 add_subdirectory(gateway)
@@ -14,7 +14,7 @@ stele_library(stele_requests SOURCES api/parse_request.cc LIBS stele_store stele
 # What a member keeps beside its log and its store.
 stele_library(stele_member_files
   SOURCES boot_record.cc data_dir.cc membership/founding.cc peer/identity.cc peer/member_ids.cc set_aside.cc
-          url.cc
+          ../base/url.cc
   LIBS stele_file_system stele_proto absl::status absl::statusor absl::strings fmt::fmt
        OpenSSL::Crypto)
 

@@ -9,8 +9,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/prefix.h"
 #include "src/server/data_dir.h"
-#include "src/server/prefix.h"
 #include "src/storage/replace_file.h"
 
 namespace stele::server {

@@ -5,9 +5,9 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
-#include "src/server/prefix.h"
 #include "src/server/replay_log.h"
 #include "src/server/restore/new_member.h"
 #include "src/storage/engine/rocks_engine.h"

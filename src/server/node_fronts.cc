@@ -5,12 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
 #include "src/raft/check.h"
 #include "src/server/front/listener.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
 #include "src/server/open_files.h"
-#include "src/server/prefix.h"
 #include "src/server/slow_requests.h"
 
 namespace stele::server {

@@ -10,9 +10,9 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/base/url.h"
 #include "src/server/auto_compaction.h"
 #include "src/server/membership/founding.h"
-#include "src/server/url.h"
 
 namespace stele::server {
 

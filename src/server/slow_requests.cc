@@ -3,8 +3,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "spdlog/spdlog.h"
+#include "src/base/monotonic_time.h"
 #include "src/server/log_pace.h"
-#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {

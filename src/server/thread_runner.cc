@@ -3,7 +3,7 @@
 #include <mutex>
 #include <utility>
 
-#include "src/server/room_thread.h"
+#include "src/base/room_thread.h"
 
 namespace stele::server {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/absl_view.h"
 #include "src/raft/check.h"
-#include "src/server/front/absl_view.h"
 #include "src/server/front/grpc_client_connection.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/http2_frames.h"

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/absl_view.h"
 #include "src/raft/check.h"
-#include "src/server/front/absl_view.h"
 #include "src/server/front/grpc_framing.h"
 #include "src/server/front/grpc_headers.h"
 #include "src/server/front/request_head.h"

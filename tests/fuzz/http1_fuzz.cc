@@ -2,8 +2,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/absl_view.h"
 #include "src/raft/check.h"
-#include "src/server/front/absl_view.h"
 #include "src/server/front/http1_body.h"
 #include "src/server/front/http1_parser.h"
 #include "tests/fuzz/fuzz_target.h"

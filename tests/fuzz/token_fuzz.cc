@@ -4,10 +4,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/absl_view.h"
 #include "src/raft/check.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/auth/token_table.h"
-#include "src/server/front/absl_view.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::server {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "src/server/room_thread.h"
+#include "src/base/room_thread.h"
 #include "src/storage/engine/table_files.h"
 
 namespace stele::server {

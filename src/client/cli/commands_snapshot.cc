@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/url.h"
 #include "src/client/cli/command.h"
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/kv_requests.h"
@@ -12,7 +13,6 @@
 #include "src/client/cli/snapshot_offline.h"
 #include "src/server/membership/listed_urls.h"
 #include "src/server/restore/restore_backup.h"
-#include "src/server/url.h"
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/posix_file_system.h"
 

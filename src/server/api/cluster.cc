@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/url.h"
 #include "src/server/api/errors.h"
 #include "src/server/api/headers.h"
 #include "src/server/membership/member_rules.h"
-#include "src/server/url.h"
 
 namespace stele::server {
 namespace {

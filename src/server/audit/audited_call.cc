@@ -12,8 +12,8 @@
 #include "nlohmann/json.hpp"
 #include "proto/command.pb.h"
 #include "proto/rpc.pb.h"
+#include "src/base/monotonic_time.h"
 #include "src/server/auth/method_access.h"
-#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {

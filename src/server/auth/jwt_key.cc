@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/server/tls/openssl_types.h"
+#include "src/base/openssl_types.h"
 
 namespace stele::server {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "absl/strings/ascii.h"
 #include "fmt/format.h"
+#include "src/base/url.h"
 #include "src/server/flags/go_value.h"
 #include "src/server/flags/nearest.h"
-#include "src/server/url.h"
 
 namespace stele::server {
 namespace {

@@ -1,5 +1,5 @@
 # Apart, for whoever resolves names and serves nobody.
-stele_library(stele_socket_address SOURCES socket_address.cc LIBS absl::status absl::statusor absl::strings)
+stele_library(stele_socket_address SOURCES ../../base/socket_address.cc LIBS absl::status absl::statusor absl::strings)
 
 # The network front: listener, HTTP/1.1, HTTP/2, gRPC framing.
 stele_library(stele_front

@@ -10,8 +10,8 @@
 #include <limits>
 #include <utility>
 
+#include "src/base/room_thread.h"
 #include "src/raft/check.h"
-#include "src/server/room_thread.h"
 
 namespace stele::server {
 namespace {

@@ -19,12 +19,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/base/socket_address.h"
 #include "src/server/front/byte_stream.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/grpc_client_stream.h"
 #include "src/server/front/output_buffer.h"
 #include "src/server/front/peer_resolver.h"
-#include "src/server/front/socket_address.h"
 
 namespace stele::server {
 

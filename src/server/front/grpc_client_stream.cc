@@ -6,7 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
 #include "src/server/front/grpc_client_connection.h"
 #include "src/server/front/grpc_headers.h"
 

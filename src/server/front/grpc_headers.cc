@@ -7,7 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
 
 namespace stele::server {
 namespace {

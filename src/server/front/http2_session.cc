@@ -5,8 +5,8 @@
 #include <charconv>
 #include <utility>
 
+#include "src/base/absl_view.h"
 #include "src/raft/check.h"
-#include "src/server/front/absl_view.h"
 #include "src/server/front/grpc_headers.h"
 #include "src/server/front/http2_callbacks.h"
 #include "src/server/front/server_stream.h"

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
 
 namespace stele::server {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/base/socket_address.h"
 #include "src/server/front/event_loop.h"
-#include "src/server/front/socket_address.h"
 
 namespace stele::server {
 

@@ -15,7 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/server/front/socket_address.h"
+#include "src/base/socket_address.h"
 
 namespace stele::server {
 

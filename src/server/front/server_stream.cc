@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
+#include "src/base/monotonic_time.h"
 #include "src/server/front/grpc_headers.h"
 #include "src/server/front/http2_session.h"
 #include "src/server/front/http_reason.h"
-#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {

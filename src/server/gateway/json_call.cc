@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
+#include "src/base/monotonic_time.h"
 #include "src/server/gateway/json_errors.h"
-#include "src/server/monotonic_time.h"
 
 namespace stele::server {
 namespace {

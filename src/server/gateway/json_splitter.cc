@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
 
 namespace stele::server {
 namespace {

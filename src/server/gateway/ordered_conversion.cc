@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
 
 namespace stele::server {
 namespace {

@@ -7,8 +7,8 @@
 #include "absl/strings/escaping.h"
 #include "fmt/format.h"
 #include "google/protobuf/stubs/common.h"
+#include "src/base/url.h"
 #include "src/server/peer/member_ids.h"
-#include "src/server/url.h"
 
 namespace stele::server {
 namespace {

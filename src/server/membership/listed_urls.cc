@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "src/server/front/socket_address.h"
-#include "src/server/url.h"
+#include "src/base/socket_address.h"
+#include "src/base/url.h"
 
 namespace stele::server {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/server/url.h"
+#include "src/base/url.h"
 
 namespace stele::server {
 

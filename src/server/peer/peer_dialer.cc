@@ -1,7 +1,7 @@
 #include "src/server/peer/peer_dialer.h"
 
+#include "src/base/url.h"
 #include "src/raft/check.h"
-#include "src/server/url.h"
 
 namespace stele::server {
 

@@ -8,10 +8,10 @@
 #include "fmt/format.h"
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/base/monotonic_time.h"
+#include "src/base/url.h"
 #include "src/server/log_pace.h"
-#include "src/server/monotonic_time.h"
 #include "src/server/peer/codec.h"
-#include "src/server/url.h"
 
 namespace stele::server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/server/tls/openssl_types.h"
+#include "src/base/openssl_types.h"
 
 namespace stele::server {
 

@@ -15,9 +15,9 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/openssl_types.h"
 #include "src/raft/check.h"
 #include "src/server/tls/openssl_error.h"
-#include "src/server/tls/openssl_types.h"
 #include "src/server/tls/pem_files.h"
 
 namespace stele::server {

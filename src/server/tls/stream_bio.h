@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "src/base/openssl_types.h"
 #include "src/server/front/byte_stream.h"
-#include "src/server/tls/openssl_types.h"
 
 namespace stele::server {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/server/tls/openssl_types.h"
+#include "src/base/openssl_types.h"
 #include "src/server/tls/tls_policy.h"
 #include "src/server/tls/trust_rules.h"
 

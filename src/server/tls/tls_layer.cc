@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/base/monotonic_time.h"
 #include "src/raft/check.h"
-#include "src/server/monotonic_time.h"
 #include "src/server/tls/tls_stream.h"
 
 namespace stele::server {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "src/server/tls/openssl_types.h"
+#include "src/base/openssl_types.h"
 
 namespace stele::server {
 

@@ -13,9 +13,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/absl_view.h"
 #include "src/server/flags/flag_value.h"
 #include "src/server/flags/help_text.h"
-#include "src/server/front/absl_view.h"
 #include "src/server/metrics/limit_hits.h"
 #include "tests/server/flags/parse.h"
 

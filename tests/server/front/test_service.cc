@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "src/server/front/absl_view.h"
+#include "src/base/absl_view.h"
 
 namespace stele::server {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/server/tls/openssl_types.h"
+#include "src/base/openssl_types.h"
 
 namespace stele::server {
 

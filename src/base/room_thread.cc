@@ -1,4 +1,4 @@
-#include "src/server/room_thread.h"
+#include "src/base/room_thread.h"
 
 #include <pthread.h>
 #include <sched.h>

@@ -1,4 +1,4 @@
-#include "src/server/url.h"
+#include "src/base/url.h"
 
 #include <charconv>
 
