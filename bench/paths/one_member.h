@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
+#include "src/member/current_store.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/api/ports.h"
 #include "src/server/api/quota.h"
 #include "src/server/apply_loop.h"
 #include "src/server/clock.h"
-#include "src/server/current_store.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/proposals.h"
 #include "src/server/raft_loop.h"

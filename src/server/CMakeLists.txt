@@ -13,20 +13,20 @@ stele_library(stele_requests SOURCES api/parse_request.cc LIBS stele_store stele
 
 # What a member keeps beside its log and its store.
 stele_library(stele_member_files
-  SOURCES boot_record.cc data_dir.cc membership/founding.cc peer/identity.cc peer/member_ids.cc set_aside.cc
+  SOURCES ../member/boot_record.cc ../member/data_dir.cc ../member/founding.cc ../member/identity.cc ../member/member_ids.cc ../member/set_aside.cc
           ../base/url.cc
   LIBS stele_file_system stele_proto absl::status absl::statusor absl::strings fmt::fmt
        OpenSSL::Crypto)
 
 # Which of the members this one is, by the system's resolver: also for the command line.
-stele_library(stele_listed_urls SOURCES membership/listed_urls.cc LIBS stele_member_files stele_socket_address)
+stele_library(stele_listed_urls SOURCES ../member/listed_urls.cc LIBS stele_member_files stele_socket_address)
 
 # The store in force, and its replay from the log: also for the command line.
-stele_library(stele_member_store SOURCES current_store.cc replay_log.cc LIBS stele_member_files stele_log stele_store)
+stele_library(stele_member_store SOURCES ../member/current_store.cc ../member/replay_log.cc LIBS stele_member_files stele_log stele_store)
 
 # Makes a member of a new cluster of the data of another one: also for the command line.
 stele_library(stele_restore
-  SOURCES restore/new_member.cc restore/offline_backup.cc restore/restore_backup.cc restore/stored_history.cc
+  SOURCES ../member/new_member.cc ../member/offline_backup.cc ../member/restore_backup.cc ../member/stored_history.cc
   LIBS stele_member_files stele_member_store stele_log stele_backup stele_engine_rocks stele_etcd_data stele_store)
 
 # The rooms behind the sockets: loops, handlers, lease keeper. Knows no socket and no RocksDB.

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "spdlog/spdlog.h"
-#include "src/server/boot_record.h"
+#include "src/member/boot_record.h"
+#include "src/member/new_member.h"
+#include "src/member/set_aside.h"
+#include "src/member/stored_history.h"
 #include "src/server/disk_space.h"
-#include "src/server/restore/new_member.h"
-#include "src/server/restore/stored_history.h"
-#include "src/server/set_aside.h"
 #include "src/storage/history/history.h"
 
 namespace stele::server {

@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "proto/boot.pb.h"
 #include "proto/history.pb.h"
-#include "src/server/data_dir.h"
+#include "src/member/data_dir.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/file_system.h"
 

@@ -19,9 +19,9 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
+#include "src/member/listed_urls.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/logging.h"
-#include "src/server/membership/listed_urls.h"
 #include "src/server/node.h"
 #include "src/server/open_files.h"
 #include "src/server/service_notify.h"

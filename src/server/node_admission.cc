@@ -10,14 +10,14 @@
 #include "fmt/format.h"
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/member/boot_record.h"
+#include "src/member/member_ids.h"
 #include "src/raft/check.h"
 #include "src/server/admission.h"
 #include "src/server/api/errors.h"
-#include "src/server/boot_record.h"
 #include "src/server/membership/fetch_members.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
-#include "src/server/peer/member_ids.h"
 
 namespace stele::server {
 namespace {

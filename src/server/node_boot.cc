@@ -7,9 +7,9 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
-#include "src/server/boot_record.h"
+#include "src/member/boot_record.h"
+#include "src/member/replay_log.h"
 #include "src/server/node.h"
-#include "src/server/replay_log.h"
 
 namespace stele::server {
 

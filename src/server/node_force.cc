@@ -6,10 +6,10 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/member/new_member.h"
+#include "src/member/replay_log.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
-#include "src/server/replay_log.h"
-#include "src/server/restore/new_member.h"
 #include "src/storage/engine/rocks_engine.h"
 
 namespace stele::server {

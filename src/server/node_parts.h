@@ -9,10 +9,10 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/command.pb.h"
+#include "src/member/founding.h"
+#include "src/member/identity.h"
 #include "src/raft/raw_node.h"
-#include "src/server/membership/founding.h"
 #include "src/server/options.h"
-#include "src/server/peer/identity.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {

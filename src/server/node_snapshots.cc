@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "src/member/stored_history.h"
 #include "src/server/node.h"
-#include "src/server/restore/stored_history.h"
 
 namespace stele::server {
 

@@ -11,8 +11,8 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/base/url.h"
+#include "src/member/founding.h"
 #include "src/server/auto_compaction.h"
-#include "src/server/membership/founding.h"
 
 namespace stele::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/boot_record.h"
+#include "src/member/boot_record.h"
 
 #include <unistd.h>
 

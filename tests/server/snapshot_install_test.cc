@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/peer.pb.h"
-#include "src/server/current_store.h"
+#include "src/member/current_store.h"
 #include "src/server/peer/snapshot_files.h"
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/meta_keys.h"

@@ -11,8 +11,8 @@
 #include "src/client/cli/progress.h"
 #include "src/client/cli/snapshot_download.h"
 #include "src/client/cli/snapshot_offline.h"
-#include "src/server/membership/listed_urls.h"
-#include "src/server/restore/restore_backup.h"
+#include "src/member/listed_urls.h"
+#include "src/member/restore_backup.h"
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/posix_file_system.h"
 

@@ -9,7 +9,7 @@
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/progress.h"
 #include "src/client/cli/snapshot_file.h"
-#include "src/server/restore/offline_backup.h"
+#include "src/member/offline_backup.h"
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/synced_file.h"
 

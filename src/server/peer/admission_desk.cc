@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/server/peer/identity.h"
+#include "src/member/identity.h"
 
 namespace stele::server {
 namespace {

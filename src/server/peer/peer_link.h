@@ -14,10 +14,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/member/identity.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/grpc_client_connection.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/peer/identity.h"
 #include "src/server/peer/peer_dialer.h"
 #include "src/server/peer/transfer_meter.h"
 

@@ -9,9 +9,9 @@
 #include <memory>
 #include <string>
 
+#include "src/member/identity.h"
 #include "src/raft/message.h"
 #include "src/server/api/call.h"
-#include "src/server/peer/identity.h"
 #include "src/server/peer/snapshot_files.h"
 #include "src/server/peer/transfer_meter.h"
 #include "src/server/task_pump.h"

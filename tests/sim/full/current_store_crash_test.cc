@@ -5,7 +5,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/server/current_store.h"
+#include "src/member/current_store.h"
 #include "src/storage/engine/mem_engine.h"
 #include "tests/sim/sim_file_system.h"
 

@@ -2,9 +2,9 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
-#include "src/server/boot_record.h"
-#include "src/server/data_dir.h"
-#include "src/server/restore/restore_backup.h"
+#include "src/member/boot_record.h"
+#include "src/member/data_dir.h"
+#include "src/member/restore_backup.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/log_store.h"
 #include "src/storage/posix_file_system.h"

@@ -1,4 +1,4 @@
-#include "src/server/membership/founding.h"
+#include "src/member/founding.h"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include "fmt/format.h"
 #include "google/protobuf/stubs/common.h"
 #include "src/base/url.h"
-#include "src/server/peer/member_ids.h"
+#include "src/member/member_ids.h"
 
 namespace stele::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/server/current_store.h"
+#include "src/member/current_store.h"
 
 #include <filesystem>
 #include <mutex>
@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/base/prefix.h"
-#include "src/server/data_dir.h"
+#include "src/member/data_dir.h"
 #include "src/storage/replace_file.h"
 
 namespace stele::server {

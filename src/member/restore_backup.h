@@ -7,7 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "src/server/membership/founding.h"
+#include "src/member/founding.h"
 #include "src/storage/file_system.h"
 #include "src/storage/state_machine/refound.h"
 

@@ -1,4 +1,4 @@
-#include "src/server/peer/identity.h"
+#include "src/member/identity.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "src/server/restore/offline_backup.h"
+#include "src/member/offline_backup.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "src/server/boot_record.h"
-#include "src/server/current_store.h"
-#include "src/server/data_dir.h"
-#include "src/server/replay_log.h"
-#include "src/server/restore/stored_history.h"
+#include "src/member/boot_record.h"
+#include "src/member/current_store.h"
+#include "src/member/data_dir.h"
+#include "src/member/replay_log.h"
+#include "src/member/stored_history.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/log_store.h"
 

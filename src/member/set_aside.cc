@@ -1,4 +1,4 @@
-#include "src/server/set_aside.h"
+#include "src/member/set_aside.h"
 
 #include <filesystem>
 

@@ -1,4 +1,4 @@
-#include "src/server/membership/listed_urls.h"
+#include "src/member/listed_urls.h"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/server/membership/founding.h"
+#include "src/member/founding.h"
 #include "src/storage/file_system.h"
 #include "src/storage/state_machine/refound.h"
 

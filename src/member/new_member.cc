@@ -1,12 +1,12 @@
-#include "src/server/restore/new_member.h"
+#include "src/member/new_member.h"
 
 #include <sys/random.h>
 
 #include <memory>
 
+#include "src/member/boot_record.h"
+#include "src/member/data_dir.h"
 #include "src/raft/check.h"
-#include "src/server/boot_record.h"
-#include "src/server/data_dir.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/log_store.h"
 #include "src/storage/replace_file.h"

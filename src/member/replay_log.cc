@@ -1,4 +1,4 @@
-#include "src/server/replay_log.h"
+#include "src/member/replay_log.h"
 
 #include <cstdint>
 #include <vector>

@@ -8,8 +8,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
+#include "src/member/identity.h"
 #include "src/raft/types.h"
-#include "src/server/peer/identity.h"
 
 namespace stele::server {
 

@@ -1,12 +1,12 @@
-#include "src/server/restore/restore_backup.h"
+#include "src/member/restore_backup.h"
 
 #include <memory>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "src/server/data_dir.h"
-#include "src/server/restore/new_member.h"
+#include "src/member/data_dir.h"
+#include "src/member/new_member.h"
 #include "src/storage/backup/backup_file.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/etcd/bolt_file.h"

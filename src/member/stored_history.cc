@@ -1,4 +1,4 @@
-#include "src/server/restore/stored_history.h"
+#include "src/member/stored_history.h"
 
 #include <cstdint>
 #include <limits>
@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "src/server/boot_record.h"
-#include "src/server/current_store.h"
+#include "src/member/boot_record.h"
+#include "src/member/current_store.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/history/history.h"
 

@@ -1,4 +1,4 @@
-#include "src/server/data_dir.h"
+#include "src/member/data_dir.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "src/server/set_aside.h"
+#include "src/member/set_aside.h"
 
 namespace stele::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/server/peer/member_ids.h"
+#include "src/member/member_ids.h"
 
 // The one-call SHA1 of OpenSSL 3 would wake its providers: some MiB for two ids.
 #define OPENSSL_SUPPRESS_DEPRECATED

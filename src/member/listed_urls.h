@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "src/server/membership/founding.h"
+#include "src/member/founding.h"
 
 namespace stele::server {
 
