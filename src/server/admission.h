@@ -16,7 +16,7 @@
 #include "proto/command.pb.h"
 #include "proto/history.pb.h"
 #include "src/raft/types.h"
-#include "src/server/clock.h"
+#include "src/server/runtime/clock.h"
 
 namespace stele::server {
 

@@ -23,12 +23,12 @@
 #include "src/member/current_store.h"
 #include "src/raft/types.h"
 #include "src/server/api/ports.h"
-#include "src/server/clock.h"
-#include "src/server/mailbox.h"
 #include "src/server/metrics/room_meters.h"
-#include "src/server/pump.h"
 #include "src/server/raft_loop.h"
-#include "src/server/slow_requests.h"
+#include "src/server/runtime/clock.h"
+#include "src/server/runtime/mailbox.h"
+#include "src/server/runtime/pump.h"
+#include "src/server/runtime/slow_requests.h"
 
 namespace stele::server {
 

@@ -26,7 +26,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/server/pump.h"
+#include "src/server/runtime/pump.h"
 #include "src/storage/file_system.h"
 
 namespace stele::server {

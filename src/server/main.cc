@@ -21,11 +21,11 @@
 #include "spdlog/spdlog.h"
 #include "src/member/listed_urls.h"
 #include "src/server/flags/command_line.h"
-#include "src/server/logging.h"
 #include "src/server/node.h"
-#include "src/server/open_files.h"
-#include "src/server/service_notify.h"
-#include "src/server/service_report.h"
+#include "src/server/runtime/logging.h"
+#include "src/server/runtime/open_files.h"
+#include "src/server/runtime/service_notify.h"
+#include "src/server/runtime/service_report.h"
 
 // Read by jemalloc before main(). What a burst of work took goes back to the system a second later,
 // even if nothing happens any more: without a thread of its own, jemalloc gives back only while it

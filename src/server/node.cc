@@ -12,9 +12,9 @@
 #include "src/member/stored_history.h"
 #include "src/raft/check.h"
 #include "src/server/api/errors.h"
-#include "src/server/logging.h"
 #include "src/server/node_parts.h"
-#include "src/server/open_files.h"
+#include "src/server/runtime/logging.h"
+#include "src/server/runtime/open_files.h"
 #include "src/server/tls_options.h"
 #include "src/storage/engine/rocks_engine.h"
 

@@ -10,8 +10,8 @@
 #include "src/server/front/listener.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
-#include "src/server/open_files.h"
-#include "src/server/slow_requests.h"
+#include "src/server/runtime/open_files.h"
+#include "src/server/runtime/slow_requests.h"
 
 namespace stele::server {
 namespace {

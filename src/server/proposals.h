@@ -20,9 +20,9 @@
 #include "absl/time/time.h"
 #include "src/raft/types.h"
 #include "src/server/api/ports.h"
-#include "src/server/clock.h"
 #include "src/server/metrics/limit_hits.h"
-#include "src/server/slow_requests.h"
+#include "src/server/runtime/clock.h"
+#include "src/server/runtime/slow_requests.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {

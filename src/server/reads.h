@@ -18,11 +18,11 @@
 #include "src/raft/mutation.h"
 #include "src/raft/ready.h"
 #include "src/server/api/ports.h"
-#include "src/server/clock.h"
-#include "src/server/mailbox.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/pump.h"
-#include "src/server/slow_requests.h"
+#include "src/server/runtime/clock.h"
+#include "src/server/runtime/mailbox.h"
+#include "src/server/runtime/pump.h"
+#include "src/server/runtime/slow_requests.h"
 
 namespace stele::server {
 

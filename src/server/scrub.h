@@ -18,9 +18,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/server/clock.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/pump.h"
+#include "src/server/runtime/clock.h"
+#include "src/server/runtime/pump.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/file_system.h"
 

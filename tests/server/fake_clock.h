@@ -1,7 +1,7 @@
 // A clock that a test moves by hand.
 #pragma once
 
-#include "src/server/clock.h"
+#include "src/server/runtime/clock.h"
 
 namespace stele::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/log_file.h"
+#include "src/server/runtime/log_file.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

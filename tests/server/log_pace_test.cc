@@ -1,4 +1,4 @@
-#include "src/server/log_pace.h"
+#include "src/server/runtime/log_pace.h"
 
 #include <gtest/gtest.h>
 

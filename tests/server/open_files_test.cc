@@ -1,4 +1,4 @@
-#include "src/server/open_files.h"
+#include "src/server/runtime/open_files.h"
 
 #include <gtest/gtest.h>
 

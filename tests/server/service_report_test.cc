@@ -1,4 +1,4 @@
-#include "src/server/service_report.h"
+#include "src/server/runtime/service_report.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "src/server/slow_requests.h"
+#include "src/server/runtime/slow_requests.h"
 
 #include <gtest/gtest.h>
 

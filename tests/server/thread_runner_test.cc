@@ -1,6 +1,6 @@
 // Whoever runs a pump, only one thread at a time is in it, nothing that was asked for is left, and
 // its time comes.
-#include "src/server/thread_runner.h"
+#include "src/server/runtime/thread_runner.h"
 
 #include <gtest/gtest.h>
 

@@ -15,10 +15,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/server/clock.h"
-#include "src/server/mailbox.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/pump.h"
+#include "src/server/runtime/clock.h"
+#include "src/server/runtime/mailbox.h"
+#include "src/server/runtime/pump.h"
 
 namespace stele::server {
 

@@ -9,7 +9,7 @@
 #include <functional>
 #include <memory>
 
-#include "src/server/task_pump.h"
+#include "src/server/runtime/task_pump.h"
 
 namespace stele::server {
 

@@ -14,7 +14,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
-#include "src/server/clock.h"
+#include "src/server/runtime/clock.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {

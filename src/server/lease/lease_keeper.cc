@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "src/server/api/errors.h"
-#include "src/server/mutation.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/mvcc/errors.h"
 
 namespace stele::server {

@@ -14,8 +14,8 @@
 
 #include "absl/status/status.h"
 #include "proto/history.pb.h"
-#include "src/server/clock.h"
 #include "src/server/history_conflict.h"
+#include "src/server/runtime/clock.h"
 
 namespace stele::server {
 

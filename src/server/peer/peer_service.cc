@@ -10,8 +10,8 @@
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/url.h"
-#include "src/server/log_pace.h"
 #include "src/server/peer/codec.h"
+#include "src/server/runtime/log_pace.h"
 
 namespace stele::server {
 namespace {

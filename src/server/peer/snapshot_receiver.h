@@ -14,7 +14,7 @@
 #include "src/server/api/call.h"
 #include "src/server/peer/snapshot_files.h"
 #include "src/server/peer/transfer_meter.h"
-#include "src/server/task_pump.h"
+#include "src/server/runtime/task_pump.h"
 #include "src/storage/file_system.h"
 
 namespace stele::server {

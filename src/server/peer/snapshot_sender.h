@@ -19,7 +19,7 @@
 #include "src/raft/types.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/peer/peer_link.h"
-#include "src/server/task_pump.h"
+#include "src/server/runtime/task_pump.h"
 #include "src/storage/file_system.h"
 
 namespace stele::server {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "src/server/clock.h"
 #include "src/server/metrics/meter.h"
 #include "src/server/metrics/metrics_text.h"
+#include "src/server/runtime/clock.h"
 
 namespace stele::server {
 

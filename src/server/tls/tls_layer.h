@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/server/front/byte_stream.h"
-#include "src/server/log_pace.h"
+#include "src/server/runtime/log_pace.h"
 #include "src/server/tls/tls_context.h"
 #include "src/server/tls/tls_policy.h"
 #include "src/server/tls/watched_files.h"

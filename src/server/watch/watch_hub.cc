@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "src/raft/check.h"
-#include "src/server/mutation.h"
+#include "src/server/runtime/mutation.h"
 
 namespace stele::server {
 namespace {

@@ -28,7 +28,7 @@
 #include "src/server/api/answer_memory.h"
 #include "src/server/api/call.h"
 #include "src/server/metrics/limit_hits.h"
-#include "src/server/pump.h"
+#include "src/server/runtime/pump.h"
 #include "src/server/watch/history_pass.h"
 #include "src/server/watch/watch_inbox.h"
 #include "src/server/watch/watch_response.h"

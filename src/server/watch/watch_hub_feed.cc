@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "src/raft/check.h"
-#include "src/server/mutation.h"
+#include "src/server/runtime/mutation.h"
 #include "src/server/watch/watch_hub.h"
 
 namespace stele::server {

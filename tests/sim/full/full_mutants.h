@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-#include "src/server/mutation.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/mutation.h"
 
 namespace stele::sim {

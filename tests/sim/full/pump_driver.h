@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "src/server/pump.h"
+#include "src/server/runtime/pump.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/member.h"
 

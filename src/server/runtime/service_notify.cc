@@ -1,4 +1,4 @@
-#include "src/server/service_notify.h"
+#include "src/server/runtime/service_notify.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>

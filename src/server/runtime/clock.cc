@@ -1,4 +1,4 @@
-#include "src/server/clock.h"
+#include "src/server/runtime/clock.h"
 
 #include <ctime>
 

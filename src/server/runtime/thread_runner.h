@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-#include "src/server/pump.h"
+#include "src/server/runtime/pump.h"
 
 namespace stele::server {
 

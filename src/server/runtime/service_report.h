@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "src/server/clock.h"
+#include "src/server/runtime/clock.h"
 
 namespace stele::server {
 

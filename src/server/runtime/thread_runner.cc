@@ -1,4 +1,4 @@
-#include "src/server/thread_runner.h"
+#include "src/server/runtime/thread_runner.h"
 
 #include <mutex>
 #include <utility>

@@ -1,10 +1,10 @@
-#include "src/server/slow_requests.h"
+#include "src/server/runtime/slow_requests.h"
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
-#include "src/server/log_pace.h"
+#include "src/server/runtime/log_pace.h"
 
 namespace stele::server {
 namespace {

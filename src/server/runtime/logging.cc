@@ -1,4 +1,4 @@
-#include "src/server/logging.h"
+#include "src/server/runtime/logging.h"
 
 #include <unistd.h>
 
@@ -10,7 +10,7 @@
 #include "spdlog/pattern_formatter.h"
 #include "spdlog/sinks/stdout_sinks.h"
 #include "spdlog/spdlog.h"
-#include "src/server/log_file.h"
+#include "src/server/runtime/log_file.h"
 
 namespace stele::server {
 namespace {

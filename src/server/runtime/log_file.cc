@@ -1,4 +1,4 @@
-#include "src/server/log_file.h"
+#include "src/server/runtime/log_file.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "src/server/mailbox.h"
-#include "src/server/pump.h"
+#include "src/server/runtime/mailbox.h"
+#include "src/server/runtime/pump.h"
 
 namespace stele::server {
 
