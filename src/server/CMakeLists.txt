@@ -9,7 +9,7 @@ add_subdirectory(tls)
 add_subdirectory(watch)
 
 # What clients send becomes messages.
-stele_library(stele_requests SOURCES api/parse_request.cc LIBS stele_store stele_proto absl::node_hash_map absl::status absl::strings)
+stele_library(stele_requests SOURCES rpc/parse_request.cc LIBS stele_store stele_proto absl::node_hash_map absl::status absl::strings)
 
 # What a member keeps beside its log and its store.
 stele_library(stele_member_files
@@ -32,9 +32,9 @@ stele_library(stele_restore
 # The rooms behind the sockets: loops, handlers, lease keeper. Knows no socket and no RocksDB.
 stele_library(stele_server
   SOURCES
-    api/alarm.cc api/auth.cc api/auth_roles.cc api/client_methods.cc api/cluster.cc api/election.cc api/errors.cc
+    api/alarm.cc api/auth.cc api/auth_roles.cc api/client_methods.cc api/cluster.cc api/election.cc rpc/errors.cc
     api/health.cc api/key_intervals.cc api/kv.cc api/large_answers.cc api/leader_bound_streams.cc api/lease.cc
-    api/lock.cc api/maintenance.cc api/method_rows.cc api/observe.cc api/propose.cc api/queue_entry.cc api/queue_keys.cc
+    api/lock.cc api/maintenance.cc api/method_rows.cc api/observe.cc api/propose.cc api/queue_entry.cc rpc/queue_keys.cc
     api/queue_wait.cc api/quota.cc api/range_stream.cc api/reflection.cc api/snapshot.cc api/validate.cc
     api/delete_limit.cc memory_budget.cc
     audit/audit_log.cc audit/audited_call.cc

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "src/server/api/ports.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/metrics/metrics_text.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -3,10 +3,10 @@
 
 #include <functional>
 
-#include "src/server/api/ports.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/health_checks.h"
 #include "src/server/metrics/metrics_text.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

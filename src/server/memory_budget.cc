@@ -10,7 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 namespace {

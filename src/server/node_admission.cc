@@ -14,10 +14,10 @@
 #include "src/member/member_ids.h"
 #include "src/raft/check.h"
 #include "src/server/admission.h"
-#include "src/server/api/errors.h"
 #include "src/server/membership/fetch_members.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

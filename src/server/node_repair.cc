@@ -6,10 +6,10 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/member/boot_record.h"
-#include "src/server/api/errors.h"
 #include "src/server/node.h"
 #include "src/server/node_parts.h"
 #include "src/server/replace_self.h"
+#include "src/server/rpc/errors.h"
 #include "src/storage/file_system.h"
 
 namespace stele::server {

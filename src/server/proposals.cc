@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {

@@ -9,7 +9,7 @@
 #include "proto/command.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -12,9 +12,9 @@
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
-#include "src/server/api/errors.h"
 #include "src/server/membership/fetch_members.h"
 #include "src/server/peer/call_once.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

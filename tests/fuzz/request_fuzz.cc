@@ -10,8 +10,8 @@
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/raft/check.h"
-#include "src/server/api/parse_request.h"
 #include "src/server/api/validate.h"
+#include "src/server/rpc/parse_request.h"
 #include "src/storage/deep_message.h"
 #include "tests/fuzz/fuzz_target.h"
 

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "src/server/api/call.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/front_loop_state.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/front/options.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::fuzz {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -6,7 +6,7 @@
 #include <deque>
 #include <optional>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 #include "tests/server/fake_clock.h"
 
 namespace stele::server {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 #include "tests/server/watch/fake_call.h"
 
 namespace stele::server {

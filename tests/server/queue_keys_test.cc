@@ -1,4 +1,4 @@
-#include "src/server/api/queue_keys.h"
+#include "src/server/rpc/queue_keys.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/state_machine/command_cost.h"
 #include "tests/server/watch/fake_call.h"

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 #include "tests/server/fake_clock.h"
 
 namespace stele::server {

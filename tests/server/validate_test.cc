@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/raft/types.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/ports.h"
 #include "tests/sim/cluster_history.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/journal.h"

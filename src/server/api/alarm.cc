@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "src/server/api/headers.h"
+#include "src/server/rpc/headers.h"
 
 namespace stele::server {
 namespace {

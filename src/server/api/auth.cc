@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "src/server/api/auth_change.h"
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
 #include "src/server/auth/password.h"
 #include "src/server/auth/token_table.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
 #include "src/storage/auth/auth_errors.h"
 
 namespace stele::server {

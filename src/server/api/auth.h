@@ -6,10 +6,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
 #include "src/server/auth/checked_passwords.h"
 #include "src/server/auth/failed_logins.h"
 #include "src/server/auth/token_signer.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

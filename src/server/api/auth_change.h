@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "src/server/api/headers.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/headers.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -5,7 +5,7 @@
 
 #include "src/server/api/auth.h"
 #include "src/server/api/auth_change.h"
-#include "src/server/api/headers.h"
+#include "src/server/rpc/headers.h"
 #include "src/storage/auth/auth_errors.h"
 
 namespace stele::server {

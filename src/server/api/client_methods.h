@@ -7,9 +7,9 @@
 #include "src/server/api/kv.h"
 #include "src/server/api/lease.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
 #include "src/server/api/range_stream.h"
 #include "src/server/api/snapshot.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

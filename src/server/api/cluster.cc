@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "src/base/url.h"
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
 #include "src/server/membership/member_rules.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
 
 namespace stele::server {
 namespace {

@@ -11,9 +11,9 @@
 
 #include "absl/functional/any_invocable.h"
 #include "proto/command.pb.h"
-#include "src/server/api/call.h"
 #include "src/server/api/large_answers.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -5,10 +5,10 @@
 #include <variant>
 
 #include "proto/election.pb.h"
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
 #include "src/server/api/observe.h"
-#include "src/server/api/queue_keys.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
+#include "src/server/rpc/queue_keys.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {

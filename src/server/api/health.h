@@ -2,7 +2,7 @@
 #pragma once
 
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -5,11 +5,11 @@
 #include <utility>
 #include <variant>
 
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
 #include "src/server/api/large_answers.h"
 #include "src/server/api/validate.h"
 #include "src/server/metrics/room_meters.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {

@@ -5,8 +5,8 @@
 
 #include "src/server/api/delete_limit.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
 #include "src/server/api/quota.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -22,9 +22,9 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
-#include "src/server/api/answer_memory.h"
-#include "src/server/api/call.h"
 #include "src/server/metrics/limit_hits.h"
+#include "src/server/rpc/answer_memory.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <vector>
 
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -10,9 +10,9 @@
 #include <variant>
 #include <vector>
 
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
-#include "src/server/api/parse_request.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
+#include "src/server/rpc/parse_request.h"
 #include "src/storage/auth/auth_errors.h"
 #include "src/storage/state_machine/command_cost.h"
 

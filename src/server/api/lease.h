@@ -8,8 +8,8 @@
 
 #include "src/server/api/leader_bound_streams.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
 #include "src/server/api/quota.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "proto/lock.pb.h"
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
-#include "src/server/api/queue_keys.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
+#include "src/server/rpc/queue_keys.h"
 
 namespace stele::server {
 namespace {

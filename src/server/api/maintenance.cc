@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "src/server/api/alarm.h"
-#include "src/server/api/errors.h"
-#include "src/server/api/headers.h"
 #include "src/server/metrics/room_meters.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/rpc/headers.h"
 
 namespace stele::server {
 namespace {

@@ -6,7 +6,7 @@
 #include "proto/health.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/raft/check.h"
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 

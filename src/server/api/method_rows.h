@@ -12,11 +12,11 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
-#include "src/server/api/call.h"
-#include "src/server/api/guard.h"
-#include "src/server/api/headers.h"
-#include "src/server/api/parse_request.h"
 #include "src/server/audit/audited_call.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/guard.h"
+#include "src/server/rpc/headers.h"
+#include "src/server/rpc/parse_request.h"
 
 namespace stele::server {
 

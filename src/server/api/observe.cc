@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "proto/election.pb.h"
-#include "src/server/api/guard.h"
-#include "src/server/api/headers.h"
-#include "src/server/api/queue_keys.h"
+#include "src/server/rpc/guard.h"
+#include "src/server/rpc/headers.h"
+#include "src/server/rpc/queue_keys.h"
 
 namespace stele::server {
 

@@ -6,8 +6,8 @@
 #include <mutex>
 #include <string>
 
-#include "src/server/api/call.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

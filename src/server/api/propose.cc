@@ -1,8 +1,8 @@
 #include <memory>
 #include <utility>
 
-#include "src/server/api/guard.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/guard.h"
+#include "src/server/rpc/ports.h"
 #include "src/storage/auth/auth_errors.h"
 
 namespace stele::server {

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "src/raft/check.h"
-#include "src/server/api/queue_keys.h"
+#include "src/server/rpc/queue_keys.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {

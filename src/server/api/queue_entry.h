@@ -10,10 +10,10 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/server/api/call.h"
-#include "src/server/api/ports.h"
 #include "src/server/api/queue_wait.h"
 #include "src/server/api/quota.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

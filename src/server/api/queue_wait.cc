@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "src/server/api/queue_keys.h"
+#include "src/server/rpc/queue_keys.h"
 
 namespace stele::server {
 

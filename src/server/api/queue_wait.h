@@ -9,7 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "src/server/api/headers.h"
 #include "src/server/api/validate.h"
+#include "src/server/rpc/headers.h"
 
 namespace stele::server {
 namespace {

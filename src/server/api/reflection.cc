@@ -9,7 +9,7 @@
 #include "google/protobuf/descriptor.pb.h"
 #include "proto/reflection.pb.h"
 #include "proto/reflection_v1alpha.pb.h"
-#include "src/server/api/parse_request.h"
+#include "src/server/rpc/parse_request.h"
 
 namespace stele::server {
 namespace {

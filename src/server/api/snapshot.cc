@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "src/server/api/headers.h"
 #include "src/server/api/maintenance.h"
+#include "src/server/rpc/headers.h"
 #include "src/storage/transfer_pace.h"
 
 namespace stele::server {

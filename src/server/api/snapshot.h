@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

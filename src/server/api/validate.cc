@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "src/server/api/errors.h"
 #include "src/server/api/key_intervals.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

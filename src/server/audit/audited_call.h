@@ -8,7 +8,7 @@
 
 #include "absl/time/time.h"
 #include "google/protobuf/message.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -12,11 +12,11 @@
 #include <optional>
 #include <string>
 
-#include "src/server/api/guard.h"
-#include "src/server/api/ports.h"
 #include "src/server/auth/method_access.h"
 #include "src/server/auth/token_signer.h"
 #include "src/server/auth/token_table.h"
+#include "src/server/rpc/guard.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

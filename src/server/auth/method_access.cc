@@ -8,8 +8,8 @@
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
-#include "src/server/api/queue_keys.h"
 #include "src/server/auth/field_rows.h"
+#include "src/server/rpc/queue_keys.h"
 
 namespace stele::server {
 namespace {

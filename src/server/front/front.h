@@ -15,12 +15,12 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/server/api/call.h"
 #include "src/server/front/connection_count.h"
 #include "src/server/front/front_loop.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/front/listener.h"
 #include "src/server/front/options.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "src/server/api/call.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/front/open_calls.h"
@@ -18,6 +17,7 @@
 #include "src/server/front/running_calls.h"
 #include "src/server/front/session_memory.h"
 #include "src/server/metrics/front_meters.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

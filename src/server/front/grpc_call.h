@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "src/server/api/call.h"
 #include "src/server/front/call_output.h"
 #include "src/server/front/loop_mailbox.h"
 #include "src/server/front/peer_facts.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

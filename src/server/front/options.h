@@ -10,10 +10,10 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/server/api/answer_memory.h"
 #include "src/server/front/byte_stream.h"
 #include "src/server/front/http_access.h"
 #include "src/server/metrics/limit_hits.h"
+#include "src/server/rpc/answer_memory.h"
 
 namespace stele::server {
 

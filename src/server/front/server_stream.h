@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 
-#include "src/server/api/call.h"
 #include "src/server/front/backlog.h"
 #include "src/server/front/call_output.h"
 #include "src/server/front/front_loop_state.h"
@@ -21,6 +20,7 @@
 #include "src/server/front/request_head.h"
 #include "src/server/front/running_calls.h"
 #include "src/server/front/stream_output.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

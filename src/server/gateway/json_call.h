@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
 #include "absl/time/time.h"
-#include "src/server/api/call.h"
 #include "src/server/front/call_output.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/grpc_call.h"
@@ -20,6 +19,7 @@
 #include "src/server/front/http_service.h"
 #include "src/server/gateway/json_splitter.h"
 #include "src/server/gateway/ordered_conversion.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -10,10 +10,10 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
-#include "src/server/api/call.h"
 #include "src/server/front/http_service.h"
 #include "src/server/gateway/json_transcoder.h"
 #include "src/server/gateway/ordered_conversion.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/mvcc/errors.h"
 

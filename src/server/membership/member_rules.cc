@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "src/raft/conf_change.h"
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -19,11 +19,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/server/api/ports.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/membership/member_rules.h"
 #include "src/server/proposals.h"
 #include "src/server/raft_loop.h"
+#include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
 
 namespace stele::server {

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
 #include "src/server/metrics/front_meters.h"
 #include "src/server/metrics/limit_hits.h"
 #include "src/server/metrics/room_meters.h"
+#include "src/server/rpc/ports.h"
 #include "src/server/watch/watcher_table.h"
 
 namespace stele::server {

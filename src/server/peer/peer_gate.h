@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "src/raft/types.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -4,7 +4,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -11,9 +11,9 @@
 
 #include "src/member/identity.h"
 #include "src/raft/message.h"
-#include "src/server/api/call.h"
 #include "src/server/peer/snapshot_files.h"
 #include "src/server/peer/transfer_meter.h"
+#include "src/server/rpc/call.h"
 #include "src/server/runtime/task_pump.h"
 #include "src/storage/file_system.h"
 

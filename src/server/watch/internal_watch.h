@@ -1,7 +1,7 @@
 // Watches for handlers of this process: a stream of the hub whose client is a pair of functions.
 #pragma once
 
-#include "src/server/api/ports.h"
+#include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_hub.h"
 
 namespace stele::server {

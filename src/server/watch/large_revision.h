@@ -12,8 +12,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/server/api/answer_memory.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/answer_memory.h"
+#include "src/server/rpc/call.h"
 #include "src/server/watch/key_range_map.h"
 #include "src/storage/state_machine/state_machine.h"
 

@@ -17,7 +17,7 @@
 
 #include "absl/status/status.h"
 #include "proto/rpc.pb.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 #include "src/server/watch/watcher.h"
 #include "src/storage/state_machine/state_machine.h"
 

@@ -11,8 +11,8 @@
 #include <mutex>
 
 #include "proto/rpc.pb.h"
-#include "src/server/api/call.h"
-#include "src/server/api/guard.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/guard.h"
 #include "src/server/watch/watch_hub.h"
 
 namespace stele::server {

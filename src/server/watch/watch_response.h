@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "src/server/api/answer_memory.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/answer_memory.h"
+#include "src/server/rpc/call.h"
 #include "src/server/watch/watcher.h"
 #include "src/storage/state_machine/state_machine.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "proto/rpc.pb.h"
-#include "src/server/api/parse_request.h"
+#include "src/server/rpc/parse_request.h"
 
 namespace stele::server {
 namespace {

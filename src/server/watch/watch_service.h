@@ -6,8 +6,8 @@
 #include <functional>
 
 #include "absl/status/status.h"
-#include "src/server/api/call.h"
-#include "src/server/api/guard.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/guard.h"
 #include "src/server/watch/watch_hub.h"
 #include "src/server/watch/watch_requests.h"
 

@@ -11,7 +11,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/time/time.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 #include "src/server/watch/key_range_map.h"
 #include "src/server/watch/large_revision.h"
 

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "src/server/api/call.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/http_routes.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "src/server/api/call.h"
 #include "src/server/front/http_routes.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

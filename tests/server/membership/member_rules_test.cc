@@ -6,7 +6,7 @@
 #include <string>
 
 #include "src/raft/conf_change.h"
-#include "src/server/api/errors.h"
+#include "src/server/rpc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -17,7 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/rpc.pb.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 
 namespace stele::server {
 

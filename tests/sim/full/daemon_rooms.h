@@ -14,9 +14,9 @@
 
 #include "src/member/current_store.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/api/ports.h"
 #include "src/server/apply_loop.h"
 #include "src/server/lease/lease_keeper.h"
+#include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_hub.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/engine/mem_engine.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 #include "tests/sim/event_queue.h"
 
 namespace stele::sim {

@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "proto/rpc.pb.h"
-#include "src/server/api/call.h"
-#include "src/server/api/ports.h"
+#include "src/server/rpc/call.h"
+#include "src/server/rpc/ports.h"
 
 namespace stele::server {
 

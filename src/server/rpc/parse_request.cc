@@ -1,4 +1,4 @@
-#include "src/server/api/parse_request.h"
+#include "src/server/rpc/parse_request.h"
 
 #include <cstdint>
 #include <limits>

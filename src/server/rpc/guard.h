@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "google/protobuf/message.h"
-#include "src/server/api/call.h"
+#include "src/server/rpc/call.h"
 #include "src/storage/auth/request_needs.h"
 #include "src/storage/state_machine/state_machine.h"
 

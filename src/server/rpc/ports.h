@@ -16,8 +16,8 @@
 #include "absl/time/time.h"
 #include "proto/command.pb.h"
 #include "src/raft/raw_node.h"
-#include "src/server/api/call.h"
 #include "src/server/metrics/limit_hits.h"
+#include "src/server/rpc/call.h"
 #include "src/storage/backup/backup_source.h"
 #include "src/storage/state_machine/state_machine.h"
 
