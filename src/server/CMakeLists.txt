@@ -43,7 +43,7 @@ stele_library(stele_server
     admission.cc apply_loop.cc auto_compaction.cc runtime/clock.cc disk_space.cc health_checks.cc http_endpoints.cc
     runtime/log_file.cc runtime/logging.cc runtime/open_files.cc metrics/call_metrics.cc metrics/families.cc metrics/metrics_text.cc metrics/process_metrics.cc state_tally.cc
     lease/lease_deadlines.cc lease/lease_keeper.cc
-    membership/join_plan.cc membership/member_rules.cc
+    membership/join_plan.cc api/member_rules.cc
     history_conflict.cc peer/codec.cc peer/history_guard.cc peer/peer_gate.cc peer/snapshot_files.cc
     proposals.cc raft_loop.cc reads.cc scrub.cc runtime/service_notify.cc runtime/service_report.cc runtime/slow_requests.cc runtime/thread_runner.cc
   LIBS

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/base/url.h"
-#include "src/server/membership/member_rules.h"
+#include "src/server/api/member_rules.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/headers.h"
 

@@ -1,5 +1,5 @@
 // Which changes of the members a leader lets through, and which config each leads to.
-#include "src/server/membership/member_rules.h"
+#include "src/server/api/member_rules.h"
 
 #include <gtest/gtest.h>
 

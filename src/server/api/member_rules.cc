@@ -1,4 +1,4 @@
-#include "src/server/membership/member_rules.h"
+#include "src/server/api/member_rules.h"
 
 #include <algorithm>
 
