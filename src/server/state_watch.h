@@ -16,7 +16,7 @@
 #include "proto/peer.pb.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/raft_loop.h"
+#include "src/server/replication/raft_loop.h"
 #include "src/server/state_tally.h"
 
 namespace stele::server {

@@ -1,5 +1,5 @@
 // The apply loop over an engine whose flushes take time, which those of the simulator do not.
-#include "src/server/apply_loop.h"
+#include "src/server/replication/apply_loop.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/server/proposals.h"
+#include "src/server/replication/proposals.h"
 
 #include <gtest/gtest.h>
 

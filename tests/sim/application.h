@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "src/raft/types.h"
-#include "src/server/proposals.h"
-#include "src/server/raft_loop.h"
-#include "src/server/reads.h"
+#include "src/server/replication/proposals.h"
+#include "src/server/replication/raft_loop.h"
+#include "src/server/replication/reads.h"
 #include "src/storage/log_store.h"
 #include "src/storage/state_machine/state_machine.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "src/server/raft_loop.h"
+#include "src/server/replication/raft_loop.h"
 #include "src/storage/state_machine/state_machine.h"
 #include "tests/sim/application.h"
 #include "tests/sim/cluster_history.h"

@@ -22,7 +22,7 @@
 #include "absl/time/time.h"
 #include "src/server/lease/lease_deadlines.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/raft_loop.h"
+#include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/mailbox.h"

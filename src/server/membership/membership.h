@@ -21,8 +21,8 @@
 #include "absl/time/time.h"
 #include "src/server/api/member_rules.h"
 #include "src/server/front/event_loop.h"
-#include "src/server/proposals.h"
-#include "src/server/raft_loop.h"
+#include "src/server/replication/proposals.h"
+#include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
 

@@ -22,7 +22,7 @@
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/metrics/metrics_text.h"
 #include "src/server/peer/peer_link.h"
-#include "src/server/transport.h"
+#include "src/server/replication/transport.h"
 
 namespace stele::server {
 

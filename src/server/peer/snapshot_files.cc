@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "src/server/apply_loop.h"
+#include "src/server/replication/apply_loop.h"
 #include "src/storage/wal/crc32c.h"
 
 namespace stele::server {

@@ -14,8 +14,8 @@
 
 #include "src/member/current_store.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/apply_loop.h"
 #include "src/server/lease/lease_keeper.h"
+#include "src/server/replication/apply_loop.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_hub.h"
 #include "src/server/watch/watch_service.h"

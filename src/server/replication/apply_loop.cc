@@ -1,4 +1,4 @@
-#include "src/server/apply_loop.h"
+#include "src/server/replication/apply_loop.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "src/server/reads.h"
+#include "src/server/replication/reads.h"
 
 #include <iterator>
 #include <mutex>

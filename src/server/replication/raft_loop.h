@@ -21,12 +21,12 @@
 #include "absl/time/time.h"
 #include "src/raft/raw_node.h"
 #include "src/server/metrics/room_meters.h"
-#include "src/server/proposals.h"
-#include "src/server/reads.h"
+#include "src/server/replication/proposals.h"
+#include "src/server/replication/reads.h"
+#include "src/server/replication/transport.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/mailbox.h"
 #include "src/server/runtime/pump.h"
-#include "src/server/transport.h"
 #include "src/storage/log_store.h"
 
 namespace stele::server {

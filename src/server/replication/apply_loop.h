@@ -23,7 +23,7 @@
 #include "src/member/current_store.h"
 #include "src/raft/types.h"
 #include "src/server/metrics/room_meters.h"
-#include "src/server/raft_loop.h"
+#include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/mailbox.h"

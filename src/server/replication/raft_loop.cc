@@ -1,4 +1,4 @@
-#include "src/server/raft_loop.h"
+#include "src/server/replication/raft_loop.h"
 
 #include <algorithm>
 #include <limits>
