@@ -11,7 +11,7 @@
 #include "src/member/new_member.h"
 #include "src/member/set_aside.h"
 #include "src/member/stored_history.h"
-#include "src/server/disk_space.h"
+#include "src/server/maintenance/disk_space.h"
 #include "src/storage/history/history.h"
 
 namespace stele::server {

@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "src/base/url.h"
 #include "src/member/founding.h"
-#include "src/server/auto_compaction.h"
+#include "src/server/maintenance/auto_compaction.h"
 
 namespace stele::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/disk_space.h"
+#include "src/server/maintenance/disk_space.h"
 
 #include <algorithm>
 #include <string>

@@ -1,4 +1,4 @@
-#include "src/server/state_tally.h"
+#include "src/server/maintenance/state_tally.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -12,12 +12,12 @@
 #include "src/raft/message.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/lease/lease_keeper.h"
+#include "src/server/maintenance/state_watch.h"
 #include "src/server/peer/admission_desk.h"
 #include "src/server/peer/history_guard.h"
 #include "src/server/peer/peer_gate.h"
 #include "src/server/peer/snapshot_receiver.h"
 #include "src/server/rpc/ports.h"
-#include "src/server/state_watch.h"
 
 namespace stele::server {
 

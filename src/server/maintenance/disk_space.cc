@@ -1,4 +1,4 @@
-#include "src/server/disk_space.h"
+#include "src/server/maintenance/disk_space.h"
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>

@@ -15,9 +15,9 @@
 #include "absl/status/statusor.h"
 #include "proto/peer.pb.h"
 #include "src/server/front/event_loop.h"
+#include "src/server/maintenance/state_tally.h"
 #include "src/server/metrics/meter.h"
 #include "src/server/replication/raft_loop.h"
-#include "src/server/state_tally.h"
 
 namespace stele::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/auto_compaction.h"
+#include "src/server/maintenance/auto_compaction.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "src/server/state_watch.h"
+#include "src/server/maintenance/state_watch.h"
 
 #include <utility>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "src/server/scrub.h"
+#include "src/server/maintenance/scrub.h"
 
 #include <algorithm>
 #include <utility>
