@@ -40,11 +40,11 @@ stele_library(stele_server
     audit/audit_log.cc audit/audited_call.cc
     auth/auth_gate.cc auth/checked_passwords.cc auth/failed_logins.cc auth/field_rows.cc auth/hash_pool.cc
     auth/jwt.cc auth/jwt_key.cc auth/method_access.cc auth/password.cc auth/token_table.cc
-    admission.cc replication/apply_loop.cc maintenance/auto_compaction.cc runtime/clock.cc maintenance/disk_space.cc health_checks.cc http_endpoints.cc
+    peer/admission.cc replication/apply_loop.cc maintenance/auto_compaction.cc runtime/clock.cc maintenance/disk_space.cc health_checks.cc http_endpoints.cc
     runtime/log_file.cc runtime/logging.cc runtime/open_files.cc metrics/call_metrics.cc metrics/families.cc metrics/metrics_text.cc metrics/process_metrics.cc maintenance/state_tally.cc
     lease/lease_deadlines.cc lease/lease_keeper.cc
     membership/join_plan.cc api/member_rules.cc
-    history_conflict.cc peer/codec.cc peer/history_guard.cc peer/peer_gate.cc peer/snapshot_files.cc
+    peer/history_conflict.cc peer/codec.cc peer/history_guard.cc peer/peer_gate.cc peer/snapshot_files.cc
     replication/proposals.cc replication/raft_loop.cc replication/reads.cc maintenance/scrub.cc runtime/service_notify.cc runtime/service_report.cc runtime/slow_requests.cc runtime/thread_runner.cc
   LIBS
     stele_meters stele_room_thread stele_raft stele_log stele_backup stele_member_files stele_member_store stele_store

@@ -1,4 +1,4 @@
-#include "src/server/history_conflict.h"
+#include "src/server/peer/history_conflict.h"
 
 #include <cstdint>
 #include <string>

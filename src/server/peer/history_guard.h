@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "proto/history.pb.h"
-#include "src/server/history_conflict.h"
+#include "src/server/peer/history_conflict.h"
 #include "src/server/runtime/clock.h"
 
 namespace stele::server {

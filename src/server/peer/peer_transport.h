@@ -17,10 +17,10 @@
 #include "proto/command.pb.h"
 #include "proto/peer.pb.h"
 #include "src/member/identity.h"
-#include "src/server/admission.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/metrics/metrics_text.h"
+#include "src/server/peer/admission.h"
 #include "src/server/peer/peer_link.h"
 #include "src/server/replication/transport.h"
 

@@ -1,4 +1,4 @@
-#include "src/server/admission.h"
+#include "src/server/peer/admission.h"
 
 #include <algorithm>
 #include <chrono>
