@@ -40,8 +40,8 @@ stele_library(stele_server
     audit/audit_log.cc audit/audited_call.cc
     auth/auth_gate.cc auth/checked_passwords.cc auth/failed_logins.cc auth/field_rows.cc auth/hash_pool.cc
     auth/jwt.cc auth/jwt_key.cc auth/method_access.cc auth/password.cc auth/token_table.cc
-    peer/admission.cc replication/apply_loop.cc maintenance/auto_compaction.cc runtime/clock.cc maintenance/disk_space.cc health_checks.cc http_endpoints.cc
-    runtime/log_file.cc runtime/logging.cc runtime/open_files.cc metrics/call_metrics.cc metrics/families.cc metrics/metrics_text.cc metrics/process_metrics.cc maintenance/state_tally.cc
+    peer/admission.cc replication/apply_loop.cc maintenance/auto_compaction.cc runtime/clock.cc maintenance/disk_space.cc monitoring/health_checks.cc monitoring/http_endpoints.cc
+    runtime/log_file.cc runtime/logging.cc runtime/open_files.cc monitoring/call_metrics.cc monitoring/families.cc monitoring/metrics_text.cc monitoring/process_metrics.cc maintenance/state_tally.cc
     lease/lease_deadlines.cc lease/lease_keeper.cc
     membership/join_plan.cc api/member_rules.cc
     peer/history_conflict.cc peer/codec.cc peer/history_guard.cc peer/peer_gate.cc peer/snapshot_files.cc

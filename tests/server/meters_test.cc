@@ -5,9 +5,9 @@
 #include <thread>
 #include <vector>
 
-#include "src/server/metrics/families.h"
 #include "src/server/metrics/front_meters.h"
 #include "src/server/metrics/meter.h"
+#include "src/server/monitoring/families.h"
 
 namespace stele::server {
 namespace {

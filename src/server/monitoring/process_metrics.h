@@ -1,7 +1,7 @@
 // What Prometheus' clients say of every process.
 #pragma once
 
-#include "src/server/metrics/families.h"
+#include "src/server/monitoring/families.h"
 
 namespace stele::server {
 

@@ -1,10 +1,10 @@
-#include "src/server/metrics/metrics_text.h"
+#include "src/server/monitoring/metrics_text.h"
 
 #include "fmt/format.h"
 #include "src/server/api/maintenance.h"
-#include "src/server/metrics/call_metrics.h"
-#include "src/server/metrics/families.h"
-#include "src/server/metrics/process_metrics.h"
+#include "src/server/monitoring/call_metrics.h"
+#include "src/server/monitoring/families.h"
+#include "src/server/monitoring/process_metrics.h"
 
 namespace stele::server {
 namespace {

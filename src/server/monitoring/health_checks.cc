@@ -1,4 +1,4 @@
-#include "src/server/health_checks.h"
+#include "src/server/monitoring/health_checks.h"
 
 #include <algorithm>
 #include <atomic>

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "src/server/api/method_rows.h"
-#include "src/server/metrics/families.h"
 #include "src/server/metrics/front_meters.h"
+#include "src/server/monitoring/families.h"
 
 namespace stele::server {
 

@@ -4,8 +4,8 @@
 #include <functional>
 
 #include "src/server/front/http_routes.h"
-#include "src/server/health_checks.h"
-#include "src/server/metrics/metrics_text.h"
+#include "src/server/monitoring/health_checks.h"
+#include "src/server/monitoring/metrics_text.h"
 #include "src/server/rpc/ports.h"
 
 namespace stele::server {

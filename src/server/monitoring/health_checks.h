@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "src/server/front/http_routes.h"
-#include "src/server/metrics/metrics_text.h"
+#include "src/server/monitoring/metrics_text.h"
 #include "src/server/rpc/ports.h"
 
 namespace stele::server {

@@ -1,4 +1,4 @@
-#include "src/server/http_endpoints.h"
+#include "src/server/monitoring/http_endpoints.h"
 
 #include <utility>
 

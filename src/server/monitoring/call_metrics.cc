@@ -1,4 +1,4 @@
-#include "src/server/metrics/call_metrics.h"
+#include "src/server/monitoring/call_metrics.h"
 
 #include <array>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "src/server/metrics/process_metrics.h"
+#include "src/server/monitoring/process_metrics.h"
 
 #include <sys/resource.h>
 #include <unistd.h>

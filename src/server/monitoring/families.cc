@@ -1,4 +1,4 @@
-#include "src/server/metrics/families.h"
+#include "src/server/monitoring/families.h"
 
 #include <limits>
 
