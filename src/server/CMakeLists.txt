@@ -36,7 +36,7 @@ stele_library(stele_server
     api/health.cc api/key_intervals.cc api/kv.cc api/large_answers.cc api/leader_bound_streams.cc api/lease.cc
     api/lock.cc api/maintenance.cc api/method_rows.cc api/observe.cc api/propose.cc api/queue_entry.cc rpc/queue_keys.cc
     api/queue_wait.cc api/quota.cc api/range_stream.cc api/reflection.cc api/snapshot.cc api/validate.cc
-    api/delete_limit.cc memory_budget.cc
+    api/delete_limit.cc flags/memory_budget.cc
     audit/audit_log.cc audit/audited_call.cc
     auth/auth_gate.cc auth/checked_passwords.cc auth/failed_logins.cc auth/field_rows.cc auth/hash_pool.cc
     auth/jwt.cc auth/jwt_key.cc auth/method_access.cc auth/password.cc auth/token_table.cc
@@ -56,7 +56,7 @@ stele_library(stele_server
 # What a member is told, and how. yaml-cpp is for this library alone.
 stele_library(stele_options_parser
   SOURCES
-    options.cc tls_options.cc
+    flags/options.cc flags/tls_options.cc
     flags/command_line.cc flags/command_words.cc flags/config_file.cc flags/environment.cc
     flags/feature_gates.cc flags/flag_table.cc flags/flag_value.cc flags/go_value.cc flags/help_text.cc
     flags/nearest.cc flags/rows_clients.cc flags/rows_member.cc flags/rows_observe.cc flags/rows_security.cc flags/rows_storage.cc

@@ -11,11 +11,11 @@
 #include "src/base/prefix.h"
 #include "src/member/stored_history.h"
 #include "src/raft/check.h"
+#include "src/server/flags/tls_options.h"
 #include "src/server/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/logging.h"
 #include "src/server/runtime/open_files.h"
-#include "src/server/tls_options.h"
 #include "src/storage/engine/rocks_engine.h"
 
 namespace stele::server {

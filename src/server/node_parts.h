@@ -12,7 +12,7 @@
 #include "src/member/founding.h"
 #include "src/member/identity.h"
 #include "src/raft/raw_node.h"
-#include "src/server/options.h"
+#include "src/server/flags/options.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/server/flags/tls_options.h"
 #include "src/server/node.h"
 #include "src/server/tls/self_signed.h"
-#include "src/server/tls_options.h"
 
 namespace stele::server {
 namespace {

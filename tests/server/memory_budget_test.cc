@@ -1,4 +1,4 @@
-#include "src/server/memory_budget.h"
+#include "src/server/flags/memory_budget.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

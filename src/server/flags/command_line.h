@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/server/flags/environment.h"
-#include "src/server/options.h"
+#include "src/server/flags/options.h"
 
 namespace stele::server {
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/server/options.h"
+#include "src/server/flags/options.h"
 
 namespace stele::server {
 

@@ -7,8 +7,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/peer.pb.h"
+#include "src/server/flags/options.h"
 #include "src/server/membership/join_plan.h"
-#include "src/server/options.h"
 #include "src/server/peer/peer_dialer.h"
 
 namespace stele::server {

@@ -10,7 +10,7 @@
 #include "proto/peer.pb.h"
 #include "src/member/identity.h"
 #include "src/raft/types.h"
-#include "src/server/options.h"
+#include "src/server/flags/options.h"
 
 namespace stele::server {
 

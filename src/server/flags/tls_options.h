@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/server/options.h"
+#include "src/server/flags/options.h"
 #include "src/server/tls/tls_policy.h"
 
 namespace stele::server {

@@ -1,4 +1,4 @@
-#include "src/server/options.h"
+#include "src/server/flags/options.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -9,8 +9,8 @@
 #include "fmt/format.h"
 #include "google/protobuf/stubs/common.h"
 #include "src/server/auth/jwt.h"
-#include "src/server/memory_budget.h"
-#include "src/server/tls_options.h"
+#include "src/server/flags/memory_budget.h"
+#include "src/server/flags/tls_options.h"
 
 namespace stele::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/server/memory_budget.h"
+#include "src/server/flags/memory_budget.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "src/server/tls_options.h"
+#include "src/server/flags/tls_options.h"
 
 #include <algorithm>
 
