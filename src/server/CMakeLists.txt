@@ -43,7 +43,7 @@ stele_library(stele_server
     peer/admission.cc replication/apply_loop.cc maintenance/auto_compaction.cc runtime/clock.cc maintenance/disk_space.cc monitoring/health_checks.cc monitoring/http_endpoints.cc
     runtime/log_file.cc runtime/logging.cc runtime/open_files.cc monitoring/call_metrics.cc monitoring/families.cc monitoring/metrics_text.cc monitoring/process_metrics.cc maintenance/state_tally.cc
     lease/lease_deadlines.cc lease/lease_keeper.cc
-    membership/join_plan.cc api/member_rules.cc
+    recovery/join_plan.cc api/member_rules.cc
     peer/history_conflict.cc peer/codec.cc peer/history_guard.cc peer/peer_gate.cc peer/snapshot_files.cc
     replication/proposals.cc replication/raft_loop.cc replication/reads.cc maintenance/scrub.cc runtime/service_notify.cc runtime/service_report.cc runtime/slow_requests.cc runtime/thread_runner.cc
   LIBS
@@ -65,9 +65,9 @@ stele_library(stele_options_parser
 # The member: sockets, threads, RocksDB and the rooms, wired together.
 stele_library(stele_node
   SOURCES
-    kept_data.cc node.cc node_admission.cc node_boot.cc node_clients.cc node_disk.cc node_force.cc node_fronts.cc
-    node_members.cc node_metrics.cc node_parts.cc node_repair.cc node_snapshots.cc node_tls.cc replace_self.cc maintenance/state_watch.cc
-    membership/fetch_members.cc membership/membership.cc
+    recovery/kept_data.cc node.cc node_admission.cc node_boot.cc node_clients.cc node_disk.cc node_force.cc node_fronts.cc
+    node_members.cc node_metrics.cc recovery/node_parts.cc node_repair.cc node_snapshots.cc node_tls.cc recovery/replace_self.cc maintenance/state_watch.cc
+    recovery/fetch_members.cc membership/membership.cc
     peer/admission_desk.cc peer/call_once.cc peer/peer_dialer.cc peer/peer_link.cc peer/peer_service.cc peer/peer_transport.cc
     peer/snapshot_receiver.cc peer/snapshot_sender.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)

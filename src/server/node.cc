@@ -12,7 +12,7 @@
 #include "src/member/stored_history.h"
 #include "src/raft/check.h"
 #include "src/server/flags/tls_options.h"
-#include "src/server/node_parts.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/logging.h"
 #include "src/server/runtime/open_files.h"

@@ -13,10 +13,10 @@
 #include "src/member/boot_record.h"
 #include "src/member/member_ids.h"
 #include "src/raft/check.h"
-#include "src/server/membership/fetch_members.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
 #include "src/server/peer/admission.h"
+#include "src/server/recovery/fetch_members.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {

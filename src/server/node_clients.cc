@@ -13,8 +13,8 @@
 #include "src/server/api/large_answers.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
 #include "src/server/peer/peer_service.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {

@@ -8,7 +8,7 @@
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
+#include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
 namespace {

@@ -9,7 +9,7 @@
 #include "src/member/new_member.h"
 #include "src/member/replay_log.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/storage/engine/rocks_engine.h"
 
 namespace stele::server {

@@ -9,7 +9,7 @@
 #include "src/raft/check.h"
 #include "src/server/front/listener.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/server/runtime/open_files.h"
 #include "src/server/runtime/slow_requests.h"
 

@@ -10,8 +10,8 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/member/member_ids.h"
-#include "src/server/membership/fetch_members.h"
 #include "src/server/node.h"
+#include "src/server/recovery/fetch_members.h"
 #include "src/server/rpc/errors.h"
 #include "src/storage/state_machine/apply_rules.h"
 

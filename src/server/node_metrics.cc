@@ -7,7 +7,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
+#include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
 

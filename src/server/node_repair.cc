@@ -7,8 +7,8 @@
 #include "spdlog/spdlog.h"
 #include "src/member/boot_record.h"
 #include "src/server/node.h"
-#include "src/server/node_parts.h"
-#include "src/server/replace_self.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/recovery/replace_self.h"
 #include "src/server/rpc/errors.h"
 #include "src/storage/file_system.h"
 

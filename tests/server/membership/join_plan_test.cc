@@ -1,5 +1,5 @@
 // How a joining member finds itself in its cluster, and what it says when it cannot.
-#include "src/server/membership/join_plan.h"
+#include "src/server/recovery/join_plan.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/server/replace_self.h"
+#include "src/server/recovery/replace_self.h"
 
 #include <algorithm>
 #include <chrono>
@@ -12,8 +12,8 @@
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
-#include "src/server/membership/fetch_members.h"
 #include "src/server/peer/call_once.h"
+#include "src/server/recovery/fetch_members.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {

@@ -8,8 +8,8 @@
 #include "absl/time/time.h"
 #include "proto/peer.pb.h"
 #include "src/server/flags/options.h"
-#include "src/server/membership/join_plan.h"
 #include "src/server/peer/peer_dialer.h"
+#include "src/server/recovery/join_plan.h"
 
 namespace stele::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/node_parts.h"
+#include "src/server/recovery/node_parts.h"
 
 #include <sys/random.h>
 

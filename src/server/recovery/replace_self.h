@@ -7,8 +7,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/boot.pb.h"
-#include "src/server/membership/join_plan.h"
 #include "src/server/peer/peer_dialer.h"
+#include "src/server/recovery/join_plan.h"
 
 namespace stele::server {
 

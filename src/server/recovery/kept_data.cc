@@ -1,4 +1,4 @@
-#include "src/server/kept_data.h"
+#include "src/server/recovery/kept_data.h"
 
 #include <cstdint>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "src/server/membership/fetch_members.h"
+#include "src/server/recovery/fetch_members.h"
 
 #include <string>
 #include <utility>

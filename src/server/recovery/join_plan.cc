@@ -1,4 +1,4 @@
-#include "src/server/membership/join_plan.h"
+#include "src/server/recovery/join_plan.h"
 
 #include <algorithm>
 #include <string>
