@@ -70,6 +70,7 @@ stele_library(stele_node
     recovery/fetch_members.cc membership/membership.cc
     peer/admission_desk.cc peer/call_once.cc peer/peer_dialer.cc peer/peer_link.cc peer/peer_service.cc peer/peer_transport.cc
     peer/snapshot_receiver.cc peer/snapshot_sender.cc
+    recovery/lifecycle.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)
