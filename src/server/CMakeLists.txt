@@ -71,6 +71,7 @@ stele_library(stele_node
     peer/admission_desk.cc peer/call_once.cc peer/peer_dialer.cc peer/peer_link.cc peer/peer_service.cc peer/peer_transport.cc
     peer/snapshot_receiver.cc peer/snapshot_sender.cc
     recovery/lifecycle.cc
+    recovery/boot_state.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)
