@@ -72,6 +72,7 @@ stele_library(stele_node
     peer/snapshot_receiver.cc peer/snapshot_sender.cc
     recovery/lifecycle.cc
     recovery/boot_state.cc
+    recovery/bootstrapper.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

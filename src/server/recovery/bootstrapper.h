@@ -1,0 +1,59 @@
+// Decides who a member is when its data directory is empty, from its flags and from what the other
+// members say, and checks that the flags fit data that is there (docs/repair.md).
+//
+// Of the thread that starts the node. Methods may wait for other members.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/peer.pb.h"
+#include "src/member/founding.h"
+#include "src/server/flags/options.h"
+#include "src/server/peer/peer_dialer.h"
+#include "src/server/recovery/boot_state.h"
+#include "src/storage/state_machine/state_machine.h"
+
+namespace stele::server {
+
+// A member that has data knows who it is, whatever the flags say of its name and URLs by now.
+absl::Status CheckIsNamed(const Options& options);
+
+std::vector<std::string> UrlsOfOthers(const std::vector<stelepb::MemberRecord>& members,
+                                      raft::NodeId self);
+
+// Who belongs to the cluster of the member at `url`; none if that is `cluster_id`, or not known.
+std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url,
+                                                      const PeerDialer& dialer,
+                                                      std::uint64_t cluster_id);
+
+class Bootstrapper {
+ public:
+  // All outlive this object.
+  Bootstrapper(const Options* options, const PeerDialer* dialer, BootState* boot)
+      : options_(*options), dialer_(*dialer), boot_(*boot) {}
+
+  // kDataLoss, here and below: the cluster has a member with these URLs, whose data is gone. The
+  // boot record then names that member.
+  absl::StatusOr<BootstrapPlan> PlanBeginning();
+  absl::Status CheckIsFirstStart(const BootstrapPlan& plan);
+  absl::Status FindLostSelf(const std::vector<stelepb::MemberRecord>& members);
+
+  absl::Status CheckCluster(const PeerIdentity& identity, const storage::ReadView& view) const;
+  absl::Status AnotherCluster(const PeerIdentity& identity, const BootstrapPlan& plan) const;
+
+ private:
+  absl::Status FindLostSelf(const stelepb::MemberList& cluster);
+  absl::Status LostSelf(raft::NodeId self, const std::vector<stelepb::MemberRecord>& members);
+  absl::Status CheckRestored(raft::NodeId self) const;
+
+  const Options& options_;
+  const PeerDialer& dialer_;
+  BootState& boot_;
+};
+
+}  // namespace stele::server
