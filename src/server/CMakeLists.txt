@@ -73,6 +73,7 @@ stele_library(stele_node
     recovery/lifecycle.cc
     recovery/boot_state.cc
     recovery/bootstrapper.cc
+    recovery/member_storage.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

@@ -1,0 +1,244 @@
+#include "src/server/recovery/member_storage.h"
+
+#include <sys/random.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/time/clock.h"
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/member/new_member.h"
+#include "src/member/replay_log.h"
+#include "src/member/stored_history.h"
+#include "src/raft/check.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/runtime/open_files.h"
+#include "src/storage/engine/rocks_engine.h"
+
+namespace stele::server {
+namespace {
+
+constexpr std::uint64_t kSegmentBytesMin = std::uint64_t{4} << 20U;
+constexpr std::uint64_t kSegmentsOfDisk = 32;
+
+// Brings the store in `dir` to the end of the log. Nobody else is left who could say otherwise, and
+// what was acknowledged may be committed without this member having heard of it.
+absl::Status ApplyAll(const storage::LogStore& log, const std::string& dir) {
+  const auto engine = storage::OpenRocksEngine(dir, {});
+  if (!engine.ok()) return engine.status();
+  const auto machine = storage::StateMachine::Open(engine->get(), {});
+  if (!machine.ok()) return machine.status();
+  absl::Status replayed = ReplayLog(log, log.last_index(), machine->get());
+  return replayed.ok() ? (*engine)->Flush() : replayed;
+}
+
+}  // namespace
+
+MemberStorage::MemberStorage(const Surroundings& around, Outputs outputs)
+    : options_(*around.options),
+      memory_budget_(*around.memory_budget),
+      file_system_(*around.file_system),
+      data_dir_(*around.data_dir),
+      lifecycle_(*around.lifecycle),
+      boot_(*around.boot),
+      bootstrapper_(*around.bootstrapper),
+      outputs_(std::move(outputs)),
+      kept_data_(around.file_system, around.data_dir) {}
+
+absl::Status MemberStorage::WatchDisk(const std::function<bool()>& give_up) {
+  disk_space_ = std::make_unique<DiskSpace>(
+      DiskSpace::Options{data_dir_.reserve(), options_.disk_reserve_bytes}, &file_system_,
+      [dir = data_dir_.member()] { return MeasureDisk(dir); });
+  disk_space_->RunOnce();
+  while (disk_space_->level() == DiskSpace::Level::kExhausted) {
+    if (give_up()) return absl::CancelledError("told to stop while waiting for disk space");
+    absl::SleepFor(disk_space_->IdleTime());
+    disk_space_->RunOnce();
+  }
+  disk_space_->set_changed(outputs_.disk_level);
+  return absl::OkStatus();
+}
+
+absl::Status MemberStorage::Recover() {
+  Close();
+  absl::Status status = boot_.Open();
+  if (status.ok()) status = data_dir_.HasLog() ? OpenLog() : Bootstrap();
+  if (status.ok()) status = boot_.Check(identity_, log_->end());
+  if (status.ok()) status = OpenStore();
+  if (status.ok()) status = ReplayKnown();
+  if (status.ok()) status = bootstrapper_.CheckCluster(identity_, *View());
+  if (status.ok()) status = CheckNotRemoved();
+  if (status.ok()) status = boot_.CountStart(*View(), log_->end(), options_.force_new_cluster);
+  return status;
+}
+
+void MemberStorage::Close() {
+  log_.reset();
+  store_.reset();
+}
+
+storage::LogStoreOptions MemberStorage::LogOptions() const {
+  storage::LogStoreOptions options;
+  STELE_CHECK(getrandom(&options.salt, sizeof(options.salt), 0) == sizeof(options.salt));
+  // Two segments are always there; on a small disk they must not be half of it.
+  const absl::StatusOr<DiskSize> disk = MeasureDisk(data_dir_.member());
+  if (disk.ok()) {
+    options.segment_bytes =
+        std::clamp(disk->total / kSegmentsOfDisk, kSegmentBytesMin, options.segment_bytes);
+  }
+  return options;
+}
+
+absl::Status MemberStorage::OpenLog() {
+  auto log = storage::LogStore::Open(&file_system_, data_dir_.wal(), LogOptions());
+  if (!log.ok()) return log.status();
+  log_ = *std::move(log);
+  identity_ = {log_->identity().cluster_id, raft::NodeId{log_->identity().member_id}};
+  return absl::OkStatus();
+}
+
+absl::Status MemberStorage::Bootstrap() {
+  absl::StatusOr<BootstrapPlan> plan = bootstrapper_.PlanBeginning();
+  if (!plan.ok()) return plan.status();
+  if (options_.initial_cluster_state != "existing") {
+    if (absl::Status lost = bootstrapper_.CheckIsFirstStart(*plan); !lost.ok()) return lost;
+  }
+  identity_ = plan->identity;
+  bootstrap_members_ = std::move(plan->members);
+  if (absl::Status noted = boot_.Found(identity_, bootstrap_members_); !noted.ok()) return noted;
+  auto log = storage::LogStore::Create(&file_system_, data_dir_.wal(),
+                                       {identity_.cluster_id, identity_.self.value},
+                                       {raft::EntryId{}, plan->conf_state}, LogOptions());
+  if (!log.ok()) return log.status();
+  log_ = *std::move(log);
+  return absl::OkStatus();
+}
+
+absl::Status MemberStorage::OpenStore() {
+  absl::Status fit = CheckStoreCanBeOpened(&file_system_, data_dir_.store(), *log_);
+  if (!fit.ok()) return fit;
+  const raft::Index base = log_->LatestSnapshot().last.index;
+  storage::RocksEngineOptions engine;
+  engine.background_failed = outputs_.store_failed;
+  engine.damaged = outputs_.damaged;
+  engine.room_for_others = [this] { return disk_space_->RoomBesideCompactions(); };
+  engine.compaction_lacks_room = [this] { disk_space_->CompactionLacksRoom(); };
+  engine.flush_lacks_room = [this] { disk_space_->MakeRoom(); };
+  engine.open_files_max = StoreFiles(OpenFileLimit());
+  engine.table_file_bytes = LogOptions().segment_bytes / 2;
+  engine.block_cache_bytes = memory_budget_.block_cache_bytes;
+  engine.memtable_bytes = memory_budget_.memtable_bytes;
+  spdlog::info("caches and memtables use up to {} MiB", memory_budget_.cache_bytes() >> 20U);
+  auto store = CurrentStore::Open(
+      &file_system_, data_dir_.store(), SnapshotStoreName(base),
+      [engine](const std::string& dir) { return storage::OpenRocksEngine(dir, engine); },
+      memory_budget_.state_machine);
+  if (!store.ok()) return store.status();
+  store_ = *std::move(store);
+  store_->set_before_switch([this](storage::Engine* former, storage::Engine* next) {
+    return kept_data_.BeforeSnapshot(former, next);
+  });
+  absl::Status finished = FinishInstall(*log_, store_.get());
+  if (!finished.ok()) return Prefix(data_dir_.store() + ": ", finished);
+  const raft::Index applied = store_->state_machine().applied_index();
+  if (applied > log_->last_index()) {
+    return absl::DataLossError(
+        fmt::format("{}: ends at entry {}, but the store in {} has applied up to {}",
+                    data_dir_.wal(), log_->last_index().value, data_dir_.store(), applied.value));
+  }
+  return applied.value == 0 ? FoundStore() : absl::OkStatus();
+}
+
+// Every member's store begins with the founders: entries then lead to the same state everywhere.
+absl::Status MemberStorage::FoundStore() {
+  if (!store_->View()->Members().empty()) return absl::OkStatus();
+  if (bootstrap_members_.empty()) {
+    bootstrap_members_ = {boot_.record().founders().begin(), boot_.record().founders().end()};
+  }
+  if (bootstrap_members_.empty()) {
+    // The log was made, and a crash took what the store had not flushed.
+    absl::StatusOr<BootstrapPlan> plan = bootstrapper_.PlanBeginning();
+    if (!plan.ok()) return plan.status();
+    if (plan->identity.cluster_id != identity_.cluster_id) {
+      return bootstrapper_.AnotherCluster(identity_, *plan);
+    }
+    bootstrap_members_ = std::move(plan->members);
+  }
+  absl::Status status = store_->state_machine().Bootstrap(bootstrap_members_);
+  return status.ok() ? store_->engine().Flush() : status;
+}
+
+// A crash takes what the store had not flushed. Members, their URLs and their starts must be known
+// before anybody asks for them, or is asked: the vote of one who forgot could cost what it
+// acknowledged.
+absl::Status MemberStorage::ReplayKnown() {
+  const raft::Index known{
+      std::max(log_->hard_state().commit.value, boot_.record().applied_index())};
+  absl::Status status = ReplayLog(*log_, known, &store_->state_machine());
+  return status.ok() ? status : Prefix(data_dir_.wal() + ": ", status);
+}
+
+absl::Status MemberStorage::CheckNotRemoved() {
+  if (!absl::c_linear_search(View()->RemovedMembers(), identity_.self.value))
+    return absl::OkStatus();
+  lifecycle_.set_removed(true);
+  return MemberRemovedError();
+}
+
+// The member as the only one of a new cluster.
+InitialMember MemberStorage::OnlyMember() const {
+  InitialMember self{options_.name, options_.initial_advertise_peer_urls};
+  const bool told = options_.Given("initial-advertise-peer-urls") || options_.from_file;
+  for (const stelepb::MemberRecord& member : store_->View()->Members()) {
+    if (told || member.id() != identity_.self.value || member.peer_urls().empty()) continue;
+    self.peer_urls = {member.peer_urls().begin(), member.peer_urls().end()};
+  }
+  std::sort(self.peer_urls.begin(), self.peer_urls.end());
+  return self;
+}
+
+// The data stays as it is until the new member's is complete.
+absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up) {
+  if (boot_.record().forced()) {
+    spdlog::warn("--force-new-cluster has done its work: remove the flag");
+    return absl::OkStatus();
+  }
+  NewMember member;
+  member.forced = true;
+  member.id_salt = fmt::format(" forced {:016x}{:016x}", RandomBits(), RandomBits());
+  const InitialMember self = OnlyMember();
+  member.plan = PlanFounding({self}, self.name, options_.initial_cluster_token, member.id_salt);
+  const std::string dir = data_dir_.restoring();
+  absl::Status status = file_system_.CreateDir(dir);
+  if (status.ok()) status = file_system_.CreateDir(dir + "/store");
+  if (status.ok()) status = store_->engine().Checkpoint(NewStoreDir(dir));
+  if (status.ok()) status = ApplyAll(*log_, NewStoreDir(dir));
+  if (status.ok()) status = MakeNewMember(&file_system_, dir, member);
+  // The new member keeps a reserve of its own.
+  if (status.ok() && file_system_.Exists(data_dir_.reserve())) {
+    status = file_system_.Remove(data_dir_.reserve());
+  }
+  const raft::Index last = log_->last_index();
+  const PeerIdentity former = identity_;
+  Close();
+  if (status.ok()) status = data_dir_.PutRestoredInPlace();
+  if (!status.ok()) return Prefix("--force-new-cluster: ", status);
+  status = WatchDisk(give_up);
+  if (status.ok()) status = Recover();
+  if (!status.ok()) return status;
+  spdlog::warn(
+      "--force-new-cluster: member {:x} of cluster {:x}, with all it had up to entry {}, is now "
+      "the "
+      "only member {:x} of the new cluster {:x}; its former data is in {}/former",
+      former.self.value, former.cluster_id, last.value, identity_.self.value, identity_.cluster_id,
+      options_.data_dir);
+  return absl::OkStatus();
+}
+
+}  // namespace stele::server
