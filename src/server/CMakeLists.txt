@@ -74,6 +74,7 @@ stele_library(stele_node
     recovery/boot_state.cc
     recovery/bootstrapper.cc
     recovery/member_storage.cc
+    recovery/repair.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

@@ -1,0 +1,173 @@
+#include "src/server/recovery/repair.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/time/clock.h"
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/server/maintenance/scrub.h"
+#include "src/server/recovery/bootstrapper.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/recovery/replace_self.h"
+#include "src/server/rpc/errors.h"
+
+namespace stele::server {
+namespace {
+
+constexpr int kRecoveriesMax = 10;  // of a disk that reads one moment and not the next
+
+// For how long another process must run as this member to call this one a copy. The leader may
+// count its time by ticks, and a slow disk makes those late.
+constexpr absl::Duration kCopyPatience = absl::Seconds(10);
+
+// Who could help.
+bool HasOthers(const stelepb::BootRecord& record) {
+  return std::any_of(record.members().begin(), record.members().end(), [&](const auto& member) {
+    return member.id() != record.member_id() && member.peer_urls_size() > 0;
+  });
+}
+
+}  // namespace
+
+Repair::Repair(Surroundings around)
+    : options_(*around.options),
+      clock_(*around.clock),
+      dialer_(*around.dialer),
+      lifecycle_(*around.lifecycle),
+      boot_(*around.boot),
+      storage_(*around.storage),
+      step_down_(std::move(around.step_down)) {}
+
+absl::Status Repair::RecoverOrHeal(const std::function<bool()>& give_up) {
+  absl::Status status = storage_.Recover();
+  for (int again = 0; again < kRecoveriesMax && IsReadableSoon(status); ++again) {
+    status = storage_.Recover();
+  }
+  // Who forces a new cluster has given the others up, and damaged data makes no new beginning.
+  if (!absl::IsDataLoss(status) || options_.force_new_cluster) return status;
+  status = Heal(status, give_up);
+  return status.ok() ? storage_.Recover() : status;
+}
+
+// A disk may fail to read for a moment, as when a storage network changes its path: what was
+// written is still there then, and so are this member's promises.
+bool Repair::IsReadableSoon(const absl::Status& damage) {
+  const auto file = damage.GetPayload(storage::kUnreadableFile);
+  if (!file) return false;
+  spdlog::error("{}; trying again", std::string(damage.message()));
+  const absl::Duration until = clock_.Now() + kUnreadablePatience;
+  absl::Status read;
+  do {
+    absl::SleepFor(absl::Milliseconds(500));
+    read = storage_.file_system()->ReadAll(std::string(*file)).status();
+  } while (absl::IsDataLoss(read) && clock_.Now() < until);
+  return !absl::IsDataLoss(read);
+}
+
+void Repair::EnterQuarantine(const absl::Status& damage) {
+  // This thread may be the one that applies, and a leader that does not is none to its clients.
+  if (lifecycle_.raft_runs()) step_down_();
+  if (IsReadableSoon(damage)) {
+    return lifecycle_.StartOver("starting over: what could not be read for a moment is whole");
+  }
+  boot_.Quarantine([&] { return NoteDamage(damage); });
+  lifecycle_.StartOver(fmt::format("quarantine: starting over: {}", std::string(damage.message())));
+}
+
+// Two failures are no reason to stay down. What the store holds is not what was written: others
+// have it. A flush found the disk full: the log has all of it, and the next start waits for space.
+void Repair::OnStoreFailure(const absl::Status& status) {
+  if (absl::IsDataLoss(status)) EnterQuarantine(status);
+  if (absl::IsResourceExhausted(status)) {
+    lifecycle_.StartOver(
+        fmt::format("the disk is full, starting over: {}", std::string(status.message())));
+  }
+  FailStop(status);
+}
+
+// Writes down that this member must be replaced; from then on every start goes on with that.
+absl::Status Repair::NoteDamage(const absl::Status& damage) {
+  if (boot_.NeedsSuccessor()) return absl::OkStatus();
+  if (boot_.record().member_id() == 0) {
+    if (absl::Status unnamed = CheckIsNamed(options_); !unnamed.ok()) return unnamed;
+    GuessIdentity();
+  }
+  if (!HasOthers(boot_.record())) {
+    return absl::Status(damage.code(),
+                        fmt::format("{}; no other member is known that could repair this one: "
+                                    "restore a backup",
+                                    std::string(damage.message())));
+  }
+  return boot_.BeginRepair(std::string(damage.message()), RandomId());
+}
+
+// Without a boot record: who this is by its log, or else by its flags.
+void Repair::GuessIdentity() {
+  BootstrapPlan plan = PlanBootstrap(options_);
+  PeerIdentity identity = plan.identity;
+  const auto log = storage::LogStore::Open(storage_.file_system(), storage_.data_dir().wal(),
+                                           storage_.LogOptions());
+  if (log.ok()) {
+    identity = {(*log)->identity().cluster_id, raft::NodeId{(*log)->identity().member_id}};
+  }
+  // The flags know this member by the id that it had as a founder.
+  for (stelepb::MemberRecord& member : plan.members) {
+    if (member.id() == plan.identity.self.value) member.set_id(identity.self.value);
+  }
+  boot_.set_cluster_id(identity.cluster_id);
+  boot_.Assume(identity.self, plan.members);
+}
+
+// Gets itself replaced, and makes this directory that of the successor.
+absl::Status Repair::Heal(const absl::Status& damage, const std::function<bool()>& give_up) {
+  storage_.Close();
+  if (absl::Status status = NoteDamage(damage); !status.ok()) return status;
+  spdlog::error("quarantine: {}", boot_.record().repair().cause());
+  if (boot_.record().repair().is_copy()) return CopyError();
+  absl::StatusOr<JoinPlan> plan = ReplaceSelf(
+      boot_.record(), dialer_, std::max(kCopyPatience, 4 * ElectionTimeout(options_)), give_up);
+  lifecycle_.set_removed(IsMemberRemoved(plan.status()));
+  if (absl::IsAlreadyExists(plan.status())) {
+    // For good: the other one may be away for a moment when this is started again.
+    const absl::Status noted = boot_.NoteCopy();
+    return noted.ok() ? CopyError() : noted;
+  }
+  if (!plan.ok()) return plan.status();
+  spdlog::info("quarantine: member {:x} takes the place of {:x}", plan->identity.self.value,
+               boot_.record().member_id());
+  const absl::Status status = BecomeSuccessor(*plan);
+  return status.ok() ? storage_.kept_data()->MakeRoom(plan->history) : status;
+}
+
+absl::Status Repair::CopyError() const {
+  return absl::FailedPreconditionError(
+      fmt::format("data directory {}: another process runs as member {:x}, whose data or peer URLs "
+                  "were copied: "
+                  "remove this directory, and give this member a name and peer URLs of its own",
+                  options_.data_dir, boot_.record().member_id()));
+}
+
+// Repeated as a whole after a crash: until the boot record is the successor's, the successor has
+// not promised anything.
+absl::Status Repair::BecomeSuccessor(const JoinPlan& plan) {
+  if (absl::Status moved = storage_.kept_data()->SetAsideDamaged(boot_.record()); !moved.ok())
+    return moved;
+  auto log = storage::LogStore::Create(storage_.file_system(), storage_.data_dir().wal(),
+                                       {plan.identity.cluster_id, plan.identity.self.value},
+                                       {raft::EntryId{}, plan.conf_state}, storage_.LogOptions());
+  return log.ok() ? boot_.BecomeSuccessor(plan, (*log)->end()) : log.status();
+}
+
+absl::Status Repair::ConcludeRepair() {
+  // First, as nobody would look for it later.
+  if (boot_.in_repair()) {
+    absl::Status removed = storage_.kept_data()->RemoveRedundant(storage_.View()->history());
+    if (!removed.ok()) return removed;
+  }
+  storage_.kept_data()->Report();
+  return boot_.ConcludeRepair();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,60 @@
+// The member's way through damage (docs/repair.md): how it has itself replaced.
+#pragma once
+
+#include <functional>
+
+#include "absl/status/status.h"
+#include "src/server/flags/options.h"
+#include "src/server/peer/peer_dialer.h"
+#include "src/server/recovery/boot_state.h"
+#include "src/server/recovery/join_plan.h"
+#include "src/server/recovery/lifecycle.h"
+#include "src/server/recovery/member_storage.h"
+#include "src/server/runtime/clock.h"
+
+namespace stele::server {
+
+class Repair {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Options* options;
+    const Clock* clock;
+    const PeerDialer* dialer;
+    Lifecycle* lifecycle;
+    BootState* boot;
+    MemberStorage* storage;
+    // Hands leadership over if this member has it. Called only while Raft runs.
+    std::function<void()> step_down;
+  };
+
+  explicit Repair(Surroundings around);
+
+  // Recovers the log and the store. If they are damaged, it first has this member replaced, which
+  // waits for the others. Of the thread that starts the node, as is ConcludeRepair.
+  absl::Status RecoverOrHeal(const std::function<bool()>& give_up);
+  // This member has caught up and votes again.
+  absl::Status ConcludeRepair();
+
+  // These restart or end the process. Any thread.
+  void EnterQuarantine(const absl::Status& damage);
+  void OnStoreFailure(const absl::Status& status);
+
+ private:
+  bool IsReadableSoon(const absl::Status& damage);
+  absl::Status NoteDamage(const absl::Status& damage);
+  void GuessIdentity();
+  absl::Status Heal(const absl::Status& damage, const std::function<bool()>& give_up);
+  absl::Status BecomeSuccessor(const JoinPlan& plan);
+  absl::Status CopyError() const;
+
+  const Options& options_;
+  const Clock& clock_;
+  const PeerDialer& dialer_;
+  Lifecycle& lifecycle_;
+  BootState& boot_;
+  MemberStorage& storage_;
+  const std::function<void()> step_down_;
+};
+
+}  // namespace stele::server
