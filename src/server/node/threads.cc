@@ -1,0 +1,49 @@
+#include "src/server/node/threads.h"
+
+namespace stele::server {
+
+Threads::Pumps::Pumps(const Rooms& rooms, Threads* threads)
+    : raft(rooms.raft, "raft"),
+      apply(rooms.apply, "apply"),
+      reads(rooms.reads, "reads"),
+      watch(rooms.watch, "watch"),
+      lease(rooms.lease, "lease"),
+      disk(rooms.disk, "disk"),
+      files(&threads->files_, "files"),
+      scans(&threads->scans_, "scans"),
+      pages(&threads->pages_, "pages"),
+      json(&threads->json_, "json"),
+      hash_one(threads->hashes_.pumps().data(), "hash-1"),
+      hash_two(&threads->hashes_.pumps()[1], "hash-2"),
+      scrub(rooms.scrub, "scrub") {}
+
+void Threads::Attach(const Rooms& rooms) {
+  pumps_ = std::make_unique<Pumps>(rooms, this);
+  files_.set_wake([this] { pumps_->files.Wake(); });
+  scans_.set_wake([this] { pumps_->scans.Wake(); });
+  pages_.set_wake([this] { pumps_->pages.Wake(); });
+  json_.set_wake([this] { pumps_->json.Wake(); });
+  hashes_.pumps()[0].set_wake([this] { pumps_->hash_one.Wake(); });
+  hashes_.pumps()[1].set_wake([this] { pumps_->hash_two.Wake(); });
+}
+
+void Threads::Start() {
+  Pumps& all = *pumps_;
+  for (ThreadRunner* runner :
+       {&all.raft, &all.apply, &all.reads, &all.watch, &all.lease, &all.disk, &all.files,
+        &all.scans, &all.pages, &all.json, &all.hash_one, &all.hash_two, &all.scrub}) {
+    runner->Start();
+  }
+}
+
+void Threads::Stop() {
+  Pumps& all = *pumps_;
+  for (ThreadRunner* runner :
+       {&all.scrub, &all.hash_two, &all.hash_one, &all.json, &all.pages, &all.scans, &all.files,
+        &all.lease, &all.disk, &all.raft, &all.apply, &all.reads, &all.watch}) {
+    runner->Stop();
+  }
+  files_.set_wake([] {});  // what is posted from here on is destroyed with it
+}
+
+}  // namespace stele::server
