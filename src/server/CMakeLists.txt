@@ -76,6 +76,7 @@ stele_library(stele_node
     recovery/member_storage.cc
     recovery/repair.cc
     node/threads.cc
+    node/replica.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

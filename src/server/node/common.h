@@ -1,0 +1,24 @@
+// What all parts of a member read or count in. It outlives them.
+#pragma once
+
+#include <memory>
+
+#include "src/server/flags/memory_budget.h"
+#include "src/server/flags/options.h"
+#include "src/server/metrics/limit_hits.h"
+#include "src/server/rpc/answer_memory.h"
+#include "src/server/runtime/clock.h"
+
+namespace stele::server {
+
+struct Common {
+  const Options& options;
+  const BootTimeClock clock = {};
+  const MemoryBudget memory_budget =
+      PlanMemory(options.cache_bytes, options.large_response_bytes, CgroupMemoryLimit());
+  const std::shared_ptr<LimitHits> limit_hits = std::make_shared<LimitHits>();
+  const std::shared_ptr<AnswerMemory> answer_memory =
+      std::make_shared<AnswerMemory>(options.client_memory_bytes);
+};
+
+}  // namespace stele::server

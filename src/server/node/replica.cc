@@ -1,0 +1,206 @@
+#include "src/server/node/replica.h"
+
+#include <algorithm>
+#include <optional>
+#include <random>
+#include <utility>
+#include <vector>
+
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/server/front/event_loop.h"
+#include "src/server/recovery/lifecycle.h"
+#include "src/server/recovery/node_parts.h"
+
+namespace stele::server {
+namespace {
+
+// Four ticks to a heartbeat: fine enough that randomised election timeouts spread.
+constexpr int kTicksPerHeartbeat = 4;
+
+absl::Duration TickInterval(const Options& options) {
+  return absl::Milliseconds(options.heartbeat_interval_ms) / kTicksPerHeartbeat;
+}
+
+// Answers that the applying thread sends itself, if the loops of their connections sleep.
+constexpr std::size_t kAnsweredHereMax = 8;
+
+}  // namespace
+
+Replica::Replica(const Common* common, MemberStorage* storage)
+    : common_(*common), options_(common->options), storage_(*storage) {
+  proposals_ = std::make_unique<Proposals>(
+      Proposals::Options{
+          .request_timeout = RequestTimeout(options_),
+          .command_bytes_max = options_.max_request_bytes,
+          .waiting_max = options_.max_pending_writes,
+          .hits = common_.limit_hits,
+          .space_is_short =
+              [this] { return storage_.disk_space()->level() != DiskSpace::Level::kEnough; },
+          .slow_after = SlowAfter(options_)},
+      &common_.clock, RandomBits());
+  reads_ = std::make_unique<Reads>(Reads::Options{.request_timeout = RequestTimeout(options_),
+                                                  .slow_after = SlowAfter(options_)},
+                                   &common_.clock, [this] { return View(); });
+  raft_ = MakeRawNode();
+  const raft::Status status = raft_->GetStatus();
+  at_start_ = {status.conf_state, raft_->conf_index(), storage_.log().first_index(),
+               status.last_entry};
+}
+
+void Replica::Connect(Transport* transport, LeaseForwarder* forwarder, Outputs outputs) {
+  outputs_ = std::move(outputs);
+  MakeWatchHub();
+  lease_keeper_ = std::make_unique<LeaseKeeper>(
+      LeaseKeeper::Options{RequestTimeout(options_), ElectionTimeout(options_)}, &common_.clock,
+      proposals_.get(), reads_.get(), forwarder);
+  MakeApplyLoop();
+  MakeRaftLoop(transport);
+  proposals_->set_submit([this](std::uint64_t request_id, raft::Payload data) {
+    raft_loop_->Post(ProposalInput{request_id, std::move(data)});
+  });
+}
+
+std::unique_ptr<raft::RawNode> Replica::MakeRawNode() const {
+  raft::Config config;
+  config.id = identity().self;
+  config.heartbeat_interval_ticks = kTicksPerHeartbeat;
+  config.election_timeout_ticks = static_cast<int>(
+      options_.election_timeout_ms * kTicksPerHeartbeat / options_.heartbeat_interval_ms);
+  auto generator = std::make_shared<std::mt19937_64>(RandomBits());
+  return std::make_unique<raft::RawNode>(
+      config, storage_.log(), storage_.log().hard_state(), storage_.log().base_conf_state(),
+      storage_.store()->state_machine().applied_index(), [generator](std::uint64_t bound) {
+        return std::uniform_int_distribution<std::uint64_t>(0, bound - 1)(*generator);
+      });
+}
+
+void Replica::MakeRaftLoop(Transport* transport) {
+  RaftLoop::Options options;
+  options.tick_interval = TickInterval(options_);
+  options.heartbeat_interval = absl::Milliseconds(options_.heartbeat_interval_ms);
+  options.catch_up_entries = options_.snapshot_catchup_entries;
+  // What may be under way when the next segment cannot be had: a pass of appends, and many votes.
+  options.log_room_min =
+      std::min(std::uint64_t{16} << 20U, storage_.LogOptions().segment_bytes / 2);
+  options.log_lacks_room = [this] { storage_.disk_space()->MakeRoom(); };
+  options.log_wants_release = [this] { apply_loop_->ReleaseLogSoon(); };
+  options.disk_exhausted = [this] {
+    return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;
+  };
+  RaftLoop::Outputs outputs;
+  outputs.apply = [this](ApplyWork work, bool here) {
+    if (!here || apply_loop_->compacting()) return apply_loop_->Post(std::move(work));
+    apply_loop_->PostWithoutWaking(std::move(work));
+    outputs_.apply_here();
+  };
+  outputs.role_changed = [this](const RaftLoop::RoleChange& change) {
+    lease_keeper_->OnRoleChange(change);
+    outputs_.leader_known(change.leader != raft::kNoNode);
+    spdlog::info("{} in term {}, leader {:x}", RoleName(change.role), change.term.value,
+                 change.leader.value);
+  };
+  outputs.superseded = outputs_.superseded;
+  outputs.contradicted = outputs_.contradicted;
+  outputs.fail_stop = FailStop;
+  raft_loop_ = std::make_unique<RaftLoop>(options, std::move(raft_), storage_.TakeLog(), transport,
+                                          proposals_.get(), reads_.get(), &common_.clock,
+                                          std::move(outputs));
+}
+
+void Replica::MakeApplyLoop() {
+  ApplyLoop::Options options;
+  options.snapshot_count = options_.snapshot_count;
+  options.unflushed_max = 5 * options_.snapshot_count;
+  options.slow_batch = options_.warning_apply_duration;
+  ApplyLoop::Outputs outputs;
+  outputs.publish = [this](storage::ApplyOutput* output) {
+    outputs_.applied(output);
+    const bool compacted = output->compact_revision != published_compact_revision_;
+    if (!output->events.empty() || compacted) {
+      published_compact_revision_ = output->compact_revision;
+      watch_hub_->Publish(std::move(output->events), View());
+    }
+    if (!output->lease_changes.empty()) {
+      lease_keeper_->OnLeaseChanges(std::move(output->lease_changes));
+    }
+  };
+  outputs.resolve = [this](std::vector<storage::CommandResult> results) {
+    std::optional<RunSleepingLoops> answers_here;
+    if (results.size() <= kAnsweredHereMax) answers_here.emplace();
+    proposals_->Resolve(std::move(results), apply_loop_->batch_times());
+  };
+  outputs.applied = [this](raft::Index index, bool soon) {
+    reads_->OnApplied(index);
+    soon ? raft_loop_->Post(AppliedInput{index}) : raft_loop_->PostForLater(AppliedInput{index});
+  };
+  outputs.release_log = [this](ReleaseInput input) { raft_loop_->Post(input); };
+  outputs.store_replaced = [this] {
+    spdlog::info("installed snapshot of the leader: the store was replaced");
+    outputs_.store_replaced();
+    watch_hub_->Reset(View()->current_revision());
+    lease_keeper_->OnStoreReplaced();
+  };
+  outputs.compacted = outputs_.compacted;
+  outputs.fail_stop = outputs_.store_failed;
+  apply_loop_ =
+      std::make_unique<ApplyLoop>(options, storage_.store(), &common_.clock, std::move(outputs));
+  reads_->OnApplied(storage_.store()->state_machine().applied_index());
+}
+
+void Replica::MakeWatchHub() {
+  WatchOptions options;
+  options.ids = {identity().cluster_id, identity().self.value};
+  options.current_revision = View()->current_revision();
+  options.max_fragment_bytes = options_.max_request_bytes + (std::size_t{512} << 10U);
+  options.progress_interval = options_.watch_progress_interval;
+  options.stream_watches_max = options_.max_stream_watches;
+  options.watcher_bytes_max = options_.watch_memory_bytes;
+  options.large_response_bytes = common_.memory_budget.large_response_bytes;
+  options.memory = common_.answer_memory;
+  options.hits = common_.limit_hits;
+  WatchSurroundings surroundings;
+  surroundings.view = [this] { return View(); };
+  surroundings.raft_term = [this] { return raft_term(); };
+  surroundings.now = [this] { return absl::UnixEpoch() + common_.clock.Now(); };
+  surroundings.random = [generator = std::make_shared<std::mt19937_64>(RandomBits())] {
+    return std::uniform_real_distribution<double>(0, 1)(*generator);
+  };
+  surroundings.wake = outputs_.wake_watch;
+  watch_hub_ = std::make_unique<WatchHub>(options, std::move(surroundings));
+}
+
+void Replica::AskRooms(std::function<void()> answered) const {
+  raft_loop_->Post(NodeInput{[this, answered = std::move(answered)](const raft::RawNode&) {
+    apply_loop_->Ask(answered);
+  }});
+}
+
+std::string Replica::StatusLine() const {
+  const RaftFacts& facts = raft_loop_->facts();
+  const std::uint64_t term = facts.term;
+  const std::uint64_t leader = facts.leader;
+  if (leader == 0) return fmt::format("no leader in term {}", term);
+  if (leader == identity().self.value) return fmt::format("leader in term {}", term);
+  return fmt::format("{} of {:x} in term {}", is_learner_ ? "learner" : "follower", leader, term);
+}
+
+NodeStatus Replica::Status() const {
+  const RaftFacts& facts = raft_loop_->facts();
+  const storage::EngineStats stats = apply_loop_->engine_stats();
+  apply_loop_->RefreshStats();  // for who asks again
+  NodeStatus status;
+  status.cluster_id = identity().cluster_id;
+  status.member_id = identity().self.value;
+  status.is_learner = is_learner_;
+  status.leader_id = facts.leader;
+  status.raft_term = facts.term;
+  status.last_index = facts.last_index;
+  status.applied_index = apply_loop_->applied_index();
+  status.bytes_on_disk = stats.bytes_on_disk + stats.memtable_bytes;
+  status.bytes_in_use = stats.bytes_live_estimate + stats.memtable_bytes;
+  status.keys_estimate = stats.keys_estimate;
+  return status;
+}
+
+}  // namespace stele::server

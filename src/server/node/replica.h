@@ -1,0 +1,104 @@
+// The replicated state machine of one member: proposals and reads, Raft, apply, watches and leases,
+// connected to each other. It starts no thread; Threads runs its parts.
+//
+// NodeFacts and the accessors may be used by any thread after Connect.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "src/server/lease/lease_keeper.h"
+#include "src/server/node/common.h"
+#include "src/server/recovery/member_storage.h"
+#include "src/server/replication/apply_loop.h"
+#include "src/server/replication/proposals.h"
+#include "src/server/replication/raft_loop.h"
+#include "src/server/replication/reads.h"
+#include "src/server/replication/transport.h"
+#include "src/server/rpc/ports.h"
+#include "src/server/watch/watch_hub.h"
+
+namespace stele::server {
+
+class Replica final : public NodeFacts {
+ public:
+  struct Outputs {
+    // On the apply thread, before the events of the same pass are published.
+    std::function<void(storage::ApplyOutput*)> applied;
+    std::function<void()> store_replaced;  // likewise before watches and leases hear of it
+    std::function<void()> compacted;
+    std::function<void(const absl::Status&)> store_failed;
+    // On the raft thread.
+    std::function<void(bool known)> leader_known;
+    std::function<void()> superseded;
+    std::function<void(raft::Index committed)> contradicted;
+    // Runs the apply loop on the calling thread, if its own sleeps.
+    std::function<void()> apply_here;
+    std::function<void()> wake_watch;
+  };
+  struct AtStart {
+    raft::ConfState conf;
+    raft::Index conf_index;
+    raft::Index first_index;  // of the log
+    raft::EntryId last;
+  };
+
+  // `storage` has recovered. Both outlive this object.
+  Replica(const Common* common, MemberStorage* storage);
+  // Makes the loops, which take the log from the storage. Until then, only proposals(), reads() and
+  // at_start() are there.
+  void Connect(Transport* transport, LeaseForwarder* forwarder, Outputs outputs);
+
+  const AtStart& at_start() const { return at_start_; }
+  Proposals& proposals() const { return *proposals_; }
+  Reads& reads() const { return *reads_; }
+  RaftLoop& raft_loop() const { return *raft_loop_; }
+  ApplyLoop& apply_loop() const { return *apply_loop_; }
+  WatchHub& watch_hub() const { return *watch_hub_; }
+  LeaseKeeper& lease_keeper() const { return *lease_keeper_; }
+  const RaftFacts& facts() const { return raft_loop_->facts(); }
+  const PeerIdentity& identity() const { return storage_.identity(); }
+  std::shared_ptr<const storage::ReadView> View() const { return storage_.View(); }
+  void set_is_learner(bool is_learner) { is_learner_ = is_learner; }
+
+  // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
+  // taken this question: proof that both go round.
+  void AskRooms(std::function<void()> answered) const;
+  // What this member does, in a few words.
+  std::string StatusLine() const;
+
+  // NodeFacts
+  std::uint64_t cluster_id() const override { return identity().cluster_id; }
+  std::uint64_t member_id() const override { return identity().self.value; }
+  std::uint64_t raft_term() const override { return facts().term; }
+  bool has_leader() const override { return facts().leader != 0; }
+  bool is_learner() const override { return is_learner_; }
+  NodeStatus Status() const override;
+  std::uint64_t store_bytes() const override { return apply_loop_->store_bytes(); }
+
+ private:
+  std::unique_ptr<raft::RawNode> MakeRawNode() const;
+  void MakeRaftLoop(Transport* transport);
+  void MakeApplyLoop();
+  void MakeWatchHub();
+
+  const Common& common_;
+  const Options& options_;
+  MemberStorage& storage_;
+  Outputs outputs_;
+  AtStart at_start_;
+  std::unique_ptr<raft::RawNode> raft_;  // until the raft loop owns it
+  std::unique_ptr<Proposals> proposals_;
+  std::unique_ptr<Reads> reads_;
+  std::unique_ptr<WatchHub> watch_hub_;
+  std::unique_ptr<LeaseKeeper> lease_keeper_;
+  std::unique_ptr<RaftLoop> raft_loop_;
+  std::unique_ptr<ApplyLoop> apply_loop_;
+  std::int64_t published_compact_revision_ = -1;  // apply thread
+  std::atomic<bool> is_learner_ = false;
+};
+
+}  // namespace stele::server
