@@ -1,0 +1,130 @@
+#include "src/server/node/security.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/server/auth/jwt.h"
+#include "src/server/flags/tls_options.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/tls/self_signed.h"
+
+namespace stele::server {
+namespace {
+
+// Shows a certificate of its own making.
+absl::Status SignForItself(const Options& options, const std::string& directory,
+                           const std::vector<std::string>& hosts, TlsPolicy* policy) {
+  constexpr std::uint64_t kDaysPerYear = 365;
+  const absl::Duration validity =
+      absl::Hours(24) * (kDaysPerYear * options.self_signed_cert_validity_years);
+  absl::StatusOr<SelfSignedFiles> files = ProvideSelfSigned(directory, hosts, validity);
+  if (!files.ok()) return files.status();
+  policy->certificate.path = files->certificate;
+  policy->key.path = files->key;
+  return absl::OkStatus();
+}
+
+// The layer of a policy, null if it can show no certificate and is for listening.
+absl::Status OpenLayer(TlsPolicy policy, TlsRole role, std::shared_ptr<TlsLayer>* layer) {
+  if (role == TlsRole::kListener && policy.certificate.path.empty()) return absl::OkStatus();
+  absl::StatusOr<std::shared_ptr<TlsLayer>> opened = TlsLayer::Open(std::move(policy), role);
+  if (!opened.ok()) return opened.status();
+  *layer = *std::move(opened);
+  return absl::OkStatus();
+}
+
+// Protection that a URL does without.
+void WarnOfPlainUrls(const char* flag, const std::vector<std::string>& urls, bool has_tls) {
+  for (const std::string& url : urls) {
+    if (has_tls && !ParseUrl(url)->tls) {
+      spdlog::warn("{}: {} is http: the certificates do not protect it", flag, url);
+    }
+  }
+}
+
+}  // namespace
+
+absl::Status Security::OpenTls() {
+  TlsPolicy clients = ClientPortPolicy(options_);
+  TlsPolicy peers = PeerPortPolicy(options_);
+  TlsPolicy links = PeerLinkPolicy(options_);
+  absl::Status status;
+  if (SignsForClients(options_)) {
+    status = SignForItself(options_, options_.data_dir + "/fixtures/client", ClientHosts(options_),
+                           &clients);
+  }
+  if (status.ok() && SignsForPeers(options_)) {
+    status =
+        SignForItself(options_, options_.data_dir + "/fixtures/peer", PeerHosts(options_), &peers);
+    if (links.certificate.path.empty()) {
+      links.certificate.path = peers.certificate.path;
+      links.key.path = peers.key.path;
+    }
+  }
+  if (status.ok()) status = OpenLayer(std::move(clients), TlsRole::kListener, &client_tls_);
+  if (status.ok()) status = OpenLayer(std::move(peers), TlsRole::kListener, &peer_tls_);
+  std::shared_ptr<TlsLayer> link_tls;
+  if (status.ok()) status = OpenLayer(std::move(links), TlsRole::kDialer, &link_tls);
+  if (!status.ok()) return status;
+  dialer_ = std::make_unique<PeerDialer>(std::move(link_tls), MaxPeerMessageBytes(options_));
+  WarnOfPlainUrls("--listen-client-urls", options_.listen_client_urls, client_tls_ != nullptr);
+  WarnOfPlainUrls("--listen-peer-urls", options_.listen_peer_urls, peer_tls_ != nullptr);
+  return absl::OkStatus();
+}
+
+absl::Status Security::LoadTokenSigner() {
+  const absl::StatusOr<std::optional<JwtOptions>> wanted = ParseAuthToken(options_.auth_token);
+  if (!wanted.ok()) return wanted.status();
+  if (!wanted->has_value()) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<Jwt>> jwt = Jwt::Load(**wanted);
+  if (!jwt.ok()) return Prefix("--auth-token: ", jwt.status());
+  token_signer_ = *std::move(jwt);
+  return absl::OkStatus();
+}
+
+absl::Status Security::OpenAudit() {
+  if (options_.audit_log.empty()) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<AuditLog>> log =
+      AuditLog::Open(options_.audit_log, &common_.clock);
+  if (!log.ok()) return Prefix("--stele-audit-log: ", log.status());
+  audit_log_ = *std::move(log);
+  audit_thread_ = std::make_unique<ThreadRunner>(audit_log_.get(), "audit");
+  audit_log_->set_wake([this] { audit_thread_->Wake(); });
+  audit_thread_->Start();
+  return absl::OkStatus();
+}
+
+void Security::MakeAuth(Replica* replica) {
+  replica_ = replica;
+  tokens_ = std::make_unique<TokenTable>(&common_.clock, absl::Seconds(options_.auth_token_ttl_s),
+                                         replica_->at_start().last.index);
+  AuthGate::Options options;
+  options.trust_common_names = options_.client_cert_auth;
+  gate_keeper_ =
+      std::make_unique<AuthGate>(options, &replica_->reads(), tokens_.get(), token_signer_.get());
+  gate_keeper_->OnAuthState(replica_->View()->auth());
+}
+
+void Security::OnAuthOutput(const storage::ApplyOutput& output) {
+  if (!output.token_changes.empty()) tokens_->Apply(output.token_changes);
+  if (!output.auth_changed) return;
+  const bool was_open = gate_keeper_->open();
+  gate_keeper_->OnAuthState(replica_->View()->auth());
+  if (gate_keeper_->open() != was_open) {
+    spdlog::info("authentication is {}", was_open ? "on: only users may do anything" : "off");
+  }
+  replica_->watch_hub().OnAuthChanged();
+}
+
+void Security::OnStoreReplaced() {
+  tokens_->Clear();
+  gate_keeper_->OnAuthState(replica_->View()->auth());
+  replica_->watch_hub().OnAuthChanged();
+}
+
+}  // namespace stele::server
