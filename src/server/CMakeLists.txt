@@ -78,6 +78,7 @@ stele_library(stele_node
     node/threads.cc
     node/replica.cc
     node/security.cc
+    node/peers.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

@@ -1,0 +1,230 @@
+#include "src/server/node/peers.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "fmt/format.h"
+#include "src/member/stored_history.h"
+#include "src/server/peer/peer_service.h"
+#include "src/storage/state_machine/apply_rules.h"
+
+namespace stele::server {
+
+Peers::Peers(Surroundings around)
+    : common_(*around.common),
+      options_(common_.options),
+      lifecycle_(*around.lifecycle),
+      boot_(*around.boot),
+      storage_(*around.storage),
+      threads_(*around.threads),
+      replica_(*around.replica),
+      identity_(storage_.identity()) {
+  history_guard_ = std::make_unique<HistoryGuard>(HistoryGuard::Surroundings{
+      .self = identity_.self,
+      .restored = !boot_.record().id_salt().empty(),
+      .clock = &common_.clock,
+      .history = [this] { return replica_.View()->history(); },
+      .leader = [this] { return raft::NodeId{replica_.facts().leader}; },
+      .last_index = [this] { return raft::Index{replica_.facts().last_index}; }});
+  MakeTransport(around.dialer);
+  admission_desk_ = std::make_unique<AdmissionDesk>(
+      AdmissionDesk::Surroundings{[this] { return replica_.View(); },
+                                  [this](std::function<void(const raft::RawNode&)> question) {
+                                    if (!lifecycle_.raft_runs()) return false;
+                                    replica_.raft_loop().Post(NodeInput{std::move(question)});
+                                    return true;
+                                  },
+                                  replica_.at_start().last});
+  MakeSnapshotSender();
+  MakeSnapshotReceiver(std::move(around.foreign_snapshot));
+}
+
+void Peers::MakeTransport(const PeerDialer* dialer) {
+  PeerTransport::Outputs outputs;
+  outputs.introduction = [this] { return history_guard_->Introduction(); };
+  outputs.unreachable = [this](raft::NodeId peer) {
+    replica_.raft_loop().Post(UnreachableInput{peer});
+  };
+  outputs.returned = [this](std::vector<raft::Payload> proposals) {
+    replica_.raft_loop().Post(ReturnedInput{std::move(proposals)});
+  };
+  outputs.snapshot_wanted = [this](raft::NodeId peer) { snapshot_sender_->Send(peer); };
+  outputs.removed = [this] { OnRemoved(); };
+  transport_ =
+      std::make_unique<PeerTransport>(&threads_.peer_loop(), identity_, dialer, std::move(outputs));
+  AnnounceOthers();
+}
+
+// A member that has not caught up finds the others by what it was told.
+void Peers::AnnounceOthers() {
+  if (HasMember(replica_.View()->Members(), identity_.self)) return;
+  for (PeerAddress& other : OthersOf(boot_.members(), identity_.self)) {
+    transport_->Announce(std::move(other));
+  }
+}
+
+void Peers::MakeSnapshotSender() {
+  SnapshotSender::Surroundings around;
+  around.link = [this](raft::NodeId peer) { return transport_->Link(peer); };
+  around.sending = [this](raft::NodeId peer, raft::EntryId last) {
+    replica_.raft_loop().Post(SnapshotSentInput{peer, last.index});
+  };
+  around.report = [this](raft::NodeId peer, bool installed) {
+    replica_.raft_loop().Post(SnapshotReportInput{peer, installed});
+  };
+  around.record = [this](raft::NodeId peer) {
+    return transport_->RecordSnapshot(peer, &PeerMeter::snapshots_sent, &common_.clock);
+  };
+  around.make = [this](std::string dir,
+                       absl::AnyInvocable<void(absl::StatusOr<SnapshotSender::Made>)> done) {
+    auto shared = std::make_shared<decltype(done)>(std::move(done));
+    replica_.apply_loop().MakeSnapshot(
+        std::move(dir), [this, shared](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
+          if (!copy.ok()) return (*shared)(copy.status());
+          replica_.raft_loop().Post(
+              NodeInput{[shared, last = copy->last](const raft::RawNode& raft) {
+                if (!raft.IsLeader()) {
+                  return (*shared)(absl::AbortedError("this member does not lead any more"));
+                }
+                const std::optional<raft::SnapshotMeta> meta = SnapshotMetaAt(raft, last);
+                if (!meta) {
+                  return (*shared)(absl::AbortedError("a newer snapshot arrived here meanwhile"));
+                }
+                (*shared)(SnapshotSender::Made{*meta, raft.term()});
+              }});
+        });
+  };
+  snapshot_sender_ = std::make_unique<SnapshotSender>(
+      SnapshotSender::Options{storage_.data_dir().store(), options_.snapshot_bandwidth},
+      &threads_.peer_loop(), &threads_.files(), storage_.file_system(), identity_,
+      std::move(around));
+}
+
+void Peers::MakeSnapshotReceiver(std::function<void()> foreign_snapshot) {
+  SnapshotReceiver::Outputs outputs;
+  outputs.received = [this](raft::Message message) {
+    // What was committed stays so. A leader that was elected again meanwhile would else have to
+    // send all of it once more.
+    const RaftFacts& facts = replica_.facts();
+    if (message.from.value == facts.leader) {
+      message.term = std::max(message.term, raft::Term{facts.term});
+    }
+    std::vector<raft::Message> messages;
+    messages.push_back(std::move(message));
+    replica_.raft_loop().Post(PeerInput{std::move(messages)});
+  };
+  outputs.clean_up = [this] { storage_.store()->RemoveObsolete(); };
+  // A leader that runs release 0.1.0 does not introduce its history when it connects.
+  outputs.check = [this, refuse = std::move(foreign_snapshot)](raft::NodeId sender,
+                                                               const std::string& dir) {
+    const absl::StatusOr<stelepb::History> history = ReadStoredHistory(dir);
+    if (!history.ok()) return history.status();
+    if (!history_guard_->Check(*history, {.peer = sender}).ok()) refuse();
+    return absl::OkStatus();
+  };
+  outputs.record = [this](raft::NodeId peer) {
+    return transport_->RecordSnapshot(peer, &PeerMeter::snapshots_received, &common_.clock);
+  };
+  snapshot_receiver_ =
+      std::make_unique<SnapshotReceiver>(storage_.file_system(), storage_.data_dir().store(),
+                                         identity_, &threads_.files(), std::move(outputs));
+}
+
+void Peers::MakeMembership() {
+  Membership::Options options;
+  options.self = identity_.self;
+  options.election_timeout = absl::Milliseconds(options_.election_timeout_ms);
+  options.request_timeout = absl::Seconds(5) + 2 * options.election_timeout;
+  options.rules.strict = options_.strict_reconfig_check;
+  options.rules.learners_max = static_cast<std::size_t>(options_.max_learners);
+  Membership::Surroundings around;
+  around.facts = &replica_.facts();
+  around.proposals = &replica_.proposals();
+  around.reader = &replica_.reads();
+  around.clock = &common_.clock;
+  around.post = [this](RaftInput input) { replica_.raft_loop().Post(std::move(input)); };
+  around.ask = [this](raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
+                      Membership::Surroundings::Answer answer) {
+    transport_->AskChange(leader, change, timeout, std::move(answer));
+  };
+  membership_ = std::make_unique<Membership>(&threads_.peer_loop(), options, std::move(around));
+  OnMembersChanged();
+}
+
+void Peers::MakeMethods(StateWatch* state_watch) {
+  PeerServiceOutputs outputs;
+  outputs.messages = [this](std::vector<raft::Message> messages) {
+    if (!lifecycle_.raft_runs()) return;  // nobody would take them, and they would grow old
+    replica_.raft_loop().Post(PeerInput{std::move(messages)});
+  };
+  outputs.received = [this](raft::NodeId from, std::size_t bytes) {
+    transport_->CountReceived(from, bytes);
+  };
+  outputs.check_history = [this](HistoryGuard::Caller caller) {
+    return history_guard_->CheckCaller(std::move(caller));
+  };
+  outputs.is_foreign = [this](std::uint64_t history_id) {
+    return LiveApart(transport_->history_id(), history_id);
+  };
+  outputs.announced = [this](PeerAddress peer) { transport_->Announce(std::move(peer)); };
+  outputs.state_report = [state_watch](const stelepb::StateReport& report, StateWatch::Done done) {
+    state_watch->Answer(report, std::move(done));
+  };
+  outputs.admission = [this](const stelepb::AdmissionQuestion& question, auto done) {
+    admission_desk_->Answer(question, std::move(done));
+  };
+  outputs.id_salt = boot_.record().id_salt();
+  outputs.change_members = [this](stelepb::Command change, MemberChanger::Done done) {
+    membership_->AnswerPeer(std::move(change), std::move(done));
+  };
+  AddPeerMethods(identity_, std::move(outputs), &gate_, &replica_.lease_keeper(), &replica_.reads(),
+                 snapshot_receiver_.get(), &peer_methods_);
+}
+
+void Peers::Close() {
+  snapshot_sender_.reset();
+  transport_->Close();
+}
+
+void Peers::OnMembersChanged() {
+  const std::shared_ptr<const storage::ReadView> view = replica_.View();
+  std::vector<stelepb::MemberRecord> members = view->Members();
+  const std::vector<std::uint64_t> removed = view->RemovedMembers();
+  std::string own_urls = fmt::format("{}", fmt::join(options_.initial_advertise_peer_urls, ","));
+  bool is_learner = false;
+  for (const stelepb::MemberRecord& member : members) {
+    if (member.id() != identity_.self.value) continue;
+    is_learner = member.is_learner();
+    own_urls = fmt::format("{}", fmt::join(member.peer_urls(), ","));
+  }
+  replica_.set_is_learner(is_learner);
+  replica_.proposals().set_apply_rule(storage::CommonApplyRule(*view, identity_.self.value));
+  transport_->set_history_id(view->history_id());
+  transport_->Follow(OthersOf(members, identity_.self), removed, std::move(own_urls));
+  gate_.Expel(removed);
+  boot_.NoteMembers(*view);
+  membership_->Follow(std::move(members));
+  if (absl::c_linear_search(removed, identity_.self.value)) OnRemoved();
+}
+
+void Peers::OnRemoved() {
+  if (lifecycle_.raft_runs() && KnowsOnlyItself()) {
+    return lifecycle_.StartOver(
+        "starting over: this member began alone, and the others know another one here");
+  }
+  lifecycle_.OnRemoved();
+}
+
+bool Peers::KnowsOnlyItself() const {
+  const std::shared_ptr<const storage::ReadView> view = replica_.View();
+  const std::vector only_itself{identity_.self};
+  return boot_.record().id_salt().empty() && replica_.at_start().conf.voters == only_itself &&
+         replica_.at_start().conf.learners.empty() && view->RemovedMembers().empty() &&
+         VotersOf(view->Members()) == only_itself;
+}
+
+}  // namespace stele::server

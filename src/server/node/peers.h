@@ -1,0 +1,85 @@
+// The member among the others: its links, what it answers them, snapshots in both directions, and
+// changes of the members.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "absl/status/status.h"
+#include "src/server/api/method_rows.h"
+#include "src/server/maintenance/state_watch.h"
+#include "src/server/membership/membership.h"
+#include "src/server/node/common.h"
+#include "src/server/node/replica.h"
+#include "src/server/node/threads.h"
+#include "src/server/peer/admission_desk.h"
+#include "src/server/peer/history_guard.h"
+#include "src/server/peer/peer_gate.h"
+#include "src/server/peer/peer_transport.h"
+#include "src/server/peer/snapshot_receiver.h"
+#include "src/server/peer/snapshot_sender.h"
+#include "src/server/recovery/boot_state.h"
+#include "src/server/recovery/lifecycle.h"
+#include "src/server/recovery/member_storage.h"
+
+namespace stele::server {
+
+class Peers {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Common* common;
+    const PeerDialer* dialer;
+    Lifecycle* lifecycle;
+    BootState* boot;
+    MemberStorage* storage;
+    Threads* threads;
+    Replica* replica;
+    // A received snapshot is of another history. Must not return.
+    std::function<void()> foreign_snapshot;
+  };
+
+  // Before the replica is connected, which needs transport().
+  explicit Peers(Surroundings around);
+  // These two after that.
+  void MakeMembership();
+  void MakeMethods(StateWatch* state_watch);
+  // After all threads have stopped.
+  void Close();
+
+  // The apply thread, or before it runs.
+  void OnMembersChanged();
+  // It is what a founder that begins alone is: whoever has been with others knows of them.
+  bool KnowsOnlyItself() const;
+
+  PeerTransport& transport() const { return *transport_; }
+  HistoryGuard& history_guard() const { return *history_guard_; }
+  Membership& membership() const { return *membership_; }
+  const MethodRows* methods() const { return &peer_methods_; }
+
+ private:
+  void MakeTransport(const PeerDialer* dialer);
+  void MakeSnapshotSender();
+  void MakeSnapshotReceiver(std::function<void()> foreign_snapshot);
+  void AnnounceOthers();
+  void OnRemoved();
+
+  const Common& common_;
+  const Options& options_;
+  Lifecycle& lifecycle_;
+  BootState& boot_;
+  MemberStorage& storage_;
+  Threads& threads_;
+  Replica& replica_;
+  const PeerIdentity identity_;
+  std::unique_ptr<HistoryGuard> history_guard_;
+  std::unique_ptr<AdmissionDesk> admission_desk_;
+  std::unique_ptr<PeerTransport> transport_;
+  std::unique_ptr<SnapshotSender> snapshot_sender_;
+  std::unique_ptr<SnapshotReceiver> snapshot_receiver_;
+  PeerGate gate_;
+  std::unique_ptr<Membership> membership_;
+  MethodRows peer_methods_;
+};
+
+}  // namespace stele::server
