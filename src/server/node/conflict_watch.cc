@@ -1,0 +1,81 @@
+#include "src/server/node/conflict_watch.h"
+
+#include <filesystem>
+#include <set>
+
+#include "fmt/format.h"
+
+namespace stele::server {
+
+ConflictWatch::ConflictWatch(const Surroundings& around)
+    : common_(*around.common),
+      options_(common_.options),
+      data_dir_(*around.data_dir),
+      lifecycle_(*around.lifecycle),
+      boot_(*around.boot),
+      repair_(*around.repair),
+      replica_(*around.replica),
+      peers_(*around.peers) {}
+
+ConflictAction ConflictWatch::JudgeConflicts() const {
+  if (peers_.history_guard().conflict_count() == 0) return ConflictAction::kContinue;
+  return ChooseAction({replica_.identity().self, replica_.View()->Members(), replica_.has_leader(),
+                       peers_.KnowsOnlyItself()},
+                      peers_.history_guard().conflicts(), common_.clock.Now());
+}
+
+void ConflictWatch::WatchConflicts() {
+  if (peers_.history_guard().conflict_count() == 0) return;
+  std::set<raft::NodeId> absent;
+  for (const PeerAddress& other : OthersOf(replica_.View()->Members(), replica_.identity().self)) {
+    const PeerLink* link = peers_.transport().Link(other.id);
+    if (link == nullptr || !link->connected()) absent.insert(other.id);
+  }
+  peers_.history_guard().Expire(absent);
+  switch (JudgeConflicts()) {
+    case ConflictAction::kContinue:
+      return;
+    case ConflictAction::kRejoin:  // admission finds out which member this one is there
+      return lifecycle_.StartOver(
+          "restarting: this member bootstrapped alone, but its original cluster has a leader");
+    case ConflictAction::kExit:
+      StopWith(ConflictError());
+  }
+}
+
+// Its answers would be another truth than those of the others. Which one is wanted is not for this
+// member to say.
+void ConflictWatch::StopContradicted(raft::Index committed) const {
+  if (peers_.history_guard().conflict_count() > 0) StopWith(ConflictError());
+  StopWith(ErrorOf(fmt::format(
+      "history conflict: the leader's log contradicts what is committed here, up to entry {} and "
+      "revision {}; `stele endpoint status` shows the revision of the other members. They lost "
+      "their data, or were put back to older copies",
+      committed.value, replica_.View()->current_revision())));
+}
+
+// This member began alone, having lost its data, before it could reach the others.
+void ConflictWatch::OnSuperseded() {
+  if (!boot_.AddHelpers(peers_.transport().Strangers())) return;
+  repair_.EnterQuarantine(absl::DataLossError(
+      fmt::format("data directory {}: was empty or an old copy when this member began alone, and "
+                  "the cluster has gone on",
+                  options_.data_dir)));
+}
+
+absl::Status ConflictWatch::ConflictError() const {
+  return ErrorOf(peers_.history_guard().Describe());
+}
+
+absl::Status ConflictWatch::ErrorOf(const std::string& conflict) const {
+  return absl::FailedPreconditionError(
+      fmt::format("data directory {}: {}. {}", options_.data_dir, conflict, Advice()));
+}
+
+std::string ConflictWatch::Advice() const {
+  // The operator's shell has another working directory.
+  return ConflictAdvice(std::filesystem::absolute(data_dir_.member()),
+                        std::filesystem::absolute(data_dir_.FreeDiscardPath()), options_.from_file);
+}
+
+}  // namespace stele::server
