@@ -80,6 +80,7 @@ stele_library(stele_node
     node/security.cc
     node/peers.cc
     node/conflict_watch.cc
+    node/leadership.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

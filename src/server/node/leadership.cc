@@ -1,0 +1,100 @@
+#include "src/server/node/leadership.h"
+
+#include <chrono>
+#include <future>
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "spdlog/spdlog.h"
+#include "src/server/api/member_rules.h"
+#include "src/server/recovery/node_parts.h"
+
+namespace stele::server {
+namespace {
+
+constexpr std::chrono::milliseconds kPollInterval{20};
+constexpr absl::Duration kCampaignAgainAfter = absl::Milliseconds(50);
+
+}  // namespace
+
+Leadership::Leadership(const Common* common, EventLoop* peer_loop, Replica* replica,
+                       PeerTransport* transport)
+    : options_(common->options),
+      clock_(common->clock),
+      peer_loop_(*peer_loop),
+      replica_(*replica),
+      transport_(*transport) {}
+
+// Streams that require a leader outlive an election: they end only when none was found for three
+// election timeouts.
+void Leadership::OnLeaderKnown(bool known) {
+  const std::lock_guard lock(leader_changes_mutex_);
+  const std::uint64_t change = ++leader_changes_;
+  if (known) return replica_.watch_hub().SetLeaderKnown(true);
+  peer_loop_.RunAfter(3 * ElectionTimeout(options_), [this, change] {
+    const std::lock_guard still(leader_changes_mutex_);
+    if (leader_changes_ != change) return;
+    replica_.watch_hub().SetLeaderKnown(false);
+    leader_bound_streams_.End();
+  });
+}
+
+// Who hears its leader, but cannot reach it, gets no more entries after a while: its watches would
+// stay open and silent.
+void Leadership::LookForWayToLeader() {
+  const raft::NodeId leader{replica_.facts().leader};
+  const PeerLink* link = transport_.Link(leader);
+  const bool is_cut_off = leader != raft::kNoNode && leader != replica_.identity().self &&
+                          (link == nullptr || !link->connected());
+  if (!is_cut_off) {
+    reached_leader_at_ = clock_.Now();
+    if (std::exchange(cut_off_, false))
+      replica_.watch_hub().SetLeaderKnown(leader != raft::kNoNode);
+  } else if (clock_.Now() - reached_leader_at_ >= 3 * ElectionTimeout(options_)) {
+    cut_off_ = true;
+    replica_.watch_hub().SetLeaderKnown(false);
+    leader_bound_streams_.End();
+  }
+}
+
+// Others may be admitted a moment later, and do not vote before.
+void Leadership::CampaignSoon(int times) {
+  if (times == 0 || replica_.facts().leader != 0) return;
+  replica_.raft_loop().Post(CampaignInput{});
+  peer_loop_.RunAfter(kCampaignAgainAfter, [this, times] { CampaignSoon(times - 1); });
+}
+
+void Leadership::LetAnotherLead(const char* why) {
+  replica_.raft_loop().Post(NodeInput{[this, why](const raft::RawNode& raft) {
+    const raft::NodeId successor = BestSuccessor(raft.GetStatus());
+    if (successor == raft::kNoNode) return;
+    spdlog::warn("{}: handing leadership to {:x}", why, successor.value);
+    replica_.raft_loop().Post(TransferInput{successor});
+  }});
+}
+
+// Best effort: the others elect a leader without us if this does not work out in time.
+void Leadership::TransferLeadership() {
+  const absl::Duration patience = absl::Milliseconds(options_.election_timeout_ms);
+  const absl::Duration deadline = clock_.Now() + patience;
+  raft::NodeId target = raft::kNoNode;
+  while (replica_.facts().is_leader && clock_.Now() < deadline) {
+    auto answer = std::make_shared<std::promise<raft::Status>>();
+    std::future<raft::Status> status = answer->get_future();
+    replica_.raft_loop().Post(
+        NodeInput{[answer](const raft::RawNode& raft) { answer->set_value(raft.GetStatus()); }});
+    if (status.wait_for(absl::ToChronoMilliseconds(patience)) != std::future_status::ready) return;
+    const raft::Status now = status.get();
+    if (now.conf_state.voters.size() == 1) return;
+    // Who is alive may just be being found out anew.
+    const raft::NodeId best = BestSuccessor(now);
+    if (target == raft::kNoNode && best != raft::kNoNode) {
+      target = best;
+      replica_.raft_loop().Post(TransferInput{target});
+    }
+    std::this_thread::sleep_for(kPollInterval / 4);
+  }
+}
+
+}  // namespace stele::server
