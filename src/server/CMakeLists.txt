@@ -81,6 +81,7 @@ stele_library(stele_node
     node/peers.cc
     node/conflict_watch.cc
     node/leadership.cc
+    node/maintenance.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

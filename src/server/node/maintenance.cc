@@ -1,0 +1,185 @@
+#include "src/server/node/maintenance.h"
+
+#include <optional>
+#include <utility>
+
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/storage/backup/backup_source.h"
+
+namespace stele::server {
+namespace {
+
+// When all members are short of space, leadership must not go round and round.
+constexpr absl::Duration kHandOverAgainAfter = absl::Seconds(30);
+// Meanwhile there may be no room for deletes and compactions, which are what helps.
+constexpr absl::Duration kMakeRoomAgainAfter = absl::Seconds(20);
+constexpr absl::Duration kRecountInterval = absl::Seconds(10);
+
+}  // namespace
+
+Maintenance::Maintenance(const Surroundings& around)
+    : options_(around.common->options),
+      clock_(around.common->clock),
+      lifecycle_(*around.lifecycle),
+      storage_(*around.storage),
+      threads_(*around.threads),
+      replica_(*around.replica),
+      leadership_(*around.leadership) {
+  MakeStateWatch(around.repair, around.transport);
+  MakeScrub(around.repair);
+}
+
+void Maintenance::Start() {
+  threads_.peer_loop().Post([this] {
+    state_watch_->Start();
+    RecountKeptData();
+  });
+  StartAutoCompaction();
+}
+
+void Maintenance::MakeScrub(Repair* repair) {
+  Scrub::Options options;
+  options.interval = absl::Seconds(options_.scrub_interval_s);
+  options.log_dir = storage_.data_dir().wal();
+  options.store_files = [this] { return storage_.store()->Files(); };
+  options.damaged = [repair](const absl::Status& damage) { repair->EnterQuarantine(damage); };
+  scrub_ = std::make_unique<Scrub>(std::move(options), storage_.file_system(), &clock_);
+}
+
+void Maintenance::MakeStateWatch(Repair* repair, PeerTransport* transport) {
+  StateWatch::Surroundings around;
+  around.self = replica_.identity().self;
+  around.cluster_id = replica_.identity().cluster_id;
+  around.facts = &replica_.facts();
+  around.applied_index = [this] { return replica_.apply_loop().applied_index(); };
+  around.voters = [this] { return VotersOf(replica_.View()->Members()); };
+  around.propose_check = [this] {
+    stelepb::Command command;
+    command.mutable_state_check();
+    // Lost, it is followed by another.
+    replica_.proposals().Propose(&command, [](const storage::CommandResult&) {});
+  };
+  around.report = [transport](raft::NodeId leader, const stelepb::StateReport& report,
+                              StateWatch::Done done) {
+    transport->ReportState(leader, report, std::move(done));
+  };
+  around.differs = [repair](const absl::Status& status) { repair->EnterQuarantine(status); };
+  state_watch_ = std::make_unique<StateWatch>(&threads_.peer_loop(), std::move(around));
+}
+
+void Maintenance::StartAutoCompaction() {
+  auto_compaction_ = MakeAutoCompaction(options_.auto_compaction, clock_.Now(),
+                                        replica_.View()->current_revision());
+  if (auto_compaction_ == nullptr) return;
+  threads_.peer_loop().Post([this] {
+    threads_.peer_loop().RunAfter(auto_compaction_->Interval(), [this] { TickAutoCompaction(); });
+  });
+}
+
+void Maintenance::TickAutoCompaction() {
+  const std::optional<std::int64_t> revision = auto_compaction_->Tick(
+      clock_.Now(), replica_.View()->current_revision(), replica_.facts().is_leader);
+  threads_.peer_loop().RunAfter(auto_compaction_->Interval(), [this] { TickAutoCompaction(); });
+  if (!revision) return;
+  stelepb::Command command;
+  command.mutable_compact()->set_revision(*revision);
+  command.mutable_caller()->set_server(true);
+  replica_.proposals().Propose(&command, [this, revision](const storage::CommandResult& result) {
+    // Somebody else may have compacted further.
+    const bool compacted = result.status.ok() || absl::IsOutOfRange(result.status);
+    if (!compacted) {
+      return spdlog::warn("automatic compaction at revision {} failed: {}", *revision,
+                          std::string(result.status.message()));
+    }
+    spdlog::info("automatic compaction at revision {}", *revision);
+    threads_.peer_loop().Post(
+        [this, revision] { auto_compaction_->OnCompacted(clock_.Now(), *revision); });
+  });
+}
+
+// The operator may remove a directory at any time.
+void Maintenance::RecountKeptData() {
+  threads_.files().Post([this] { storage_.kept_data()->Recount(); });
+  threads_.peer_loop().RunAfter(kRecountInterval, [this] { RecountKeptData(); });
+}
+
+void Maintenance::TellAlarms() {
+  std::set<std::string> raised;
+  for (const etcdserverpb::AlarmMember& alarm : replica_.View()->Alarms()) {
+    raised.insert(fmt::format("alarm {} of member {:x}",
+                              etcdserverpb::AlarmType_Name(alarm.alarm()), alarm.memberid()));
+  }
+  for (const std::string& alarm : raised) {
+    if (!told_alarms_.contains(alarm)) spdlog::error("{} is raised", alarm);
+  }
+  for (const std::string& alarm : told_alarms_) {
+    if (!raised.contains(alarm)) spdlog::info("{} is cleared", alarm);
+  }
+  told_alarms_ = std::move(raised);
+}
+
+absl::Status Maintenance::Defragment() {
+  api_meters_.defragments_begun.AddFromAny();
+  const absl::Duration began = clock_.Now();
+  absl::Status status = storage_.store()->ReclaimSpace(lifecycle_.stopping());
+  api_meters_.defragment_seconds.ObserveFromAny(absl::ToDoubleSeconds(clock_.Now() - began));
+  api_meters_.defragments_ended.AddFromAny();
+  replica_.apply_loop().RenewStats();  // who clears the alarm next must not raise it again
+  return status;
+}
+
+// RocksDB rewrites files as more is written, and on a short disk nothing is.
+void Maintenance::MakeRoomIfShort() {
+  if (storage_.disk_space()->level() == DiskSpace::Level::kEnough ||
+      makes_room_soon_.exchange(true))
+    return;
+  threads_.scans().Post([this] {
+    makes_room_soon_ = false;
+    const std::uint64_t attempt = ++room_attempts_;
+    if (const absl::Status status = Defragment(); !status.ok()) {
+      spdlog::warn("making room on the disk: {}; trying again", std::string(status.message()));
+      threads_.peer_loop().RunAfter(kMakeRoomAgainAfter, [this, attempt] {
+        if (attempt == room_attempts_) MakeRoomIfShort();  // a later one has its own time
+      });
+    }
+  });
+}
+
+// A leader that can take no more writes lets another one lead, who perhaps can.
+void Maintenance::OnDiskLevel(DiskSpace::Level level) {
+  if (level == DiskSpace::Level::kEnough || !replica_.facts().is_leader) return;
+  const std::int64_t now = absl::ToInt64Nanoseconds(clock_.Now());
+  std::int64_t last = handed_over_at_ns_;
+  if (now - last < absl::ToInt64Nanoseconds(kHandOverAgainAfter)) return;
+  if (!handed_over_at_ns_.compare_exchange_strong(last, now)) return;
+  leadership_.LetAnotherLead("short of disk space");
+}
+
+// A copy is made of what this member has, leader or not: a backup must be possible without a
+// quorum.
+void Maintenance::MakeBackup(BackupDone done) {
+  const std::string dir = fmt::format("{}/backup-{}", storage_.data_dir().store(), ++backups_);
+  auto shared = std::make_shared<BackupDone>(std::move(done));
+  const absl::Duration began = clock_.Now();
+  replica_.apply_loop().MakeSnapshot(
+      dir, [this, dir, shared, began](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
+        threads_.files().Post([this, dir, shared, began, copy = std::move(copy)] {
+          api_meters_.backup_seconds.ObserveFromAny(absl::ToDoubleSeconds(clock_.Now() - began));
+          if (!copy.ok()) {
+            storage_.file_system()->RemoveTree(dir).IgnoreError();
+            return (*shared)(copy.status());
+          }
+          stelepb::BackupHeader header;
+          header.set_cluster_id(replica_.identity().cluster_id);
+          header.set_member_id(replica_.identity().self.value);
+          header.set_applied_index(copy->last.index.value);
+          header.set_applied_term(copy->last.term.value);
+          header.set_revision(copy->revision);
+          header.set_stele_version(STELE_VERSION);
+          (*shared)(storage::BackupSource::Open(storage_.file_system(), dir, std::move(header)));
+        });
+      });
+}
+
+}  // namespace stele::server
