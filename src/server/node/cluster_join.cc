@@ -1,0 +1,251 @@
+#include "src/server/node/cluster_join.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/raft/check.h"
+#include "src/server/recovery/fetch_members.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/rpc/errors.h"
+#include "src/storage/state_machine/apply_rules.h"
+
+namespace stele::server {
+namespace {
+
+// How long a member that starts waits for answers beyond those of a majority.
+constexpr absl::Duration kAdmissionPatience = absl::Milliseconds(500);
+// The same of a founder: those who are late may be those who have the data.
+constexpr absl::Duration kFoundingPatience = absl::Seconds(3);
+constexpr absl::Duration kFirstReportAfter = absl::Seconds(2);
+// Members of this member's own history get this long to answer before a conflict ends its start.
+constexpr absl::Duration kConflictPatience = absl::Seconds(1);
+constexpr absl::Duration kReportInterval = absl::Seconds(30);
+// How long a member that was told of its removal waits for somebody who knows the others.
+constexpr absl::Duration kRemovedPatience = absl::Seconds(2);
+constexpr int kFirstCampaigns = 20;
+constexpr absl::Duration kListTimeout = absl::Seconds(2);
+constexpr std::chrono::milliseconds kPollInterval{20};
+
+}  // namespace
+
+ClusterJoin::ClusterJoin(const Surroundings& around)
+    : options_(around.common->options),
+      clock_(around.common->clock),
+      dialer_(*around.dialer),
+      lifecycle_(*around.lifecycle),
+      boot_(*around.boot),
+      bootstrapper_(*around.bootstrapper),
+      replica_(*around.replica),
+      peers_(*around.peers),
+      conflicts_(*around.conflicts),
+      leadership_(*around.leadership),
+      identity_(replica_.identity()) {}
+
+Admission ClusterJoin::MakeAdmission(absl::Duration patience) const {
+  const Replica::AtStart& at_start = replica_.at_start();
+  Admission::Config config{at_start.conf_index, {}};
+  std::ranges::set_union(at_start.conf.voters, at_start.conf.voters_outgoing,
+                         std::back_inserter(config.voters));
+  return Admission(
+      {identity_.self, boot_.record().epoch(), at_start.last, replica_.View()->history_id(),
+       boot_.record().newly_restored(), peers_.KnowsOnlyItself()},
+      std::move(config), clock_.Now(), patience);
+}
+
+AdmissionSurroundings ClusterJoin::WayToOthers() const {
+  stelepb::AdmissionQuestion question;
+  question.set_cluster_id(identity_.cluster_id);
+  question.set_member_id(identity_.self.value);
+  question.set_epoch(boot_.record().epoch());
+  question.set_start_id(RandomId());
+  question.set_history_id(replica_.View()->history_id());
+  AdmissionSurroundings around;
+  around.others = [this] { return peers_.transport().Peers(); };
+  around.ask = [this, question](raft::NodeId peer, auto done) {
+    peers_.transport().AskAdmission(peer, question, [this, peer, done](auto answer) {
+      if (answer.ok()) {
+        const HistoryConflict sender{.peer = peer, .has_leader = answer->knows_leader};
+        answer->diverged = !peers_.history_guard().Check(answer->history, sender).ok();
+      }
+      done(std::move(answer));
+    });
+  };
+  return around;
+}
+
+absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
+  const std::optional<BootstrapPlan> founding = PlanOfNewFounder();
+  Admission admission = MakeAdmission(
+      founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
+  absl::Status is_first;
+  bool is_outvoted = false;
+  const absl::Duration judge_from = clock_.Now() + kConflictPatience;
+  absl::Duration report_at = clock_.Now() + kFirstReportAfter;
+  absl::Duration look_at = report_at;
+  absl::Duration removed_until = absl::InfiniteDuration();
+  const auto stop_waiting = [&] {
+    const absl::Duration now = clock_.Now();
+    is_outvoted = now >= judge_from && conflicts_.JudgeConflicts() == ConflictAction::kExit;
+    if (is_outvoted) return true;
+    if (now >= report_at) {
+      report_at = now + kReportInterval;
+      spdlog::info("waiting for other members: {} of {} voters are there, this one included",
+                   admission.voters_satisfied(), admission.config().voters.size());
+      if (!founding) TellOtherClusters();
+    }
+    if (founding && now >= look_at) {
+      is_first = bootstrapper_.CheckIsFirstStart(*founding);
+      look_at = clock_.Now() + kFirstReportAfter;
+      if (!is_first.ok()) return true;
+    }
+    // Who says so may be nobody whom this member could ask.
+    if (lifecycle_.removed()) removed_until = std::min(removed_until, now + kRemovedPatience);
+    return now >= removed_until || give_up();
+  };
+  switch (SeekAdmission(&admission, clock_, WayToOthers(), stop_waiting)) {
+    case Admission::Verdict::kAdmitted:
+      if (admission.IsBestPlaced()) leadership_.CampaignSoon(kFirstCampaigns);
+      return boot_.NoteAdmission();
+    case Admission::Verdict::kWait:
+      if (is_outvoted) return conflicts_.ConflictError();
+      if (!is_first.ok()) return is_first;
+      if (lifecycle_.removed()) return FindFormerSelf(admission.config().members);
+      return absl::CancelledError("asked to stop");
+    case Admission::Verdict::kRemoved:
+      return FindFormerSelf(admission.config().members);
+    case Admission::Verdict::kForeign:
+      return OtherLifeError();
+    case Admission::Verdict::kDamaged:
+      // Who can help may be known to nobody but those who answered.
+      if (HasMember(admission.config().members, identity_.self)) {
+        boot_.set_members(admission.config().members);
+      }
+      return absl::DataLossError(
+          fmt::format("data directory {}: {}", options_.data_dir, admission.cause()));
+  }
+  STELE_CHECK(false);
+}
+
+// The plan of a founder that has not yet heard of anybody: the others may all have been away when
+// it made sure that it was one.
+std::optional<BootstrapPlan> ClusterJoin::PlanOfNewFounder() const {
+  if (options_.initial_cluster_state == "existing" || replica_.facts().last_index != 0) {
+    return std::nullopt;
+  }
+  BootstrapPlan plan = PlanBootstrap(options_);
+  const bool is_of_flags =
+      plan.identity.cluster_id == identity_.cluster_id && plan.identity.self == identity_.self;
+  return is_of_flags ? std::optional(std::move(plan)) : std::nullopt;
+}
+
+// Waiting does not help when the others went on without this member, or began anew.
+void ClusterJoin::TellOtherClusters() {
+  for (const std::string& url : UrlsOfOthers(boot_.members(), identity_.self)) {
+    const auto list = ListOfOtherCluster(url, dialer_, identity_.cluster_id);
+    if (!list) continue;
+    spdlog::warn(
+        "the member at {} belongs to another cluster, {:x}, at revision {}, and this member is at "
+        "revision {}. To join that cluster, `stele member list` must show this member there. {}",
+        url, list->cluster_id(),
+        list->has_history() ? fmt::to_string(list->history().revision()) : "unknown",
+        replica_.View()->current_revision(), conflicts_.Advice());
+  }
+}
+
+// The others say that this member was removed. If it never met them, that is the founder with
+// its URLs; since then another member may have had them, whose data is what is missing here.
+absl::Status ClusterJoin::FindFormerSelf(std::vector<stelepb::MemberRecord> members) {
+  lifecycle_.set_removed(true);
+  const bool has_met_them = replica_.facts().last_index != 0 && !peers_.KnowsOnlyItself();
+  if (has_met_them && !boot_.record().newly_restored()) return MemberRemovedError();
+  if (members.empty()) {
+    const std::vector<std::string> urls = UrlsOfOthers(boot_.members(), identity_.self);
+    const absl::StatusOr<stelepb::MemberList> list = FetchMembers(urls, dialer_, kListTimeout);
+    if (list.ok()) members = {list->members().begin(), list->members().end()};
+  }
+  const absl::Status lost = bootstrapper_.FindLostSelf(members);
+  return lost.ok() ? MemberRemovedError() : lost;
+}
+
+absl::Status ClusterJoin::OtherLifeError() const {
+  return absl::FailedPreconditionError(fmt::format(
+      "data directory {}: other members were restored from the same backup at another time: remove "
+      "the data of those that are not wanted, or restore all with another --initial-cluster-token",
+      options_.data_dir));
+}
+
+// The member table has this start: the announcement may have come with a snapshot, whose entries
+// nobody hears of one by one.
+bool ClusterJoin::IsAnnounced() const {
+  for (const stelepb::MemberRecord& member : replica_.View()->Members()) {
+    if (member.id() == identity_.self.value) return member.boot_epoch() == boot_.record().epoch();
+  }
+  return false;
+}
+
+absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up) {
+  std::string last_cause;
+  absl::Duration hint_at = clock_.Now() + absl::Seconds(30);
+  while (true) {
+    stelepb::Command command;
+    stelepb::MemberAttributes* attributes = command.mutable_member_attributes();
+    attributes->set_member_id(identity_.self.value);
+    attributes->set_name(options_.name);
+    attributes->set_boot_epoch(boot_.record().epoch());
+    attributes->set_apply_rule(static_cast<std::uint32_t>(storage::kNewestApplyRule));
+    const Reader::View view = replica_.View();
+    if (storage::CommonApplyRule(*view, identity_.self.value) >=
+        storage::ApplyRule::kAnswersBounded) {
+      attributes->set_history_id(view->history_id() != 0 ? view->history_id() : RandomId());
+    }
+    for (const std::string& url : options_.advertise_client_urls) attributes->add_client_urls(url);
+    auto outcome = std::make_shared<std::promise<absl::Status>>();
+    std::future<absl::Status> attempt = outcome->get_future();
+    replica_.proposals().Propose(&command, [outcome](const storage::CommandResult& result) {
+      outcome->set_value(result.status);
+    });
+    while (attempt.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready) {
+      if (IsAnnounced()) return absl::OkStatus();
+      if (give_up()) return absl::CancelledError("asked to stop");
+    }
+    absl::Status status = attempt.get();
+    if (status.ok()) return status;
+    std::string cause(status.message());
+    if (cause != last_cause) spdlog::warn("waiting for a leader: {}", cause);
+    if (clock_.Now() >= hint_at) {
+      hint_at = absl::InfiniteDuration();
+      spdlog::warn(
+          "there is still no leader, for which a majority of the members is needed. If the others "
+          "are lost for good, start this one with --force-new-cluster");
+    }
+    last_cause = std::move(cause);
+    // Some refusals come at once, and would come as often as one asks.
+    for (int poll = 0; poll < 10; ++poll) {
+      if (give_up()) return absl::CancelledError("asked to stop");
+      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    }
+  }
+}
+
+absl::Status ClusterJoin::AwaitVote(const std::function<bool()>& give_up) const {
+  while (true) {
+    bool waits = false;
+    for (const stelepb::MemberRecord& member : replica_.View()->Members()) {
+      waits |=
+          member.id() == identity_.self.value && member.is_learner() && member.voter_when_ready();
+    }
+    if (!waits) return absl::OkStatus();
+    if (give_up()) return absl::CancelledError("asked to stop");
+    std::this_thread::sleep_for(kPollInterval);
+  }
+}
+
+}  // namespace stele::server

@@ -1,0 +1,71 @@
+// Before it promises anything, the node asks the others what they know of it: whether its data is
+// the latest it had, and whether it is who it thinks it is (docs/repair.md). Then it announces
+// itself.
+//
+// Of the thread that starts the node. `give_up` is asked again and again while waiting.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/server/node/common.h"
+#include "src/server/node/conflict_watch.h"
+#include "src/server/node/leadership.h"
+#include "src/server/node/peers.h"
+#include "src/server/node/replica.h"
+#include "src/server/peer/admission.h"
+#include "src/server/recovery/bootstrapper.h"
+
+namespace stele::server {
+
+class ClusterJoin {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Common* common;
+    const PeerDialer* dialer;
+    Lifecycle* lifecycle;
+    BootState* boot;
+    Bootstrapper* bootstrapper;
+    Replica* replica;
+    Peers* peers;
+    ConflictWatch* conflicts;
+    Leadership* leadership;
+  };
+
+  explicit ClusterJoin(const Surroundings& around);
+
+  // Before this member promises anything in this life. kDataLoss: it must be repaired.
+  absl::Status SeekAdmissionOfOthers(const std::function<bool()>& give_up);
+  // Tells the cluster this member's name and client URLs: the proof that there is a leader and that
+  // this member can reach it.
+  absl::Status PublishAttributes(const std::function<bool()>& give_up);
+  // A member that was added as a voter serves clients once it is one, so that they never meet it as
+  // a learner.
+  absl::Status AwaitVote(const std::function<bool()>& give_up) const;
+
+ private:
+  Admission MakeAdmission(absl::Duration patience) const;
+  AdmissionSurroundings WayToOthers() const;
+  std::optional<BootstrapPlan> PlanOfNewFounder() const;
+  void TellOtherClusters();
+  absl::Status FindFormerSelf(std::vector<stelepb::MemberRecord> members);
+  absl::Status OtherLifeError() const;
+  bool IsAnnounced() const;
+
+  const Options& options_;
+  const Clock& clock_;
+  const PeerDialer& dialer_;
+  Lifecycle& lifecycle_;
+  BootState& boot_;
+  Bootstrapper& bootstrapper_;
+  Replica& replica_;
+  Peers& peers_;
+  ConflictWatch& conflicts_;
+  Leadership& leadership_;
+  const PeerIdentity identity_;
+};
+
+}  // namespace stele::server
