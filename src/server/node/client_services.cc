@@ -1,0 +1,107 @@
+#include "src/server/node/client_services.h"
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "src/server/api/client_methods.h"
+#include "src/server/api/large_answers.h"
+#include "src/server/audit/audited_call.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/rpc/errors.h"
+
+namespace stele::server {
+
+ClientServices::ClientServices(const Surroundings& around) {
+  MakeWatchService(around);
+  http_ = std::make_unique<HttpEndpoints>(around.replica, &around.replica->reads(), around.metrics);
+  internal_watches_ = std::make_unique<HubWatchSource>(&around.replica->watch_hub());
+  MakeMethods(around);
+  if (around.common->options.enable_grpc_gateway) MakeGateway(around);
+}
+
+void ClientServices::MakeWatchService(const Surroundings& around) {
+  WatchRequests::Note note;
+  if (AuditLog* const audit_log = around.security->audit_log(); audit_log != nullptr) {
+    note = [audit_log](const Call& call, const etcdserverpb::WatchCreateRequest& request,
+                       const absl::Status& outcome) {
+      NoteRequest(call, "/etcdserverpb.Watch/Watch", request, outcome, request.start_revision(),
+                  [audit_log](std::string line) { audit_log->Note(std::move(line)); });
+    };
+  }
+  watch_service_ = std::make_unique<WatchService>(
+      &around.replica->watch_hub(),
+      [replica = around.replica] {
+        return replica->is_learner() ? NotSupportedForLearnerError() : absl::OkStatus();
+      },
+      around.security->gate_keeper(), std::move(note));
+}
+
+ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
+  const Common* const common = around.common;
+  Threads* const threads = around.threads;
+  Maintenance* const maintenance = around.maintenance;
+  ClientPorts ports;
+  ports.facts = around.replica;
+  ports.proposer = &around.replica->proposals();
+  ports.reader = &around.replica->reads();
+  ports.compaction = &around.replica->apply_loop();
+  ports.lease_clock = &around.replica->lease_keeper();
+  ports.members = around.members;
+  ports.watches = internal_watches_.get();
+  ports.guard = around.security->gate_keeper();
+  ports.random = RandomBits;
+  ports.in_background = [threads](auto task) { threads->scans().Post(std::move(task)); };
+  ports.in_turn = [threads](auto task) { threads->pages().Post(std::move(task)); };
+  ports.defragment = [maintenance] { return maintenance->Defragment(); };
+  ports.meters = maintenance->api_meters();
+  if (AuditLog* const audit_log = around.security->audit_log(); audit_log != nullptr) {
+    ports.audit = [audit_log](std::string line) { audit_log->Note(std::move(line)); };
+  }
+  ports.make_backup = [maintenance](BackupDone done) { maintenance->MakeBackup(std::move(done)); };
+  ports.with_files = [threads](auto task) { threads->files().Post(std::move(task)); };
+  ports.after = [threads](absl::Duration delay, auto task) {
+    threads->peer_loop().RunAfter(delay, std::move(task));
+  };
+  ports.now = [common] { return common->clock.Now(); };
+  ports.hits = common->limit_hits;
+  ports.large_answers = std::make_shared<LargeAnswers>(LargeAnswers::Surroundings{
+      common->answer_memory, ports.in_turn, ports.after, ports.now, common->limit_hits});
+  return ports;
+}
+
+void ClientServices::MakeMethods(const Surroundings& around) {
+  const Options& options = around.common->options;
+  // Leases shorter than one and a half election timeouts could not outlive an election.
+  const std::int64_t ttl_min = (3 * options.election_timeout_ms / 2 + 999) / 1000;
+  AddClientMethods(
+      MakePorts(around),
+      {.kv = {static_cast<int>(options.max_txn_ops),
+              {options.max_delete_keys, around.common->memory_budget.large_response_bytes}},
+       .lease = {ttl_min, around.leadership->leader_bound_streams(), options.max_leases,
+                 [keeper = &around.replica->lease_keeper()] { return keeper->lease_count(); }},
+       .range_stream = {options.max_request_bytes},
+       .snapshot = {options.backup_bandwidth, static_cast<int>(options.max_snapshots)},
+       .auth = {.bcrypt_cost = static_cast<int>(options.bcrypt_cost),
+                .in_hash_pool = [hashes = &around.threads->hashes()](
+                                    auto task) { return hashes->Post(std::move(task)); },
+                .signer = around.security->token_signer(),
+                .failures = std::make_shared<FailedLogins>(options.failed_login_rate)},
+       .quota_bytes = QuotaBytes(options)},
+      watch_service_->WatchMethod(), &client_methods_);
+}
+
+void ClientServices::MakeGateway(const Surroundings& around) {
+  const Options* const options = &around.common->options;
+  JsonGateway::Options gateway;
+  gateway.max_message_bytes = MaxReceiveMessageBytes(*options);
+  gateway.refuses_certificate_names = [options, gate_keeper = around.security->gate_keeper()] {
+    return options->client_cert_auth && !gate_keeper->open();
+  };
+  gateway.in_background = [json = &around.threads->json()](auto task) {
+    json->Post(std::move(task));
+  };
+  gateway_ = std::make_shared<JsonGateway>(std::move(gateway), &client_methods_);
+}
+
+}  // namespace stele::server

@@ -1,0 +1,55 @@
+// What clients can call: the table of gRPC methods, the JSON gateway and the HTTP endpoints.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "src/server/api/method_rows.h"
+#include "src/server/gateway/json_gateway.h"
+#include "src/server/monitoring/http_endpoints.h"
+#include "src/server/node/common.h"
+#include "src/server/node/leadership.h"
+#include "src/server/node/maintenance.h"
+#include "src/server/node/replica.h"
+#include "src/server/node/security.h"
+#include "src/server/node/threads.h"
+#include "src/server/watch/internal_watch.h"
+#include "src/server/watch/watch_service.h"
+
+namespace stele::server {
+
+class ClientServices {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Common* common;
+    Threads* threads;
+    Replica* replica;
+    Security* security;
+    MemberChanger* members;
+    Leadership* leadership;
+    Maintenance* maintenance;
+    std::function<MetricValues()> metrics;
+  };
+
+  explicit ClientServices(const Surroundings& around);
+
+  const MethodRows* methods() const { return &client_methods_; }
+  HttpEndpoints* http() const { return http_.get(); }
+  // None with --enable-grpc-gateway=false.
+  const std::shared_ptr<JsonGateway>& gateway() const { return gateway_; }
+
+ private:
+  void MakeWatchService(const Surroundings& around);
+  ClientPorts MakePorts(const Surroundings& around) const;
+  void MakeMethods(const Surroundings& around);
+  void MakeGateway(const Surroundings& around);
+
+  std::unique_ptr<WatchService> watch_service_;
+  std::unique_ptr<HubWatchSource> internal_watches_;
+  std::unique_ptr<HttpEndpoints> http_;
+  MethodRows client_methods_;
+  std::shared_ptr<JsonGateway> gateway_;
+};
+
+}  // namespace stele::server
