@@ -84,6 +84,7 @@ stele_library(stele_node
     node/maintenance.cc
     node/cluster_join.cc
     node/client_services.cc
+    node/listeners.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

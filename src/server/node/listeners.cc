@@ -1,0 +1,187 @@
+#include "src/server/node/listeners.h"
+
+#include <limits>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/raft/check.h"
+#include "src/server/front/listener.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/server/runtime/open_files.h"
+#include "src/server/runtime/slow_requests.h"
+
+namespace stele::server {
+namespace {
+
+// What a port says that speaks gRPC only.
+class NoRoutes final : public HttpRoutes {
+ public:
+  void Handle(const HttpRequest& /*request*/, HttpRespond respond) override {
+    HttpResponse response;
+    response.status = 404;
+    response.body = "404 page not found\n";
+    respond(std::move(response));
+  }
+};
+
+// For ports that speak HTTP only.
+const MethodTable& NoMethods() {
+  static const MethodRows none;
+  return none;
+}
+
+// Where to listen, with TLS where the URLs say so.
+void ListenOn(const std::vector<std::string>& urls, std::shared_ptr<TlsLayer> tls,
+              FrontOptions* front) {
+  for (const std::string& text : urls) {
+    absl::StatusOr<Url> url = ParseUrl(text);
+    STELE_CHECK(url.ok());
+    (url->tls ? front->tls_listen_addresses : front->listen_addresses).push_back(url->HostPort());
+  }
+  front->tls = std::move(tls);
+}
+
+FrontOptions ClientFrontOptions(const Options& options, const std::vector<std::string>& urls,
+                                std::shared_ptr<TlsLayer> tls) {
+  FrontOptions front;
+  ListenOn(urls, std::move(tls), &front);
+  front.max_receive_message_bytes = MaxReceiveMessageBytes(options);
+  front.max_concurrent_streams = static_cast<std::uint32_t>(options.max_concurrent_streams);
+  front.max_open_calls = options.max_open_calls;
+  front.max_silent_calls = options.max_silent_calls;
+  front.max_running_calls = options.max_running_calls;
+  front.keepalive_min_client_interval = options.grpc_keepalive_min_time;
+  front.max_header_list_bytes = options.max_header_bytes;
+  front.handshake_timeout = options.handshake_timeout;
+  front.header_timeout = options.header_timeout;
+  front.receive_stall_timeout = options.stall_timeout;
+  front.write_stall_timeout = options.stall_timeout;
+  front.stream_reset_per_second = options.stream_reset_rate;
+  front.stream_reset_burst = 5 * options.stream_reset_rate;
+  front.control_frame_per_second = options.control_frame_rate;
+  front.control_frame_burst = 10 * options.control_frame_rate;
+  front.client_memory_bytes = options.client_memory_bytes;
+  const auto or_never = [](absl::Duration duration) {
+    return duration == absl::ZeroDuration() ? absl::InfiniteDuration() : duration;
+  };
+  front.keepalive_interval = or_never(options.grpc_keepalive_interval);
+  front.keepalive_timeout = or_never(options.grpc_keepalive_timeout);
+  front.slow_call_after = SlowAfter(options);
+  front.on_slow_call = [](const SlowCall& call) {
+    WarnOfSlow({{absl::StrCat(call.path, " of ", call.peer, ", which ended with ",
+                              absl::StatusCodeToString(call.code), ","),
+                 call.took,
+                 {}}});
+  };
+  return front;
+}
+
+}  // namespace
+
+absl::Status CheckAddresses(const Options& options) {
+  const std::pair<const char*, const std::vector<std::string>*> flags[] = {
+      {"--listen-peer-urls: ", &options.listen_peer_urls},
+      {"--listen-metrics-urls: ", &options.listen_metrics_urls},
+      {"--listen-client-http-urls: ", &options.listen_client_http_urls},
+      {"--listen-client-urls: ", &options.listen_client_urls}};
+  EventLoop loop("addresses");
+  for (const auto& [flag, urls] : flags) {
+    for (const std::string& text : *urls) {
+      const absl::StatusOr<Url> url = ParseUrl(text);
+      STELE_CHECK(url.ok());
+      const auto listener = Listener::Bind(
+          &loop, url->HostPort(), [] { return false; }, [](int /*fd*/, const std::string&) {});
+      if (!listener.ok()) return Prefix(flag, listener.status());
+    }
+  }
+  return absl::OkStatus();
+}
+
+void Listeners::ServeHttp(FrontOptions* front) const {
+  front->service = services_.gateway();
+  front->access = {.cors_origins = options_.cors, .hosts = options_.host_whitelist};
+  // No origin given: the sample configuration of etcd says so and means all.
+  if (front->access.cors_origins.empty()) front->access.cors_origins = {"*"};
+}
+
+absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
+  const ConnectionShares shares = ShareConnections(options_.max_connections, OpenFileLimit());
+  FrontOptions peer;
+  peer.max_connections = shares.others;
+  ListenOn(options_.listen_peer_urls, security_.peer_tls(), &peer);
+  peer.max_running_calls = std::numeric_limits<std::size_t>::max();  // members wait for each other
+  peer.max_receive_message_bytes = MaxPeerMessageBytes(options_);
+  // Other members send what clients were allowed to, and nobody else gets in here.
+  peer.max_partial_request_bytes = std::numeric_limits<std::size_t>::max();
+  peer.client_memory_bytes = std::numeric_limits<std::size_t>::max();
+  peer.receive_stall_timeout = absl::InfiniteDuration();
+  // A member that hangs keeps its connections open, and what it began here with them.
+  peer.keepalive_interval = absl::Seconds(10);
+  peer.keepalive_timeout = absl::Seconds(5);
+  peer_front_ = std::make_unique<Front>(std::move(peer));
+  FrontOptions client =
+      ClientFrontOptions(options_, options_.listen_client_urls, security_.client_tls());
+  if (options_.listen_client_http_urls.empty()) ServeHttp(&client);
+  client.max_connections = shares.clients;
+  client.answers = common_.answer_memory;
+  client.hits = common_.limit_hits;
+  client_front_ = std::make_unique<Front>(std::move(client));
+  absl::Status status =
+      Prefix("--listen-peer-urls: ", peer_front_->Bind(peer_methods, services_.http()));
+  const auto bind_more = [&](const char* flag, const std::vector<std::string>& urls,
+                             std::unique_ptr<Front>* front) {
+    if (urls.empty() || !status.ok()) return;
+    FrontOptions more = ClientFrontOptions(options_, urls, security_.client_tls());
+    more.max_connections = shares.others;
+    more.hits = common_.limit_hits;
+    if (front == &http_front_) {
+      ServeHttp(&more);
+      more.answers = common_.answer_memory;
+    }
+    *front = std::make_unique<Front>(std::move(more));
+    status = Prefix(flag, (*front)->Bind(&NoMethods(), services_.http()));
+  };
+  bind_more("--listen-metrics-urls: ", options_.listen_metrics_urls, &metrics_front_);
+  bind_more("--listen-client-http-urls: ", options_.listen_client_http_urls, &http_front_);
+  if (!status.ok()) return status;
+  static NoRoutes no_routes;
+  HttpRoutes* routes =
+      http_front_ == nullptr ? services_.http() : static_cast<HttpRoutes*>(&no_routes);
+  status = Prefix("--listen-client-urls: ", client_front_->Bind(services_.methods(), routes));
+  // Only now: who cannot start says in one line why.
+  if (status.ok() && shares.clients < options_.max_connections) {
+    spdlog::info("--stele-max-connections: {}, because {} files may be open", shares.clients,
+                 OpenFileLimit());
+  }
+  return status;
+}
+
+absl::Status Listeners::ServePeers() {
+  absl::Status status = Prefix("--listen-peer-urls: ", peer_front_->Serve());
+  if (!status.ok() || metrics_front_ == nullptr) return status;
+  return Prefix("--listen-metrics-urls: ", metrics_front_->Serve());
+}
+
+absl::Status Listeners::ServeClients() {
+  if (http_front_ != nullptr) {
+    absl::Status status = Prefix("--listen-client-http-urls: ", http_front_->Serve());
+    if (!status.ok()) return status;
+  }
+  return Prefix("--listen-client-urls: ", client_front_->Serve());
+}
+
+void Listeners::CloseClientPorts(absl::Duration patience) {
+  client_front_->GracefulStop(patience);
+  if (http_front_ != nullptr) http_front_->GracefulStop(patience);
+}
+
+void Listeners::CloseOtherPorts() {
+  if (metrics_front_ != nullptr) metrics_front_->Stop();
+  peer_front_->Stop();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,47 @@
+// The ports of the node, and when they open.
+#pragma once
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/server/front/front.h"
+#include "src/server/node/client_services.h"
+#include "src/server/node/common.h"
+#include "src/server/node/security.h"
+
+namespace stele::server {
+
+// Before a first start founds a member whose id comes from an address that may be a mistake.
+absl::Status CheckAddresses(const Options& options);
+
+class Listeners {
+ public:
+  // All outlive this object.
+  Listeners(const Common* common, const Security* security, const ClientServices* services)
+      : common_(*common), options_(common->options), security_(*security), services_(*services) {}
+
+  absl::Status BindFronts(const MethodRows* peer_methods);
+  // Peers are needed to find a leader, and whoever watches this member may see it seek one.
+  absl::Status ServePeers();
+  absl::Status ServeClients();
+
+  // These need BindFronts, whatever it returned.
+  void CloseClientPorts(absl::Duration patience);
+  void CloseOtherPorts();
+  Front& client_front() const { return *client_front_; }
+
+ private:
+  void ServeHttp(FrontOptions* front) const;
+
+  const Common& common_;
+  const Options& options_;
+  const Security& security_;
+  const ClientServices& services_;
+  std::unique_ptr<Front> peer_front_;
+  std::unique_ptr<Front> metrics_front_;  // none without --listen-metrics-urls
+  std::unique_ptr<Front> http_front_;     // none without --listen-client-http-urls
+  std::unique_ptr<Front> client_front_;
+};
+
+}  // namespace stele::server
