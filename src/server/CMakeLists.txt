@@ -65,8 +65,8 @@ stele_library(stele_options_parser
 # The member: sockets, threads, RocksDB and the rooms, wired together.
 stele_library(stele_node
   SOURCES
-    recovery/kept_data.cc node.cc node_admission.cc node_boot.cc node_clients.cc node_disk.cc node_force.cc node_fronts.cc
-    node_members.cc node_metrics.cc recovery/node_parts.cc node_repair.cc node_snapshots.cc node_tls.cc recovery/replace_self.cc maintenance/state_watch.cc
+    recovery/kept_data.cc
+    recovery/node_parts.cc recovery/replace_self.cc maintenance/state_watch.cc
     recovery/fetch_members.cc membership/membership.cc
     peer/admission_desk.cc peer/call_once.cc peer/peer_dialer.cc peer/peer_link.cc peer/peer_service.cc peer/peer_transport.cc
     peer/snapshot_receiver.cc peer/snapshot_sender.cc
@@ -85,6 +85,7 @@ stele_library(stele_node
     node/cluster_join.cc
     node/client_services.cc
     node/listeners.cc
+    node/node.cc
   LIBS stele_server stele_front stele_gateway stele_watch stele_restore stele_engine_rocks stele_options_parser)
 
 add_executable(steled main.cc)

@@ -21,7 +21,7 @@
 #include "spdlog/spdlog.h"
 #include "src/member/listed_urls.h"
 #include "src/server/flags/command_line.h"
-#include "src/server/node.h"
+#include "src/server/node/node.h"
 #include "src/server/runtime/logging.h"
 #include "src/server/runtime/open_files.h"
 #include "src/server/runtime/service_notify.h"
@@ -207,9 +207,9 @@ int main(int argc, char** argv) {
   options.initial_advertise_peer_urls = stele::server::AsListed(
       options.initial_members, options.name, options.initial_advertise_peer_urls);
   stele::server::Node node(&options);
-  node.set_on_removed([] { kill(getpid(), SIGTERM); });
+  node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
   static Replacement replacement(argv);
-  node.set_start_over([] { replacement.Ask(); });
+  node.lifecycle().set_start_over([] { replacement.Ask(); });
   const stele::server::BootTimeClock clock;
   stele::server::StartReport start_report(&clock, stele::server::NotifyServiceManager);
   const auto stop_start = [&start_report] {
@@ -217,18 +217,18 @@ int main(int argc, char** argv) {
     return StopAsked();
   };
   if (absl::Status status = node.Start(stop_start); !status.ok()) {
-    if (node.starts_over()) replacement.Ask();
+    if (node.lifecycle().starts_over()) replacement.Ask();
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
-    return node.removed() ? EndRemoved(node) : FailToStart(Describe(options, status));
+    return node.lifecycle().removed() ? EndRemoved(node) : FailToStart(Describe(options, status));
   }
   const auto stop_joining = [&start_report, &node] {
-    const bool led = node.has_leader();
+    const bool led = node.replica().has_leader();
     start_report.Turn(led ? "catching up with the leader" : "waiting for a leader", led);
     return StopAsked();
   };
   absl::Status status = node.ServeClients(stop_joining);
   if (!status.ok() && !absl::IsCancelled(status)) {
-    if (node.starts_over()) replacement.Ask();
+    if (node.lifecycle().starts_over()) replacement.Ask();
     node.Stop();
     return FailToStart(Describe(options, status));
   }
@@ -239,17 +239,17 @@ int main(int argc, char** argv) {
   }
   stele::server::ServiceReport report(
       stele::server::WatchdogTimeout(),
-      {.ask_rooms = [&node](auto answered) { node.AskRooms(std::move(answered)); },
-       .status = [&node] { return node.StatusLine(); },
+      {.ask_rooms = [&node](auto answered) { node.replica().AskRooms(std::move(answered)); },
+       .status = [&node] { return node.replica().StatusLine(); },
        .notify = stele::server::NotifyServiceManager});
   const int signal_number = AwaitStopSignal(signals, &report);
   replacement.set_stop_signal(signal_number);
-  if (!node.removed()) spdlog::info("received signal {}, shutting down", signal_number);
+  if (!node.lifecycle().removed()) spdlog::info("received signal {}, shutting down", signal_number);
   stele::server::NotifyServiceManager("STOPPING=1");
   EndAtTheLatest(kStopPatience, signal_number);
   node.Stop();
   spdlog::info("stopped");
-  if (node.removed()) return EndRemoved(node);
+  if (node.lifecycle().removed()) return EndRemoved(node);
   stele::server::StopLogging();
   DieOf(signal_number);
 }
