@@ -57,8 +57,9 @@ endif()
 add_subdirectory(proto)
 add_subdirectory(src)
 stele_parsed_messages(
-  stele_store stele_backup_state stele_restore stele_requests stele_watch stele_gateway stele_server
-  stele_options_parser stele_node)
+  stele_store stele_backup_state stele_member stele_rpc stele_gateway stele_auth stele_audit stele_api
+  stele_replication stele_watch stele_lease stele_membership stele_maintenance stele_peer
+  stele_monitoring stele_flags stele_recovery stele_node)
 if(STELE_PROGRAMS_ONLY)
   return()
 endif()

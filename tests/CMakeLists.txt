@@ -14,3 +14,7 @@ add_subdirectory(tools)
 if(NOT STELE_SANITIZE AND NOT STELE_WITHOUT_GRPC)
   add_subdirectory(package)
 endif()
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME stele_layout_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/layout_test.py)
+set_tests_properties(stele_layout_test PROPERTIES TIMEOUT 60)

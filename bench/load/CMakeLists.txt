@@ -6,7 +6,7 @@ stele_library(stele_load
     options.cc pacer.cc preparation.cc put_workload.cc range_workload.cc report.cc run.cc
     span_workload.cc txn_workload.cc watch_message.cc worker.cc workload_table.cc
   LIBS
-    stele_proto stele_room_thread absl::status absl::statusor absl::synchronization
+    stele_proto stele_base absl::status absl::statusor absl::synchronization
     absl::time CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json PkgConfig::NGHTTP2 Threads::Threads)
 
 add_executable(stele-bench main.cc)

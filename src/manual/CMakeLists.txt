@@ -19,7 +19,7 @@ function(stele_manual_file name)
 endfunction()
 
 add_executable(steled_manual steled_manual.cc)
-target_link_libraries(steled_manual PRIVATE stele_manual_page stele_options_parser)
+target_link_libraries(steled_manual PRIVATE stele_manual_page stele_flags)
 stele_manual_file(steled.8 COMPONENT server DESTINATION man/man8 COMMAND steled_manual page)
 stele_manual_file(stele.yaml COMPONENT server DESTINATION doc/stele-server/examples
                   COMMAND steled_manual config)

@@ -7,7 +7,7 @@ endif()
 
 if(NOT STELE_FUZZ)
   list(TRANSFORM targets APPEND _fuzz.cc OUTPUT_VARIABLE sources)
-  set(libraries stele_options_parser stele_gateway stele_engine_mem stele_sim_file_system)
+  set(libraries stele_flags stele_peer stele_gateway stele_engine_mem stele_sim_file_system)
   if(NOT STELE_WITHOUT_GRPC)
     list(APPEND libraries stele_cli)
   endif()
@@ -34,8 +34,8 @@ target_precompile_headers(stele_decoders PRIVATE
   <functional> <map> <memory> <string> <vector> <absl/status/statusor.h> <absl/strings/str_cat.h>
   <absl/time/time.h> <proto/command.pb.h> <proto/peer.pb.h>)
 
-foreach(part gateway front options_parser cli client server requests restore member_store member_files log etcd_data backup
-             store engine_mem sim_file_system crc32c file_system raft tls meters room_thread listed_urls socket_address proto)
+foreach(part gateway flags peer maintenance lease replication api audit auth front rpc metrics runtime member base
+             cli client log etcd_data backup store engine_mem sim_file_system crc32c file_system raft tls proto)
   list(APPEND ready ${release}/lib/libstele_${part}.a)
 endforeach()
 target_link_libraries(stele_decoders PUBLIC

@@ -12,17 +12,17 @@ stele_test(stele_server_test
     reflection_test.cc service_report_test.cc slow_requests_test.cc state_tally_test.cc thread_runner_test.cc
     memory_budget_test.cc
     validate_test.cc
-  LIBS stele_server stele_engine_mem)
+  LIBS stele_monitoring stele_recovery stele_engine_mem)
 # What the command line, the environment and the file say.
 stele_test(stele_flags_test
   SOURCES
     flags/command_line_test.cc flags/config_file_test.cc flags/environment_test.cc
     flags/flag_table_test.cc flags/values_test.cc log_file_test.cc
-  LIBS stele_options_parser)
+  LIBS stele_flags)
 # The disk fills up, goes bad; snapshots arrive on it and crashes interrupt that.
 stele_test(stele_server_disk_test
   SOURCES apply_loop_test.cc data_dir_test.cc disk_space_test.cc renewal_test.cc scrub_test.cc snapshot_install_test.cc
-  LIBS stele_server stele_engine_mem stele_sim_file_system)
-stele_test(stele_scheduling_test SOURCES scheduling_test.cc LIBS stele_room_thread stele_engine_rocks)
+  LIBS stele_peer stele_engine_mem stele_sim_file_system)
+stele_test(stele_scheduling_test SOURCES scheduling_test.cc LIBS stele_base stele_engine_rocks)
 add_subdirectory(auth)
 add_subdirectory(watch)

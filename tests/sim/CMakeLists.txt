@@ -36,7 +36,7 @@ stele_library(stele_sim_world
     swarm_text.cc
     toy_store.cc
     world.cc
-  LIBS stele_sim_file_system stele_server absl::any_invocable absl::strings absl::str_format
+  LIBS stele_sim_file_system stele_lease absl::any_invocable absl::strings absl::str_format
        Threads::Threads)
 add_executable(stele_sim stele_sim.cc)
 target_link_libraries(stele_sim PRIVATE stele_sim_world CLI11::CLI11)

@@ -1,6 +1,3 @@
-# Apart, for whoever resolves names and serves nobody.
-stele_library(stele_socket_address SOURCES ../../base/socket_address.cc LIBS absl::status absl::statusor absl::strings)
-
 # The network front: listener, HTTP/1.1, HTTP/2, gRPC framing.
 stele_library(stele_front
   SOURCES
@@ -33,9 +30,8 @@ stele_library(stele_front
     socket_stream.cc
     stream_output.cc
   LIBS
-    stele_meters
-    stele_room_thread
-    stele_socket_address
+    stele_base
+    stele_metrics
     absl::any_invocable absl::btree absl::cleanup absl::function_ref absl::inlined_vector
     absl::status absl::statusor absl::strings absl::time
     PkgConfig::DEFLATE PkgConfig::NGHTTP2 Threads::Threads)

@@ -12,6 +12,7 @@
 #include "src/server/api/method_rows.h"
 #include "src/server/metrics/front_meters.h"
 #include "src/server/metrics/limit_hits.h"
+#include "src/server/metrics/peer_values.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watcher_table.h"
@@ -41,27 +42,6 @@ struct HealthMeters {
   Counter succeeded;
   Counter failed;
   std::array<Check, kHealthChecks.size()> checks;  // of kHealthChecks
-};
-
-// Snapshots in one direction between this and another member.
-struct TransferValues {
-  std::uint64_t under_way = 0;
-  std::uint64_t succeeded = 0;
-  std::uint64_t failed = 0;
-  HistogramReading seconds;
-};
-
-// One link to another member.
-struct PeerValues {
-  std::uint64_t member_id = 0;
-  bool connected = false;
-  std::uint64_t disconnects = 0;
-  std::uint64_t sent_bytes = 0;
-  std::uint64_t sent_failures = 0;
-  std::uint64_t received_bytes = 0;
-  HistogramReading round_trip_seconds;
-  TransferValues snapshots_sent;
-  TransferValues snapshots_received;
 };
 
 // What a scrape tells. The pointers are to what outlives it.

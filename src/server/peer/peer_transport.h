@@ -19,7 +19,7 @@
 #include "src/member/identity.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/lease/lease_keeper.h"
-#include "src/server/monitoring/metrics_text.h"
+#include "src/server/metrics/peer_values.h"
 #include "src/server/peer/admission.h"
 #include "src/server/peer/peer_link.h"
 #include "src/server/replication/transport.h"

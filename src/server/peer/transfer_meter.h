@@ -6,7 +6,7 @@
 
 #include "absl/time/time.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/monitoring/metrics_text.h"
+#include "src/server/metrics/peer_values.h"
 #include "src/server/runtime/clock.h"
 
 namespace stele::server {

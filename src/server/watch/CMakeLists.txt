@@ -14,7 +14,7 @@ stele_library(stele_watch
     watch_service.cc
     watcher_table.cc
   LIBS
-    stele_requests
+    stele_rpc
     stele_proto
     stele_store
     absl::btree

@@ -1,0 +1,7 @@
+# The command line, the environment and the configuration file.
+stele_library(stele_flags
+  SOURCES command_line.cc command_words.cc config_file.cc environment.cc feature_gates.cc
+          flag_table.cc flag_value.cc go_value.cc help_text.cc memory_budget.cc nearest.cc
+          options.cc rows_clients.cc rows_member.cc rows_observe.cc rows_security.cc rows_storage.cc
+          tls_options.cc
+  LIBS stele_api stele_maintenance stele_tls yaml-cpp)

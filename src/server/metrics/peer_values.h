@@ -1,0 +1,31 @@
+// What is reported of the links to other members.
+#pragma once
+
+#include <cstdint>
+
+#include "src/server/metrics/meter.h"
+
+namespace stele::server {
+
+// Snapshots in one direction between this and another member.
+struct TransferValues {
+  std::uint64_t under_way = 0;
+  std::uint64_t succeeded = 0;
+  std::uint64_t failed = 0;
+  HistogramReading seconds;
+};
+
+// One link to another member.
+struct PeerValues {
+  std::uint64_t member_id = 0;
+  bool connected = false;
+  std::uint64_t disconnects = 0;
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t sent_failures = 0;
+  std::uint64_t received_bytes = 0;
+  HistogramReading round_trip_seconds;
+  TransferValues snapshots_sent;
+  TransferValues snapshots_received;
+};
+
+}  // namespace stele::server
