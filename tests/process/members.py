@@ -1,4 +1,4 @@
-"""Members that a test starts, stops and damages one by one. They are reached through the gateway."""
+"""Members that a test starts, stops and damages one by one, and reaches through the gateway."""
 
 import http.client
 import os

@@ -94,8 +94,8 @@ class RepairTest(MembersTest):
         start_all([member])
         self.assertIn("installed snapshot", member.log())
         self.assertEqual(member.set_aside(), [])
-        for damage in (damage_wal, lambda each: flip_byte(each.data_dir / "member/store/CURRENT", 0),
-                       lambda each: each.wipe()):
+        for damage in (damage_wal, lambda each: each.wipe(),
+                       lambda each: flip_byte(each.data_dir / "member/store/CURRENT", 0)):
             other.fill("key", 10)
             member.count("key")
             member.end()
