@@ -1,0 +1,37 @@
+# shellcheck shell=bash
+# ./dev bench and ./dev fuzz. Sourced by ./dev.
+
+bench() {
+  bootstrap_with_references
+  case ${1:-} in
+    side-by-side | scale)
+      local script=bench/${1//-/_}
+      shift
+      build steled stele-bench
+      exec "$script" "$@"
+      ;;
+    instructions)
+      shift
+      build hot_paths
+      exec bench/count_instructions "$@"
+      ;;
+  esac
+  build
+  local program found=
+  for program in build/"$preset"/bin/*_bench; do
+    [[ -x $program ]] || continue
+    found=yes
+    say "$(basename "$program")"
+    "$program" "$@"
+  done
+  [[ -n $found ]] || echo "There are no benchmarks yet."
+}
+
+# fuzz [TARGET...] [--seconds N]; `--build` alone only builds. tests/fuzz/run has the other options.
+fuzz() {
+  bootstrap
+  # Clang compiles what decodes; the rest is the release build's.
+  build stele_gateway stele_flags stele_peer stele_cli stele_engine_mem stele_sim_file_system
+  preset=fuzz build
+  [[ ${1:-} == --build ]] || exec tests/fuzz/run "$@"
+}

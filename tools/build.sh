@@ -1,0 +1,59 @@
+# shellcheck shell=bash
+# Installs what is missing, configures and builds. Sourced by ./dev.
+
+export CCACHE_SLOPPINESS=pch_defines,time_macros
+# A second clone finds what the first one compiled.
+export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
+preset=release
+programs_only=OFF
+
+check_distribution() {
+  [[ -r /etc/os-release ]] || fail "no /etc/os-release here: Stele is built on Debian 12 (bookworm)"
+  local id codename
+  # shellcheck source=/dev/null
+  id=$(. /etc/os-release && echo "${ID:-}")
+  # shellcheck source=/dev/null
+  codename=$(. /etc/os-release && echo "${VERSION_CODENAME:-}")
+  [[ $id == debian && $codename == bookworm ]] ||
+    fail "this is '$id $codename'; Stele is built on Debian 12 (bookworm). On another system, install" \
+      "the packages in packages.txt (for tests, in packages*.txt) by hand and set STELE_SKIP_BOOTSTRAP=1"
+}
+
+# install_listed FILE...: installs what is missing of the packages in these lists.
+install_listed() {
+  [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
+  check_distribution
+  local packages
+  mapfile -t packages < <(listed_packages "$@")
+  tools/install_packages "${packages[@]}"
+}
+
+bootstrap() { install_listed packages.txt packages-test.txt; }
+
+bootstrap_with_references() {
+  bootstrap
+  [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_references
+  export PATH=$PWD/build/reference/bin:$PATH
+}
+
+configure() {
+  # CMake configures again by itself when its files change. A tree that has the tests keeps them.
+  if [[ -f build/$preset/build.ninja ]]; then
+    [[ $programs_only == OFF ]] || return 0
+    grep -qs '^STELE_PROGRAMS_ONLY:BOOL=ON' "build/$preset/CMakeCache.txt" || return 0
+    # If the next step fails, the tree must not count as configured.
+    rm "build/$preset/build.ninja"
+  fi
+  step "Configuring build/$preset" cmake --preset "$preset" "-DSTELE_PROGRAMS_ONLY=$programs_only"
+}
+
+# build TARGET...: builds and shows progress; silent when there is nothing to do.
+build() {
+  local start=$SECONDS targets=()
+  configure
+  if [[ $# -gt 0 ]]; then targets=(--target "$@"); fi
+  say "Building ${*:-everything} in build/$preset"
+  cmake --build --preset "$preset" -j "$(tools/job_count)" "${targets[@]}" ||
+    fail "the build failed; the first error above is the one to look at"
+  say "Built in $((SECONDS - start)) s"
+}

@@ -1,0 +1,78 @@
+# shellcheck shell=bash
+# ./dev format and ./dev lint. Sourced by ./dev.
+
+# CI lints the files that were added after this commit.
+readonly LINT_BASE=5146d83
+
+own_sources() { find src examples tests bench -name '*.cc' -o -name '*.h' | sort; }
+
+format() {
+  bootstrap
+  case ${1:-} in
+    --check) own_sources | xargs clang-format --dry-run --Werror && echo "Formatted as it should be." ;;
+    '') own_sources | xargs clang-format -i ;;
+    *) fail "format: unknown option '$1'; see ./dev help" ;;
+  esac
+}
+
+# What only `lint` needs: headers to build a plugin of clang-tidy's that spares it the system's.
+lint_plugin() {
+  local plugin=build/lint/own_code.so source=cmake/lint/own_code.cc include=/usr/lib/llvm-14/include
+  [[ -d $include/clang-tidy ]] || tools/install_packages libclang-14-dev
+  [[ $plugin -nt $source ]] && return
+  mkdir -p build/lint
+  step "Building $plugin" c++ -std=c++17 -O1 -shared -fPIC -fno-rtti -isystem "$include" "$source" -o "$plugin"
+}
+
+# tidy [FILE...]: clang-tidy on these source files, or on all.
+tidy() {
+  configure
+  lint_plugin
+  # Generated headers must be there before anybody can read code that includes them.
+  build stele_proto stele_grpc_stubs
+  local database=build/$preset/lint
+  mkdir -p "$database"
+  python3 -B tools/tidy_rules.py "build/$preset/compile_commands.json" "$database" "$@"
+  say "clang-tidy"
+  local start=$SECONDS
+  ninja -f "$database/build.ninja" -j "$(tools/job_count)" -k 0 || fail "clang-tidy has found something"
+  say "Nothing found, $((SECONDS - start)) s"
+}
+
+# The files added after LINT_BASE, committed or not. One that git sees as moved is left out.
+new_files() {
+  git diff -M -l0 --diff-filter=A --name-only "$LINT_BASE"
+  git ls-files --others --exclude-standard
+}
+
+lint_new() {
+  if ! git cat-file -e "$LINT_BASE^{commit}" 2>/dev/null; then
+    say "Nothing is linted: without the git history it is unknown which files are new"
+    return
+  fi
+  local file cxx=() sources=() python=() typed=() scripts=()
+  while IFS= read -r file; do
+    case $file in
+      */corpus/*) ;;
+      *.h) cxx+=("$file") ;;
+      *.cc) cxx+=("$file") sources+=("$file") ;;
+      *.py)
+        python+=("$file")
+        [[ $file == tests/* ]] || typed+=("$file")
+        ;;
+      *.sh) scripts+=("$file") ;;
+      *) if head -n 1 "$file" | grep -aqE '^#!.*\b(ba)?sh$'; then scripts+=("$file"); fi ;;
+    esac
+  done < <(new_files)
+  ((${#cxx[@]} == 0)) || step clang-format clang-format --dry-run --Werror "${cxx[@]}"
+  ((${#python[@]} == 0)) || step flake8 flake8 --max-line-length=100 "${python[@]}"
+  ((${#typed[@]} == 0)) || step mypy mypy --strict --cache-dir=build/mypy "${typed[@]}"
+  # SC2154: the scripts that ./dev sources share variables.
+  ((${#scripts[@]} == 0)) || step shellcheck shellcheck -x --exclude=SC2154 "${scripts[@]}"
+  ((${#sources[@]} == 0)) || tidy "${sources[@]}"
+}
+
+lint() {
+  bootstrap
+  if [[ ${1:-} == --new ]]; then lint_new; else tidy "$@"; fi
+}
