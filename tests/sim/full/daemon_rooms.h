@@ -1,5 +1,5 @@
 // The full tier's application: the daemon's own rooms behind the Raft loop (ApplyLoop, store over
-// the memory engine, WatchHub, LeaseKeeper, the handlers of the API), wired as src/server/node.cc
+// the memory engine, WatchHub, LeaseKeeper, the handlers of the API), wired as node/replica.cc
 // wires them, on one simulated machine.
 #pragma once
 
