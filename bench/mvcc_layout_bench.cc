@@ -1,5 +1,5 @@
 // Compares candidate layouts of the MVCC store on RocksDB, set up as the daemon sets it up, with
-// the same workload. docs/store.md has the figures that decided.
+// the same workload. docs/internals/store.md has the figures that decided.
 //
 //   a  key+revision -> metadata and value; revision -> key
 //   b  key+revision -> metadata;           revision -> the whole change

@@ -1,7 +1,7 @@
 // The data directory: made with the right modes, locked, and checked to be ours.
 //
 //   <dir>/LOCK           held while the daemon runs
-//   <dir>/member/wal/    the write-ahead log (docs/wal_format.md)
+//   <dir>/member/wal/    the write-ahead log (docs/internals/wal_format.md)
 //   <dir>/member/reserve space for the day the disk is full (disk_space.h)
 //   <dir>/member/store/  the store in force and its successor (current_store.h)
 //   <dir>/member/boot    what the member remembers of itself (boot_record.h)

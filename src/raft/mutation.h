@@ -1,6 +1,6 @@
 // Planted bugs. Each breaks one rule of the consensus core, the log or the reads, at one line, so
-// that the simulator can prove that it would notice (docs/simulation.md lists who finds which).
-// Only tests and the simulator set anything but kNone.
+// that the simulator can prove that it would notice (docs/testing/simulation.md lists who finds
+// which). Only tests and the simulator set anything but kNone.
 //
 // That a leader counts its own entries before they are durable is not among them: with one Ready in
 // flight nothing leaves the leader before they are, so nobody could notice.

@@ -1,5 +1,5 @@
-// Planted bugs of the replicated state. Each breaks one rule of docs/store.md or
-// docs/watch_and_lease.md, so that the simulator can prove it would notice. Only tests plant any.
+// Planted bugs of the replicated state. Each breaks one rule of docs/internals/store.md or
+// docs/internals/watch_and_lease.md, so the simulator can prove it notices. Only tests plant any.
 #pragma once
 
 #include <cstdint>

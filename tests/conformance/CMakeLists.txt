@@ -5,7 +5,7 @@ if(STELE_WITHOUT_GRPC)
   return()
 endif()
 
-# The conformance suite (docs/conformance.md).
+# The conformance suite (docs/testing/conformance.md).
 stele_library(stele_conformance_parts
   SOURCES
     answer_check.cc

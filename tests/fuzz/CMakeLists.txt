@@ -1,4 +1,4 @@
-# Every decoder of outside bytes, under libFuzzer and replayed; docs/fuzzing.md.
+# Every decoder of outside bytes, under libFuzzer and replayed; docs/testing/fuzzing.md.
 set(targets apply backup config connection etcd flags gateway grpc grpc_client http1 http2 json member_files
     peer request snapshot token wal)
 if(NOT STELE_WITHOUT_GRPC)

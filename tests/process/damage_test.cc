@@ -22,7 +22,7 @@ namespace fs = std::filesystem;
 
 constexpr absl::Duration kPatience = absl::Seconds(30);
 
-// Bit 20 of the payload length of a record in the middle of what is used (docs/wal_format.md,
+// Bit 20 of the payload length of a record amid what is used (docs/internals/wal_format.md,
 // section 2: the length is at offset 4 of a header of 56 bytes, after a preamble of 16).
 void FlipLengthBit(const fs::path& segment) {
   std::fstream file(segment, std::ios::binary | std::ios::in | std::ios::out);

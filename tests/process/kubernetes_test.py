@@ -4,7 +4,7 @@ Deployments are rolled out, scaled and deleted while members are killed, and the
 the time. A watch through one API server must end with what a list through the other one shows.
 usage: kubernetes_test.py --server STELED
 
-Ends with 77 where Kubernetes's programs are not on the PATH; docs/testing_processes.md tells how to get them.
+Ends with 77 without Kubernetes's programs on the PATH; see docs/testing/testing_processes.md.
 """
 
 import json

@@ -59,7 +59,7 @@ endfunction()
 
 add_subdirectory(full)
 
-# The time limits are for machines that do other things besides; docs/simulation.md has the figures.
+# The time limits are for machines that do other things besides; see docs/testing/simulation.md.
 stele_sim_run(stele_sim.three_cluster_days stele_sim --ci --threads=2 --shrink-budget=20 TIMEOUT 900)
 stele_sim_run(stele_sim.sweep stele_sim --sweep --stride=47 --threads=2 TIMEOUT 300)
 stele_sim_run(stele_sim_full.six_hours stele_sim_full --ci --threads=2 TIMEOUT 900)

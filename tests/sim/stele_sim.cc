@@ -154,7 +154,7 @@ int RunRange(const Flags& flags, const SeedRange& range) {
   return totals.failed == 0 ? 0 : 1;
 }
 
-// The figures that docs/testing.md promises. `days` below three is for trying it out.
+// The figures that docs/testing/simulation.md promises. `days` below three is for trying it out.
 int RunCi(const Flags& flags) {
   SeedRange range = RangeOf(flags, PlantedBug::kNone);
   range.count = 0;

@@ -1,5 +1,5 @@
 // The network front: listens, speaks HTTP/2 with gRPC and HTTP/1.1 on one port, and hands complete
-// requests to the method table. docs/front.md shows its threads, buffers and limits.
+// requests to the method table. docs/internals/front.md shows its threads, buffers and limits.
 //
 // Threads: Start, GracefulStop and Stop belong to the owner's thread. Handlers run on the front's
 // loops and must not block; they may answer from any thread.

@@ -1,4 +1,4 @@
-// Every limit of the network front. The defaults are the daemon's; docs/front.md says why.
+// Every limit of the network front. The defaults are the daemon's (docs/internals/front.md).
 #pragma once
 
 #include <cstddef>

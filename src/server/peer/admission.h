@@ -1,6 +1,6 @@
 // May a member that starts take part? It asks the others what they remember of it, because its own
 // disk may have been replaced by an older copy or by nothing, which cannot be seen from inside.
-// Pure: answers and time come in, a verdict comes out. docs/repair.md has the argument.
+// Pure: answers and time come in, a verdict comes out. See docs/internals/repair_safety.md.
 #pragma once
 
 #include <cstddef>

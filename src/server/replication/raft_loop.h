@@ -214,7 +214,7 @@ class RaftLoop final : public Pump {
   bool LookAtClock();
   void ProcessReady();
   void Persist(const raft::Ready& ready);
-  // Proves the last batch of the log once nothing else is to be done (docs/wal_format.md).
+  // Proves the last batch of the log when there is no other work (docs/internals/wal_format.md).
   void SealIfIdle();
   void PublishFacts(const raft::Ready& ready);
 

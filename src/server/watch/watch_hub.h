@@ -1,8 +1,8 @@
 // Feeds every watcher of this node its events: in order, once, whole revisions, none left out.
 //
-// Two states, one cursor (docs/watch_and_lease.md): a synced watcher gets events as they are
-// published; one that cannot keep up, or starts in the past, is unsynced and reads the history from
-// its cursor in bounded slices until it has caught up. The cursor moves only when events were
+// Two states, one cursor (docs/internals/watch_and_lease.md): a synced watcher gets events as they
+// are published; one that cannot keep up, or starts in the past, is unsynced and reads the history
+// from its cursor in bounded slices until it has caught up. The cursor moves only when events were
 // handed to Call::Write.
 //
 // Threads: Publish and Reset belong to the thread that applies, the rest of the inputs may come

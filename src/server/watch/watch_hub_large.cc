@@ -1,5 +1,5 @@
 // The part of WatchHub that delivers revisions which are too large to hold in memory as events
-// (docs/watch_and_lease.md, "Large revisions").
+// (docs/internals/watch_and_lease.md, "Large revisions").
 #include <algorithm>
 #include <utility>
 

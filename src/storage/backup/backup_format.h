@@ -10,7 +10,7 @@
 //   zeros                           up to a multiple of 512
 //   SHA-256 of all that (32)        as etcd's snapshots end, so that its tools check it
 //
-// docs/backup.md is the specification.
+// docs/internals/backup_format.md is the specification.
 #pragma once
 
 #include <cstddef>

@@ -288,7 +288,7 @@ class RocksEngine : public Engine {
   // Without a log of its own, RocksDB's "persisted tier" is the table files of the current version
   // and no memtable, and a version becomes current only once the manifest that names its files is
   // synced. All families enter a version together (atomic_flush), so the newest flushed record of
-  // kMeta speaks for the other families too. docs/store.md has the argument in full.
+  // kMeta speaks for the other families too. docs/internals/store.md has the argument in full.
   absl::StatusOr<std::optional<std::string>> DurableMeta(std::string_view key) override {
     rocksdb::ReadOptions options;
     options.read_tier = rocksdb::kPersistedTier;

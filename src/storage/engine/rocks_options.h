@@ -1,5 +1,5 @@
 // How RocksDB is set up: a narrow, old and well-trodden part of it, because Debian's 7.8 gets no
-// updates. docs/store.md says why each choice was made.
+// updates. docs/internals/store.md says why each choice was made.
 #pragma once
 
 #include <cstddef>
@@ -35,7 +35,7 @@ struct RocksEngineOptions {
   // A flush or compaction in the background failed, so no write will succeed any more; only a
   // compaction that found the disk full is tried again. kResourceExhausted: a flush found it full;
   // the owner must end the process before it returns, because RocksDB would go on by itself
-  // (docs/store.md). On a thread of RocksDB; must not call the engine.
+  // (docs/internals/store.md). On a thread of RocksDB; must not call the engine.
   std::function<void(const absl::Status&)> background_failed = {};
   // What ReclaimSpace leaves free on the disk beside what flushes need: little, as it makes room.
   std::uint64_t room_beside_reclaiming = std::uint64_t{8} << 20;

@@ -126,7 +126,7 @@ void SpaceReclaimer::AwaitRoom() {
 
 // Moves all that there is now down to the last level, where tombstones and what is overwritten
 // end. DB::CompactRange would do so, too, but up to RocksDB 7.9 it first flushes the families
-// that it finds written to: in the middle of a batch only some (docs/store.md).
+// that it finds written to: in the middle of a batch only some (docs/internals/store.md).
 rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
                                         const std::atomic<bool>& given_up) {
   constexpr int kGoneMax = 100;

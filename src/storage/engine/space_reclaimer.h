@@ -1,5 +1,5 @@
 // Gives the space of removed and overwritten records back to the disk, in pieces that fit where
-// what remains would not fit a second time (docs/store.md).
+// what remains would not fit a second time (docs/internals/store.md).
 #pragma once
 
 #include <atomic>

@@ -7,7 +7,7 @@
 //
 // A draft with many deletions spills: it is written to the engine in parts, together with the
 // earlier changes of the pass, and the snapshot is replaced by one that contains them. The pass
-// must end with that command (docs/store.md, "Large deletes").
+// must end with that command (docs/internals/store.md, "Large deletes").
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What the engine's values hold (docs/store.md has the byte tables).
+// What the engine's values hold (docs/internals/store.md has the byte tables).
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // How apply may change from one release to the next although members are upgraded one after the
 // other, and although a log is applied again after an upgrade: the entry itself says by which rules
 // it was meant (Command.apply_rule), and its proposer takes no newer ones than every member has
-// announced to know (docs/store.md, "New rules").
+// announced to know (docs/internals/store.md, "New rules").
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // The framing of the log, format version 1: every constant and the layout of a record's header.
-// docs/wal_format.md is the specification.
+// docs/internals/wal_format.md is the specification.
 //
 // A segment file is a preamble and then batches of records. A batch is what one Sync made durable;
 // its last record says so. Each record's header names its own place (segment, offset, batch) and
