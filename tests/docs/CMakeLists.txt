@@ -1,0 +1,12 @@
+# The manual: its links, and the commands of the README and the quick start.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_test(NAME stele_docs_links_test
+         COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
+set_tests_properties(stele_docs_links_test PROPERTIES TIMEOUT 60)
+
+if(NOT STELE_WITHOUT_GRPC)
+  add_test(NAME stele_docs_tour_test
+           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tour_test.py
+                   --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
+  set_tests_properties(stele_docs_tour_test PROPERTIES TIMEOUT 120 LABELS process)
+endif()

@@ -1,0 +1,139 @@
+"""The commands of the README and the quick start work as printed.
+
+usage: tour_test.py --server STELED [TEST...]
+
+Each indented line of a page runs in bash, in a directory that looks like a built source tree. Only
+ports and <placeholders> are replaced. The test starts members in place of `./dev up`, and
+tools/unpack_references, which would download, only links the etcdctl that is in the PATH.
+"""
+
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "process"))
+
+from etcdctl_cluster import PATIENCE_S, die_with_parent  # noqa: E402
+from members import MembersTest  # noqa: E402
+
+PRINTED_ADDRESSES = ["127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"]
+UNPACK_REFERENCES = """#!/bin/sh
+mkdir -p build/reference/bin && ln -s "$(command -v etcdctl)" build/reference/bin/etcdctl
+"""
+
+
+class TourTest(MembersTest):
+    def setUp(self):
+        super().setUp()
+        (self.root / "build" / "release").mkdir(parents=True)
+        (self.root / "build" / "release" / "bin").symlink_to(pathlib.Path(self.server).parent)
+        (self.root / "tools").mkdir()
+        (self.root / "tools" / "unpack_references").write_text(UNPACK_REFERENCES)
+        (self.root / "tools" / "unpack_references").chmod(0o755)
+        self.environment = {name: value for name, value in os.environ.items()
+                            if not name.startswith(("STELE_", "ETCDCTL_"))}
+        # An alias that ends in a space makes bash expand the next word as an alias, too.
+        self.preamble = ["shopt -s expand_aliases", "alias exec='exec '"]
+        self.members = []
+        self.outputs = {}  # the path of each command's output, by the command without its comment
+
+    def output(self, command):
+        return self.outputs[command].read_text()
+
+    def find(self, pattern):
+        """The first group of `pattern` in what the commands have printed so far."""
+        return re.search(pattern, "".join(map(self.output, self.outputs)))[1]
+
+    def fill_in(self, line):
+        placeholders = {
+            "<the CreateRevision that was printed>": lambda: self.find(r'"CreateRevision" : (\d+)'),
+            "<id>": lambda: self.find(r"lease (\w+) granted"),
+            "<process id of the leader, from the first terminal>":
+                lambda: str(next(each for each in self.members if each.leads()).process.pid),
+        }
+        addresses = dict(zip(PRINTED_ADDRESSES, (each.address for each in self.members)))
+        line = re.sub(r"127\.0\.0\.1:\d+", lambda match: addresses[match[0]], line)
+        return re.sub(r"<.*?>", lambda match: placeholders[match[0]](), line)
+
+    def dev(self, command):
+        sizes = {"./dev up": 1, "./dev up --members 3": 3}
+        if command != "./dev test":
+            self.members = self.bootstrap(sizes[command])
+            # In place of the default port of `stele`.
+            self.environment["STELE_ENDPOINTS"] = self.members[0].address
+
+    def start(self, command):
+        # With exec, signals reach the program itself. `kill` is a builtin of the shell.
+        line = ("" if command.startswith("kill ") else "exec ") + self.fill_in(command)
+        self.outputs[command] = self.root / f"output-{len(self.outputs)}"
+        with open(self.outputs[command], "wb") as output:
+            process = subprocess.Popen(
+                ["bash", "-c", "\n".join([*self.preamble, line])], cwd=self.root,
+                env=self.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                preexec_fn=die_with_parent)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_for_output(self, command, text):
+        self.members[0].wait_until(f"`{command}` printed {text!r}",
+                                   lambda: text in self.output(command))
+
+    def watchers(self):
+        return sum(each.metric("etcd_debugging_mvcc_watcher_total") for each in self.members)
+
+    def run_command(self, command, comment):
+        process = self.start(command)
+        if "third terminal" in comment:
+            self.members[0].wait_until("had a watcher", self.watchers)
+        elif "until Ctrl-C" in comment:
+            self.wait_for_output(command, "\n")
+            self.assertIsNone(process.poll(), f"{command}\n{self.output(command)}")
+            process.send_signal(signal.SIGINT)
+            process.wait(PATIENCE_S)
+        else:
+            self.assertEqual(process.wait(PATIENCE_S), 1 if "one that is gone" in comment else 0,
+                             f"{command}\n{self.output(command)}")
+
+    def follow(self, page):
+        for line in re.findall(r"^    (\S.*)", (ROOT / page).read_text(encoding="utf-8"), re.M):
+            command, _, comment = (part.strip() for part in line.partition(" # "))
+            if command.startswith("./dev "):
+                self.dev(command)
+            elif command.startswith(("alias ", "export ")):
+                self.preamble.append(self.fill_in(command))
+            else:
+                self.run_command(command, comment)
+
+    def test_readme(self):
+        self.follow("README.md")
+        self.assertEqual(self.output("stele get greeting"), "greeting\nhello\n")
+        self.assertIn("PUT\n", self.output("stele watch greeting --rev=1"))
+
+    def test_quick_start(self):
+        self.follow("docs/quickstart.md")
+        expected = {
+            "stele get greeting": "greeting\ngood morning\n",
+            "stele get greeting --rev=<the CreateRevision that was printed>": "greeting\nhello\n",
+            "stele lease timetolive <id> --keys": "worker-1",
+            "stele lease keep-alive <id>": "keepalived",
+            "stele elect scheduler host-1": "scheduler/",
+            "build/reference/bin/etcdctl --endpoints=$STELE_ENDPOINTS get greeting": "still here",
+        }
+        for command, text in expected.items():
+            self.assertIn(text, self.output(command))
+        self.assertEqual(self.output("stele endpoint health").count("is healthy"), 2)
+        watch = "stele watch --prefix ''"
+        self.wait_for_output(watch, "DELETE\nworker-1\n")
+        self.assertEqual(re.findall(r"(\w+)\ngreeting\n(.*)", self.output(watch)),
+                         [("PUT", "good evening"), ("DELETE", ""), ("PUT", "still here")])
+
+
+if __name__ == "__main__":
+    MembersTest.server = os.path.abspath(sys.argv[2])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
