@@ -30,7 +30,7 @@ all of them.
 constexpr std::string_view kPageHead = R"(# Flags of steled
 
 Every flag of etcd 3.4 to 3.7, and Stele's own. `tests/server/flags` holds this page to the flag table
-(`src/server/flags/flag_table.h`); [operations.md](operations.md) says how flags, environment and file
+(`src/server/flags/flag_table.h`); [configuration.md](configuration.md) says how flags, environment and file
 go together. Older names work as well.
 )";
 

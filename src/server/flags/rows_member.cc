@@ -79,7 +79,7 @@ FlagGroup TimingFlags() {
           Ignored("pre-vote", FlagKind::kBool, "true",
                   "members always ask for votes before they raise the term"),
           Ignored("initial-election-tick-advance", FlagKind::kBool, "true",
-                  "a member always waits a whole election timeout at its start"),
+                  "the member with the longest log campaigns at once after a start"),
           Ignored("raft-read-timeout", FlagKind::kDuration, "5s",
                   "a silent connection between members is given up by its keepalive"),
           Ignored("raft-write-timeout", FlagKind::kDuration, "5s",
