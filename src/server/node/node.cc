@@ -30,6 +30,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   status = listeners_->BindFronts(peers_->methods());
   if (status.ok()) status = listeners_->ServePeers();
   if (!status.ok()) return status;
+  spdlog::info("caches and memtables use up to {} MiB", common_.memory_budget.cache_bytes() >> 20U);
   spdlog::info("member {:x} '{}' of cluster {:x} starts: term {}, log {} to {}, applied {}",
                member_id(), common_.options.name, replica_->cluster_id(), replica_->raft_term(),
                replica_->at_start().first_index.value, replica_->facts().last_index.load(),

@@ -134,7 +134,6 @@ absl::Status MemberStorage::OpenStore() {
   engine.table_file_bytes = LogOptions().segment_bytes / 2;
   engine.block_cache_bytes = memory_budget_.block_cache_bytes;
   engine.memtable_bytes = memory_budget_.memtable_bytes;
-  spdlog::info("caches and memtables use up to {} MiB", memory_budget_.cache_bytes() >> 20U);
   auto store = CurrentStore::Open(
       &file_system_, data_dir_.store(), SnapshotStoreName(base),
       [engine](const std::string& dir) { return storage::OpenRocksEngine(dir, engine); },
