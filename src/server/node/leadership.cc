@@ -49,8 +49,9 @@ void Leadership::LookForWayToLeader() {
                           (link == nullptr || !link->connected());
   if (!is_cut_off) {
     reached_leader_at_ = clock_.Now();
-    if (std::exchange(cut_off_, false))
+    if (std::exchange(cut_off_, false)) {
       replica_.watch_hub().SetLeaderKnown(leader != raft::kNoNode);
+    }
   } else if (clock_.Now() - reached_leader_at_ >= 3 * ElectionTimeout(options_)) {
     cut_off_ = true;
     replica_.watch_hub().SetLeaderKnown(false);

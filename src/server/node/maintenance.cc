@@ -132,8 +132,9 @@ absl::Status Maintenance::Defragment() {
 // RocksDB rewrites files as more is written, and on a short disk nothing is.
 void Maintenance::MakeRoomIfShort() {
   if (storage_.disk_space()->level() == DiskSpace::Level::kEnough ||
-      makes_room_soon_.exchange(true))
+      makes_room_soon_.exchange(true)) {
     return;
+  }
   threads_.scans().Post([this] {
     makes_room_soon_ = false;
     const std::uint64_t attempt = ++room_attempts_;

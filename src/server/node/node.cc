@@ -241,10 +241,12 @@ MetricValues Node::Metrics() const {
   values.limit_hits = common_.limit_hits.get();
   values.answer_bytes = common_.answer_memory->bytes();
   values.audit_lost = security_.audit_log() == nullptr ? 0 : security_.audit_log()->lost();
-  if (security_.client_tls() != nullptr)
+  if (security_.client_tls() != nullptr) {
     values.client_certificate_end = security_.client_tls()->CertificateEnd();
-  if (security_.peer_tls() != nullptr)
+  }
+  if (security_.peer_tls() != nullptr) {
     values.peer_certificate_end = security_.peer_tls()->CertificateEnd();
+  }
   values.peers = peers_->transport().Values();
   values.raft = &replica_->raft_loop().meters();
   values.apply = &replica_->apply_loop().meters();

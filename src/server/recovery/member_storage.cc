@@ -184,8 +184,9 @@ absl::Status MemberStorage::ReplayKnown() {
 }
 
 absl::Status MemberStorage::CheckNotRemoved() {
-  if (!absl::c_linear_search(View()->RemovedMembers(), identity_.self.value))
+  if (!absl::c_linear_search(View()->RemovedMembers(), identity_.self.value)) {
     return absl::OkStatus();
+  }
   lifecycle_.set_removed(true);
   return MemberRemovedError();
 }

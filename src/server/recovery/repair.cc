@@ -152,8 +152,9 @@ absl::Status Repair::CopyError() const {
 // Repeated as a whole after a crash: until the boot record is the successor's, the successor has
 // not promised anything.
 absl::Status Repair::BecomeSuccessor(const JoinPlan& plan) {
-  if (absl::Status moved = storage_.kept_data()->SetAsideDamaged(boot_.record()); !moved.ok())
+  if (absl::Status moved = storage_.kept_data()->SetAsideDamaged(boot_.record()); !moved.ok()) {
     return moved;
+  }
   auto log = storage::LogStore::Create(storage_.file_system(), storage_.data_dir().wal(),
                                        {plan.identity.cluster_id, plan.identity.self.value},
                                        {raft::EntryId{}, plan.conf_state}, storage_.LogOptions());
