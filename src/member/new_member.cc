@@ -1,13 +1,11 @@
 #include "src/member/new_member.h"
 
-#include <sys/random.h>
-
+#include <algorithm>
 #include <memory>
 
 #include "src/member/boot_record.h"
 #include "src/member/data_dir.h"
-#include "src/raft/check.h"
-#include "src/storage/engine/rocks_engine.h"
+#include "src/storage/engine/rocks_options.h"
 #include "src/storage/log_store.h"
 #include "src/storage/replace_file.h"
 
@@ -18,20 +16,21 @@ namespace {
 // usual.
 constexpr std::uint64_t kSegmentBytes = std::uint64_t{4} << 20U;
 
-absl::StatusOr<raft::EntryId> RewriteStore(const std::string& dir, const NewMember& member) {
-  const auto engine = storage::OpenRocksEngine(dir, {});
+absl::StatusOr<raft::EntryId> RewriteStore(Disk* disk, const std::string& dir,
+                                           const NewMember& member) {
+  const auto engine = disk->OpenStore(dir, {});
   if (!engine.ok()) return engine.status();
   return storage::Refound(engine->get(), member.plan.members, member.jump);
 }
 
-absl::StatusOr<storage::LogEnd> MakeLog(storage::FileSystem* fs, const std::string& dir,
+absl::StatusOr<storage::LogEnd> MakeLog(Disk* disk, const std::string& member_dir,
                                         const NewMember& member, raft::EntryId last) {
-  storage::LogStoreOptions options;
-  options.segment_bytes = kSegmentBytes;
-  STELE_CHECK(getrandom(&options.salt, sizeof(options.salt), 0) == sizeof(options.salt));
-  const auto log = storage::LogStore::Create(
-      fs, dir, {member.plan.identity.cluster_id, member.plan.identity.self.value},
-      {last, member.plan.conf_state}, options);
+  storage::LogStoreOptions options = disk->LogOptions(member_dir);
+  options.segment_bytes = std::min(options.segment_bytes, kSegmentBytes);
+  const auto log =
+      storage::LogStore::Create(disk->files(), member_dir + "/wal",
+                                {member.plan.identity.cluster_id, member.plan.identity.self.value},
+                                {last, member.plan.conf_state}, options);
   if (!log.ok()) return log.status();
   return (*log)->end();
 }
@@ -62,13 +61,13 @@ absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& memb
                               std::string(kFirstStoreName) + "\n");
 }
 
-absl::Status MakeNewMember(storage::FileSystem* fs, const std::string& member_dir,
-                           const NewMember& member) {
-  const absl::StatusOr<raft::EntryId> last = RewriteStore(NewStoreDir(member_dir), member);
+absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, const NewMember& member) {
+  storage::FileSystem* const fs = disk->files();
+  const absl::StatusOr<raft::EntryId> last = RewriteStore(disk, NewStoreDir(member_dir), member);
   if (!last.ok()) return last.status();
   absl::Status status = PutNewStoreInForce(fs, member_dir);
   if (!status.ok()) return status;
-  const absl::StatusOr<storage::LogEnd> log_end = MakeLog(fs, member_dir + "/wal", member, *last);
+  const absl::StatusOr<storage::LogEnd> log_end = MakeLog(disk, member_dir, member, *last);
   if (!log_end.ok()) return log_end.status();
   status = WriteBootRecord(fs, member_dir, BootRecordOf(member, *log_end));
   return status.ok() ? fs->SyncDir(member_dir) : status;

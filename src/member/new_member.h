@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "src/member/disk.h"
 #include "src/member/founding.h"
 #include "src/storage/file_system.h"
 #include "src/storage/state_machine/refound.h"
@@ -25,7 +26,6 @@ absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& memb
 // Makes the rest of `member_dir` (data_dir.h) around the store in NewStoreDir(member_dir), which is
 // changed: log, boot record, pointer. Durable when this returns, but for the directory's own name.
 // After a failure the directory is worthless.
-absl::Status MakeNewMember(storage::FileSystem* fs, const std::string& member_dir,
-                           const NewMember& member);
+absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, const NewMember& member);
 
 }  // namespace stele::server

@@ -100,9 +100,10 @@ absl::StatusOr<std::unique_ptr<storage::LogStore>> OpenCopyOfLog(storage::FileSy
 absl::StatusOr<std::unique_ptr<CurrentStore>> OpenAndReplay(storage::FileSystem* fs,
                                                             const std::string& stores,
                                                             const storage::LogStore* log) {
+  LocalDisk disk(fs);
   std::string received;
   if (log != nullptr) {
-    if (absl::Status fit = CheckStoreCanBeOpened(fs, stores, *log); !fit.ok()) return fit;
+    if (absl::Status fit = CheckStoreCanBeOpened(&disk, stores, *log); !fit.ok()) return fit;
     received = SnapshotStoreName(log->LatestSnapshot().last.index);
   }
   auto store = CurrentStore::Open(fs, stores, received, [](const std::string& dir) {

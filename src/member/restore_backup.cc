@@ -8,7 +8,7 @@
 #include "src/member/data_dir.h"
 #include "src/member/new_member.h"
 #include "src/storage/backup/backup_file.h"
-#include "src/storage/engine/rocks_engine.h"
+#include "src/storage/engine/rocks_options.h"
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/snapshot_hash.h"
@@ -77,9 +77,10 @@ absl::StatusOr<Unpacked> Unpack(storage::FileSystem* fs, const RestoreRequest& r
 }
 
 // The file is read twice.
-absl::StatusOr<Unpacked> UnpackEtcd(storage::FileSystem* fs, const RestoreRequest& request,
+absl::StatusOr<Unpacked> UnpackEtcd(Disk* disk, const RestoreRequest& request,
                                     const std::string& dir,
                                     absl::FunctionRef<void(std::uint64_t)> moved) {
+  storage::FileSystem* const fs = disk->files();
   const auto half = [moved](std::uint64_t bytes) { moved(bytes / 2); };
   absl::StatusOr<storage::EtcdSnapshotHash> hash =
       storage::HashEtcdSnapshot(fs, request.backup, half);
@@ -93,7 +94,7 @@ absl::StatusOr<Unpacked> UnpackEtcd(storage::FileSystem* fs, const RestoreReques
   }
   const auto file = storage::BoltFile::Open(fs, request.backup);
   if (!file.ok()) return file.status();
-  const auto engine = storage::OpenRocksEngine(dir, {});
+  const auto engine = disk->OpenStore(dir, {});
   if (!engine.ok()) return engine.status();
   const absl::StatusOr<std::int64_t> revision = storage::ImportEtcd(*file, engine->get(), half);
   if (!revision.ok()) return revision.status();
@@ -101,23 +102,23 @@ absl::StatusOr<Unpacked> UnpackEtcd(storage::FileSystem* fs, const RestoreReques
   return Unpacked{std::move(hash->computed), *revision};
 }
 
-absl::StatusOr<RestoredMember> Restore(storage::FileSystem* fs, DataDir* data_dir,
-                                       const RestoreRequest& request,
+absl::StatusOr<RestoredMember> Restore(Disk* disk, DataDir* data_dir, const RestoreRequest& request,
                                        absl::FunctionRef<void(std::uint64_t)> moved) {
+  storage::FileSystem* const fs = disk->files();
   const std::string dir = data_dir->restoring();
   absl::Status status = fs->CreateDir(dir);
   if (status.ok()) status = fs->CreateDir(dir + "/store");
   if (status.ok()) status = fs->CreateDir(NewStoreDir(dir));
   if (!status.ok()) return status;
   const absl::StatusOr<Unpacked> unpacked = storage::BoltFile::IsAt(fs, request.backup)
-                                                ? UnpackEtcd(fs, request, NewStoreDir(dir), moved)
+                                                ? UnpackEtcd(disk, request, NewStoreDir(dir), moved)
                                                 : Unpack(fs, request, NewStoreDir(dir), moved);
   if (!unpacked.ok()) return unpacked.status();
   NewMember member;
   member.id_salt = SaltOf(unpacked->hash, request.jump);
   member.plan = PlanFounding(request.members, request.name, request.token, member.id_salt);
   member.jump = request.jump;
-  status = MakeNewMember(fs, dir, member);
+  status = MakeNewMember(disk, dir, member);
   if (status.ok()) status = data_dir->PutRestoredInPlace();
   if (!status.ok()) return status;
   return RestoredMember{member.plan.identity, unpacked->revision};
@@ -125,12 +126,13 @@ absl::StatusOr<RestoredMember> Restore(storage::FileSystem* fs, DataDir* data_di
 
 }  // namespace
 
-absl::StatusOr<RestoredMember> RestoreBackup(storage::FileSystem* fs, const RestoreRequest& request,
+absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved) {
+  storage::FileSystem* const fs = disk->files();
   const bool was_there = fs->Exists(request.data_dir);
   absl::StatusOr<std::unique_ptr<DataDir>> data_dir = DataDir::OpenEmpty(fs, request.data_dir);
   if (!data_dir.ok()) return data_dir.status();
-  absl::StatusOr<RestoredMember> restored = Restore(fs, data_dir->get(), request, moved);
+  absl::StatusOr<RestoredMember> restored = Restore(disk, data_dir->get(), request, moved);
   if (!restored.ok()) {
     const std::string leftover = (*data_dir)->restoring();
     if (fs->Exists(leftover)) fs->RemoveTree(leftover).IgnoreError();

@@ -7,8 +7,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "src/member/disk.h"
 #include "src/member/founding.h"
-#include "src/storage/file_system.h"
 #include "src/storage/state_machine/refound.h"
 
 namespace stele::server {
@@ -32,7 +32,7 @@ struct RestoredMember {
 // cluster, and with nobody else: the ids follow from all of these. After a failure nothing is left;
 // a crash leaves what no server starts with. `moved` hears of the bytes of the backup that were
 // read.
-absl::StatusOr<RestoredMember> RestoreBackup(storage::FileSystem* fs, const RestoreRequest& request,
+absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved);
 
 }  // namespace stele::server

@@ -9,17 +9,15 @@
 #include "fmt/format.h"
 #include "src/member/boot_record.h"
 #include "src/member/current_store.h"
-#include "src/storage/engine/rocks_engine.h"
 #include "src/storage/history/history.h"
 
 namespace stele::server {
 namespace {
 
-absl::StatusOr<stelepb::History> HistoryOfStoreInForce(storage::FileSystem* fs,
-                                                       const std::string& stores) {
-  const absl::StatusOr<std::string> name = StoreInForce(fs, stores);
+absl::StatusOr<stelepb::History> HistoryOfStoreInForce(Disk* disk, const std::string& stores) {
+  const absl::StatusOr<std::string> name = StoreInForce(disk->files(), stores);
   if (!name.ok()) return name.status();
-  return ReadStoredHistory(stores + "/" + *name);
+  return ReadStoredHistory(disk, stores + "/" + *name);
 }
 
 // Whether `cluster` holds `base` and all entries of `log`, which must reach back to `base`.
@@ -49,22 +47,21 @@ bool HoldsWithLog(const stelepb::History& cluster, stelepb::History base,
 
 }  // namespace
 
-absl::StatusOr<stelepb::History> ReadStoredHistory(const std::string& dir) {
-  storage::RocksEngineOptions options;
-  options.read_only_env = rocksdb::Env::Default();
-  const auto engine = storage::OpenRocksEngine(dir, options);
+absl::StatusOr<stelepb::History> ReadStoredHistory(Disk* disk, const std::string& dir) {
+  const auto engine = disk->OpenStoreReadOnly(dir);
   if (!engine.ok()) return engine.status();
   return storage::ReadHistory(*(*engine)->Snapshot());
 }
 
-absl::Status CheckStoreCanBeOpened(storage::FileSystem* fs, const std::string& stores,
+absl::Status CheckStoreCanBeOpened(Disk* disk, const std::string& stores,
                                    const storage::LogStore& log) {
   const std::uint64_t needed = log.first_index().Previous().value;
   if (needed == 0) return absl::OkStatus();
   // A snapshot whose installation a crash interrupted takes the place of the store in force.
   const std::string received = stores + "/" + SnapshotStoreName(log.LatestSnapshot().last.index);
-  const absl::StatusOr<stelepb::History> history =
-      fs->Exists(received) ? ReadStoredHistory(received) : HistoryOfStoreInForce(fs, stores);
+  const absl::StatusOr<stelepb::History> history = disk->files()->Exists(received)
+                                                       ? ReadStoredHistory(disk, received)
+                                                       : HistoryOfStoreInForce(disk, stores);
   if (!history.ok()) return history.status();
   if (history->index() >= needed) return absl::OkStatus();
   return absl::DataLossError(
@@ -72,18 +69,17 @@ absl::Status CheckStoreCanBeOpened(storage::FileSystem* fs, const std::string& s
                   history->index(), needed + 1));
 }
 
-bool ClusterHoldsAllOf(storage::FileSystem* fs, const std::string& dir,
-                       const stelepb::History& cluster) {
+bool ClusterHoldsAllOf(Disk* disk, const std::string& dir, const stelepb::History& cluster) {
   const stelepb::BootRecord boot =
-      ReadBootRecord(fs, dir).value_or(std::nullopt).value_or(stelepb::BootRecord());
+      ReadBootRecord(disk->files(), dir).value_or(std::nullopt).value_or(stelepb::BootRecord());
   const stelepb::History of_store =
-      HistoryOfStoreInForce(fs, dir + "/store").value_or(stelepb::History());
+      HistoryOfStoreInForce(disk, dir + "/store").value_or(stelepb::History());
   if (storage::Diverged(cluster, boot.history()) || storage::Diverged(cluster, of_store)) {
     return false;
   }
   const stelepb::History& known =
       of_store.index() >= boot.history().index() ? of_store : boot.history();
-  const auto log = storage::LogStore::Open(fs, dir + "/wal", {});
+  const auto log = storage::LogStore::Open(disk->files(), dir + "/wal", {});
   if (log.ok() && (*log)->first_index().Previous().value <= known.index() &&
       (*log)->end() >= storage::LogEnd{boot.log_segment(), boot.log_offset()}) {
     return HoldsWithLog(cluster, known, **log);

@@ -154,8 +154,9 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
   const absl::StatusOr<uint64_t> size = fs.FileSize(request->backup);
   if (!size.ok()) return size.status();
   Progress progress("restoring snapshot", static_cast<int64_t>(*size), Progress::Unit::kBytes);
+  server::LocalDisk disk(&fs);
   const absl::StatusOr<server::RestoredMember> restored = server::RestoreBackup(
-      &fs, *request, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
+      &disk, *request, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
   progress.Clear();
   if (!restored.ok()) return restored.status();
   Session::Write(absl::StrCat("Revision ", restored->revision, " restored to ", request->data_dir,

@@ -28,13 +28,12 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/server/front/loop_mailbox.h"
+#include "src/server/runtime/task_loop.h"
 
 namespace stele::server {
 
-class EventLoop final : public LoopMailbox::Host {
+class EventLoop final : public TaskLoop, public LoopMailbox::Host {
  public:
-  using Task = LoopMailbox::Task;
-
   class FdEvents {
    public:
     virtual ~FdEvents() = default;
@@ -49,23 +48,20 @@ class EventLoop final : public LoopMailbox::Host {
     virtual void OnPassEnd() = 0;
   };
 
-  // Names a timer; a default-made one names none. Unique for the life of the loop.
-  using TimerId = std::pair<std::int64_t, std::uint64_t>;
-
   // `name` is the thread's.
   explicit EventLoop(std::string name);
   ~EventLoop() override;
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  void Start();
+  void Start() override;
   // Ends the thread after the current pass; later posts are refused. Idempotent.
-  void Stop();
+  void Stop() override;
 
   // False if the loop has stopped. Tasks posted before Start run after it.
-  bool Post(Task task) { return mailbox_->Post(std::move(task)); }
+  bool Post(Task task) override { return mailbox_->Post(std::move(task)); }
   // Runs `task` on the loop's thread, not before `delay` has passed.
-  bool RunAfter(absl::Duration delay, Task task);
+  bool RunAfter(absl::Duration delay, Task task) override;
   bool InLoopThread() const { return mailbox_->InLoopThread(); }
   // For objects that may outlive the loop.
   const std::shared_ptr<LoopMailbox>& mailbox() const { return mailbox_; }
@@ -73,15 +69,15 @@ class EventLoop final : public LoopMailbox::Host {
   absl::Duration CpuTime();
 
   // Steady clock, nanoseconds, read once a pass.
-  std::int64_t now_ns() const { return now_ns_; }
+  std::int64_t now_ns() const override { return now_ns_; }
   // This thread, or the whole process, has been kept from running for a second or more, less than a
   // second ago: much may have come meanwhile that nobody wants any more.
   bool stood_still() const { return now_ns_ < stood_still_until_ns_; }
   // The same clock at this very moment.
   static std::int64_t SteadyNow();
-  TimerId SetTimer(absl::Duration delay, Task task);
+  TimerId SetTimer(absl::Duration delay, Task task) override;
   // Harmless for a timer that fired or for the default id; resets `id`.
-  void CancelTimer(TimerId* id);
+  void CancelTimer(TimerId* id) override;
 
   // Delivers `events` of `fd` to `target` until Unwatch.
   absl::Status Watch(int fd, std::uint32_t events, FdEvents* target);

@@ -54,17 +54,7 @@ struct GrpcClientOptions {
 
 class GrpcClientConnection final : public EventLoop::FdEvents, public EventLoop::PassEnd {
  public:
-  class Owner {
-   public:
-    virtual ~Owner() = default;
-    // The server has answered the HTTP/2 handshake.
-    virtual void OnConnected() = 0;
-    // Not connected (any more), after every call heard OnEnd(kUnavailable). Connect may be called
-    // again, from here too.
-    virtual void OnConnectionLost(const absl::Status& reason) = 0;
-    // How long a ping took there and back; every `round_trip_interval`.
-    virtual void OnRoundTrip(absl::Duration /*took*/) {}
-  };
+  using Owner = ConnectionOwner;
   using Metadata = std::vector<std::pair<std::string, std::string>>;
 
   // `owner` and `loop` outlive the connection.

@@ -13,6 +13,7 @@
 #include "src/server/front/event_loop.h"
 #include "src/server/front/grpc_framing.h"
 #include "src/server/front/stream_output.h"
+#include "src/server/rpc/client_stream.h"
 
 namespace stele::server {
 
@@ -20,28 +21,18 @@ class GrpcClientConnection;
 
 // All methods are for the loop's thread. After the end they do nothing. The object may outlive its
 // connection.
-class GrpcClientStream {
+class GrpcClientStream final : public ClientStream {
  public:
   using Bytes = std::shared_ptr<const std::string>;
-
-  class Events {
-   public:
-    virtual ~Events() = default;
-    // One complete response message, valid during the call only.
-    virtual void OnMessage(std::string_view message) = 0;
-    // The last event: the server's status, or kUnavailable when the connection broke. Must not
-    // destroy the connection (post that).
-    virtual void OnEnd(const absl::Status& status) = 0;
-  };
 
   // Queues one message made of `parts`. False, and nothing queued, when the stream has ended, was
   // half-closed, or would hold more than its bound.
   [[nodiscard]] bool Write(std::span<const Bytes> parts);
-  [[nodiscard]] bool Write(std::string message);
+  [[nodiscard]] bool Write(std::string message) override;
   // No more messages will be written.
-  void HalfClose();
+  void HalfClose() override;
   // Gives the call up; no event follows.
-  void Cancel();
+  void Cancel() override;
 
   // Written and not yet taken by the server's flow-control window.
   std::size_t queued_bytes() const { return output_.size(); }

@@ -1,7 +1,6 @@
 #include "src/server/maintenance/disk_space.h"
 
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -27,8 +26,6 @@ constexpr std::uint64_t kUsualReserve = std::uint64_t{64} << 20U;
 constexpr std::uint64_t kShareOfDisk = 8;
 // What may be written to the disk between two looks of a compaction.
 constexpr std::uint64_t kBetweenLooks = std::uint64_t{8} << 20U;
-// The store makes a few files for each flush.
-constexpr std::uint64_t kFilesMin = 64;
 
 // What must be available for the way back from kShort, with a reserve of that size.
 std::uint64_t EnoughAgain(std::uint64_t reserve) { return reserve / 4 * 3; }
@@ -66,18 +63,6 @@ std::optional<std::uint64_t> OccupiedBytes(const std::string& path) {
   struct stat file {};
   if (stat(path.c_str(), &file) != 0) return std::nullopt;
   return static_cast<std::uint64_t>(file.st_blocks) * kStatBlockBytes;
-}
-
-absl::StatusOr<DiskSize> MeasureDisk(const std::string& path) {
-  struct statvfs facts {};
-  if (statvfs(path.c_str(), &facts) != 0) {
-    return absl::InternalError(absl::StrCat("cannot measure the disk of ", path, ": ",
-                                            std::system_category().message(errno)));
-  }
-  // Where no new file can be made, free bytes are of no use. Some file systems do not count files.
-  const bool takes_files = facts.f_files == 0 || facts.f_favail >= kFilesMin;
-  return DiskSize{std::uint64_t{facts.f_blocks} * facts.f_frsize,
-                  takes_files ? std::uint64_t{facts.f_bavail} * facts.f_frsize : 0};
 }
 
 DiskSpace::DiskSpace(Options options, storage::FileSystem* fs, Measure measure,

@@ -26,18 +26,11 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/member/disk_size.h"
 #include "src/server/runtime/pump.h"
 #include "src/storage/file_system.h"
 
 namespace stele::server {
-
-struct DiskSize {
-  std::uint64_t total = 0;
-  std::uint64_t available = 0;  // to this process; 0 also where no more files can be made
-};
-
-// Of the disk that holds `path`.
-absl::StatusOr<DiskSize> MeasureDisk(const std::string& path);
 
 // The bytes of disk that the file occupies, which are fewer than its size if it is sparse. nullopt
 // if that cannot be determined.

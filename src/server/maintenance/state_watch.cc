@@ -16,7 +16,7 @@ constexpr std::uint64_t kEntriesWaitedFor = 100'000;
 
 }  // namespace
 
-StateWatch::StateWatch(EventLoop* loop, Surroundings surroundings)
+StateWatch::StateWatch(TaskLoop* loop, Surroundings surroundings)
     : loop_(loop), around_(std::move(surroundings)) {}
 
 void StateWatch::Start() {

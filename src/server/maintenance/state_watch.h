@@ -14,10 +14,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/peer.pb.h"
-#include "src/server/front/event_loop.h"
 #include "src/server/maintenance/state_tally.h"
 #include "src/server/metrics/meter.h"
 #include "src/server/replication/raft_loop.h"
+#include "src/server/runtime/task_loop.h"
 
 namespace stele::server {
 
@@ -37,7 +37,7 @@ class StateWatch {
   };
 
   // The loop has stopped before this goes.
-  StateWatch(EventLoop* loop, Surroundings surroundings);
+  StateWatch(TaskLoop* loop, Surroundings surroundings);
 
   // Begins to propose checks whenever this member leads and something was applied.
   void Start();
@@ -56,7 +56,7 @@ class StateWatch {
   void Forget();
   void DropBefore(raft::Index index);
 
-  EventLoop* const loop_;
+  TaskLoop* const loop_;
   const Surroundings around_;
   StateTally tally_;
   Counter agreed_;

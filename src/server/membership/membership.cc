@@ -48,7 +48,7 @@ struct Membership::Transfer {
   std::function<void(bool)> done;
 };
 
-Membership::Membership(EventLoop* loop, const Options& options, Surroundings surroundings)
+Membership::Membership(TaskLoop* loop, const Options& options, Surroundings surroundings)
     : loop_(loop), options_(options), around_(std::move(surroundings)) {}
 
 Membership::~Membership() = default;

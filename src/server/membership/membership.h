@@ -20,11 +20,11 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/server/api/member_rules.h"
-#include "src/server/front/event_loop.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
+#include "src/server/runtime/task_loop.h"
 
 namespace stele::server {
 
@@ -50,7 +50,7 @@ class Membership final : public MemberChanger {
   };
 
   // `loop` and what the surroundings point to outlive this; the loop has stopped before it goes.
-  Membership(EventLoop* loop, const Options& options, Surroundings surroundings);
+  Membership(TaskLoop* loop, const Options& options, Surroundings surroundings);
   ~Membership() override;
 
   // MemberChanger
@@ -87,7 +87,7 @@ class Membership final : public MemberChanger {
   void PromoteLater();
   void PromoteTheReady();
 
-  EventLoop* const loop_;
+  TaskLoop* const loop_;
   const Options options_;
   const Surroundings around_;
   bool leading_ = false;            // a change of ours is under way

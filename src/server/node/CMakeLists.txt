@@ -1,5 +1,5 @@
 # One member: the parts above, wired together.
 stele_library(stele_node
-  SOURCES client_services.cc cluster_join.cc conflict_watch.cc leadership.cc listeners.cc
-          maintenance.cc node.cc peers.cc replica.cc security.cc threads.cc
+  SOURCES client_services.cc cluster_join.cc cluster_member.cc conflict_watch.cc leadership.cc
+          listeners.cc maintenance.cc node.cc peers.cc replica.cc security.cc threads.cc
   LIBS stele_gateway stele_membership stele_monitoring stele_recovery stele_watch)

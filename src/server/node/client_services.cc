@@ -50,7 +50,7 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   ports.members = around.members;
   ports.watches = internal_watches_.get();
   ports.guard = around.security->gate_keeper();
-  ports.random = RandomBits;
+  ports.random = [common] { return common->host.RandomBits(); };
   ports.in_background = [threads](auto task) { threads->scans().Post(std::move(task)); };
   ports.in_turn = [threads](auto task) { threads->pages().Post(std::move(task)); };
   ports.defragment = [maintenance] { return maintenance->Defragment(); };

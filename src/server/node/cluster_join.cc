@@ -1,12 +1,9 @@
 #include "src/server/node/cluster_join.h"
 
 #include <algorithm>
-#include <chrono>
-#include <future>
 #include <iterator>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "fmt/format.h"
@@ -15,6 +12,7 @@
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/runtime/awaited.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -32,14 +30,14 @@ constexpr absl::Duration kReportInterval = absl::Seconds(30);
 constexpr absl::Duration kRemovedPatience = absl::Seconds(2);
 constexpr int kFirstCampaigns = 20;
 constexpr absl::Duration kListTimeout = absl::Seconds(2);
-constexpr std::chrono::milliseconds kPollInterval{20};
+constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
 
 }  // namespace
 
 ClusterJoin::ClusterJoin(const Surroundings& around)
     : options_(around.common->options),
-      clock_(around.common->clock),
-      dialer_(*around.dialer),
+      host_(around.common->host),
+      network_(around.network),
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
       bootstrapper_(*around.bootstrapper),
@@ -57,7 +55,7 @@ Admission ClusterJoin::MakeAdmission(absl::Duration patience) const {
   return Admission(
       {identity_.self, boot_.record().epoch(), at_start.last, replica_.View()->history_id(),
        boot_.record().newly_restored(), peers_.KnowsOnlyItself()},
-      std::move(config), clock_.Now(), patience);
+      std::move(config), host_.Now(), patience);
 }
 
 AdmissionSurroundings ClusterJoin::WayToOthers() const {
@@ -65,7 +63,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
   question.set_cluster_id(identity_.cluster_id);
   question.set_member_id(identity_.self.value);
   question.set_epoch(boot_.record().epoch());
-  question.set_start_id(RandomId());
+  question.set_start_id(host_.RandomId());
   question.set_history_id(replica_.View()->history_id());
   AdmissionSurroundings around;
   around.others = [this] { return peers_.transport().Peers(); };
@@ -87,12 +85,12 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
       founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
   absl::Status is_first;
   bool is_outvoted = false;
-  const absl::Duration judge_from = clock_.Now() + kConflictPatience;
-  absl::Duration report_at = clock_.Now() + kFirstReportAfter;
+  const absl::Duration judge_from = host_.Now() + kConflictPatience;
+  absl::Duration report_at = host_.Now() + kFirstReportAfter;
   absl::Duration look_at = report_at;
   absl::Duration removed_until = absl::InfiniteDuration();
   const auto stop_waiting = [&] {
-    const absl::Duration now = clock_.Now();
+    const absl::Duration now = host_.Now();
     is_outvoted = now >= judge_from && conflicts_.JudgeConflicts() == ConflictAction::kExit;
     if (is_outvoted) return true;
     if (now >= report_at) {
@@ -103,14 +101,14 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
     }
     if (founding && now >= look_at) {
       is_first = bootstrapper_.CheckIsFirstStart(*founding);
-      look_at = clock_.Now() + kFirstReportAfter;
+      look_at = host_.Now() + kFirstReportAfter;
       if (!is_first.ok()) return true;
     }
     // Who says so may be nobody whom this member could ask.
     if (lifecycle_.removed()) removed_until = std::min(removed_until, now + kRemovedPatience);
     return now >= removed_until || give_up();
   };
-  switch (SeekAdmission(&admission, clock_, WayToOthers(), stop_waiting)) {
+  switch (SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting)) {
     case Admission::Verdict::kAdmitted:
       if (admission.IsBestPlaced()) leadership_.CampaignSoon(kFirstCampaigns);
       return boot_.NoteAdmission();
@@ -149,7 +147,7 @@ std::optional<BootstrapPlan> ClusterJoin::PlanOfNewFounder() const {
 // Waiting does not help when the others went on without this member, or began anew.
 void ClusterJoin::TellOtherClusters() {
   for (const std::string& url : UrlsOfOthers(boot_.members(), identity_.self)) {
-    const auto list = ListOfOtherCluster(url, dialer_, identity_.cluster_id);
+    const auto list = ListOfOtherCluster(url, network_, identity_.cluster_id);
     if (!list) continue;
     spdlog::warn(
         "the member at {} belongs to another cluster, {:x}, at revision {}, and this member is at "
@@ -168,7 +166,7 @@ absl::Status ClusterJoin::FindFormerSelf(std::vector<stelepb::MemberRecord> memb
   if (has_met_them && !boot_.record().newly_restored()) return MemberRemovedError();
   if (members.empty()) {
     const std::vector<std::string> urls = UrlsOfOthers(boot_.members(), identity_.self);
-    const absl::StatusOr<stelepb::MemberList> list = FetchMembers(urls, dialer_, kListTimeout);
+    const absl::StatusOr<stelepb::MemberList> list = FetchMembers(urls, network_, kListTimeout);
     if (list.ok()) members = {list->members().begin(), list->members().end()};
   }
   const absl::Status lost = bootstrapper_.FindLostSelf(members);
@@ -193,7 +191,7 @@ bool ClusterJoin::IsAnnounced() const {
 
 absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up) {
   std::string last_cause;
-  absl::Duration hint_at = clock_.Now() + absl::Seconds(30);
+  absl::Duration hint_at = host_.Now() + absl::Seconds(30);
   while (true) {
     stelepb::Command command;
     stelepb::MemberAttributes* attributes = command.mutable_member_attributes();
@@ -204,23 +202,22 @@ absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up
     const Reader::View view = replica_.View();
     if (storage::CommonApplyRule(*view, identity_.self.value) >=
         storage::ApplyRule::kAnswersBounded) {
-      attributes->set_history_id(view->history_id() != 0 ? view->history_id() : RandomId());
+      attributes->set_history_id(view->history_id() != 0 ? view->history_id() : host_.RandomId());
     }
     for (const std::string& url : options_.advertise_client_urls) attributes->add_client_urls(url);
-    auto outcome = std::make_shared<std::promise<absl::Status>>();
-    std::future<absl::Status> attempt = outcome->get_future();
-    replica_.proposals().Propose(&command, [outcome](const storage::CommandResult& result) {
-      outcome->set_value(result.status);
-    });
-    while (attempt.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready) {
+    const Awaited<absl::Status> attempt(&host_);
+    replica_.proposals().Propose(
+        &command, [attempt](const storage::CommandResult& result) { attempt.Set(result.status); });
+    std::optional<absl::Status> outcome;
+    while (!(outcome = attempt.WaitFor(kPollInterval))) {
       if (IsAnnounced()) return absl::OkStatus();
       if (give_up()) return absl::CancelledError("asked to stop");
     }
-    absl::Status status = attempt.get();
+    absl::Status status = *outcome;
     if (status.ok()) return status;
     std::string cause(status.message());
     if (cause != last_cause) spdlog::warn("waiting for a leader: {}", cause);
-    if (clock_.Now() >= hint_at) {
+    if (host_.Now() >= hint_at) {
       hint_at = absl::InfiniteDuration();
       spdlog::warn(
           "there is still no leader, for which a majority of the members is needed. If the others "
@@ -230,7 +227,7 @@ absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up
     // Some refusals come at once, and would come as often as one asks.
     for (int poll = 0; poll < 10; ++poll) {
       if (give_up()) return absl::CancelledError("asked to stop");
-      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+      host_.Sleep(kPollInterval);
     }
   }
 }
@@ -244,7 +241,7 @@ absl::Status ClusterJoin::AwaitVote(const std::function<bool()>& give_up) const 
     }
     if (!waits) return absl::OkStatus();
     if (give_up()) return absl::CancelledError("asked to stop");
-    std::this_thread::sleep_for(kPollInterval);
+    host_.Sleep(kPollInterval);
   }
 }
 

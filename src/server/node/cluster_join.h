@@ -25,7 +25,7 @@ class ClusterJoin {
   // All outlive this object.
   struct Surroundings {
     const Common* common;
-    const PeerDialer* dialer;
+    PeerNetwork* network;
     Lifecycle* lifecycle;
     BootState* boot;
     Bootstrapper* bootstrapper;
@@ -56,8 +56,8 @@ class ClusterJoin {
   bool IsAnnounced() const;
 
   const Options& options_;
-  const Clock& clock_;
-  const PeerDialer& dialer_;
+  Host& host_;
+  PeerNetwork* const network_;
   Lifecycle& lifecycle_;
   BootState& boot_;
   Bootstrapper& bootstrapper_;

@@ -7,13 +7,14 @@
 #include "src/server/flags/options.h"
 #include "src/server/metrics/limit_hits.h"
 #include "src/server/rpc/answer_memory.h"
-#include "src/server/runtime/clock.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
 struct Common {
   const Options& options;
-  const BootTimeClock clock = {};
+  Host& host;
+  const Clock& clock = host;
   const MemoryBudget memory_budget =
       PlanMemory(options.cache_bytes, options.large_response_bytes, CgroupMemoryLimit());
   const std::shared_ptr<LimitHits> limit_hits = std::make_shared<LimitHits>();

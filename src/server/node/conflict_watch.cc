@@ -39,15 +39,15 @@ void ConflictWatch::WatchConflicts() {
       return lifecycle_.StartOver(
           "restarting: this member bootstrapped alone, but its original cluster has a leader");
     case ConflictAction::kExit:
-      StopWith(ConflictError());
+      lifecycle_.StopWith(ConflictError());
   }
 }
 
 // Its answers would be another truth than those of the others. Which one is wanted is not for this
 // member to say.
 void ConflictWatch::StopContradicted(raft::Index committed) const {
-  if (peers_.history_guard().conflict_count() > 0) StopWith(ConflictError());
-  StopWith(ErrorOf(fmt::format(
+  if (peers_.history_guard().conflict_count() > 0) lifecycle_.StopWith(ConflictError());
+  lifecycle_.StopWith(ErrorOf(fmt::format(
       "history conflict: the leader's log contradicts what is committed here, up to entry {} and "
       "revision {}; `stele endpoint status` shows the revision of the other members. They lost "
       "their data, or were put back to older copies",

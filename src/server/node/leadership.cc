@@ -1,27 +1,25 @@
 #include "src/server/node/leadership.h"
 
-#include <chrono>
-#include <future>
-#include <memory>
-#include <thread>
+#include <optional>
 #include <utility>
 
 #include "spdlog/spdlog.h"
 #include "src/server/api/member_rules.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/runtime/awaited.h"
 
 namespace stele::server {
 namespace {
 
-constexpr std::chrono::milliseconds kPollInterval{20};
+constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
 constexpr absl::Duration kCampaignAgainAfter = absl::Milliseconds(50);
 
 }  // namespace
 
-Leadership::Leadership(const Common* common, EventLoop* peer_loop, Replica* replica,
+Leadership::Leadership(const Common* common, TaskLoop* peer_loop, Replica* replica,
                        PeerTransport* transport)
     : options_(common->options),
-      clock_(common->clock),
+      host_(common->host),
       peer_loop_(*peer_loop),
       replica_(*replica),
       transport_(*transport) {}
@@ -48,11 +46,11 @@ void Leadership::LookForWayToLeader() {
   const bool is_cut_off = leader != raft::kNoNode && leader != replica_.identity().self &&
                           (link == nullptr || !link->connected());
   if (!is_cut_off) {
-    reached_leader_at_ = clock_.Now();
+    reached_leader_at_ = host_.Now();
     if (std::exchange(cut_off_, false)) {
       replica_.watch_hub().SetLeaderKnown(leader != raft::kNoNode);
     }
-  } else if (clock_.Now() - reached_leader_at_ >= 3 * ElectionTimeout(options_)) {
+  } else if (host_.Now() - reached_leader_at_ >= 3 * ElectionTimeout(options_)) {
     cut_off_ = true;
     replica_.watch_hub().SetLeaderKnown(false);
     leader_bound_streams_.End();
@@ -78,23 +76,21 @@ void Leadership::LetAnotherLead(const char* why) {
 // Best effort: the others elect a leader without us if this does not work out in time.
 void Leadership::TransferLeadership() {
   const absl::Duration patience = absl::Milliseconds(options_.election_timeout_ms);
-  const absl::Duration deadline = clock_.Now() + patience;
+  const absl::Duration deadline = host_.Now() + patience;
   raft::NodeId target = raft::kNoNode;
-  while (replica_.facts().is_leader && clock_.Now() < deadline) {
-    auto answer = std::make_shared<std::promise<raft::Status>>();
-    std::future<raft::Status> status = answer->get_future();
+  while (replica_.facts().is_leader && host_.Now() < deadline) {
+    const Awaited<raft::Status> answer(&host_);
     replica_.raft_loop().Post(
-        NodeInput{[answer](const raft::RawNode& raft) { answer->set_value(raft.GetStatus()); }});
-    if (status.wait_for(absl::ToChronoMilliseconds(patience)) != std::future_status::ready) return;
-    const raft::Status now = status.get();
-    if (now.conf_state.voters.size() == 1) return;
+        NodeInput{[answer](const raft::RawNode& raft) { answer.Set(raft.GetStatus()); }});
+    const std::optional<raft::Status> now = answer.WaitFor(patience);
+    if (!now || now->conf_state.voters.size() == 1) return;
     // Who is alive may just be being found out anew.
-    const raft::NodeId best = BestSuccessor(now);
+    const raft::NodeId best = BestSuccessor(*now);
     if (target == raft::kNoNode && best != raft::kNoNode) {
       target = best;
       replica_.raft_loop().Post(TransferInput{target});
     }
-    std::this_thread::sleep_for(kPollInterval / 4);
+    host_.Sleep(kPollInterval / 4);
   }
 }
 

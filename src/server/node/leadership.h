@@ -6,23 +6,22 @@
 
 #include "absl/time/time.h"
 #include "src/server/api/leader_bound_streams.h"
-#include "src/server/front/event_loop.h"
 #include "src/server/node/common.h"
 #include "src/server/node/replica.h"
 #include "src/server/peer/peer_transport.h"
+#include "src/server/runtime/task_loop.h"
 
 namespace stele::server {
 
 class Leadership {
  public:
   // All outlive this object.
-  Leadership(const Common* common, EventLoop* peer_loop, Replica* replica,
-             PeerTransport* transport);
+  Leadership(const Common* common, TaskLoop* peer_loop, Replica* replica, PeerTransport* transport);
 
   // On the raft thread.
   void OnLeaderKnown(bool known);
   // These two on the peer loop: the first when Raft begins to run, the second once a second.
-  void Start() { reached_leader_at_ = clock_.Now(); }
+  void Start() { reached_leader_at_ = host_.Now(); }
   void LookForWayToLeader();
 
   // Any thread.
@@ -35,8 +34,8 @@ class Leadership {
 
  private:
   const Options& options_;
-  const Clock& clock_;
-  EventLoop& peer_loop_;
+  Host& host_;
+  TaskLoop& peer_loop_;
   Replica& replica_;
   PeerTransport& transport_;
   LeaderBoundStreams leader_bound_streams_;

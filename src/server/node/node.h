@@ -1,5 +1,6 @@
-// One member, wired together: the only place that sees every part. Start recovers, runs the pumps
-// and joins the cluster; Stop hands over and makes everything durable.
+// The daemon: a ClusterMember on this machine, with its ports, its TLS and what clients can call.
+// Start recovers, runs the pumps and joins the cluster; Stop hands over and makes everything
+// durable.
 //
 // The owner's thread calls Start, ServeClients and Stop.
 #pragma once
@@ -10,17 +11,12 @@
 
 #include "absl/status/status.h"
 #include "src/server/node/client_services.h"
-#include "src/server/node/cluster_join.h"
+#include "src/server/node/cluster_member.h"
 #include "src/server/node/common.h"
-#include "src/server/node/conflict_watch.h"
-#include "src/server/node/leadership.h"
 #include "src/server/node/listeners.h"
-#include "src/server/node/maintenance.h"
-#include "src/server/node/peers.h"
-#include "src/server/node/replica.h"
 #include "src/server/node/security.h"
-#include "src/server/node/threads.h"
-#include "src/server/recovery/repair.h"
+#include "src/server/peer/grpc_peer_network.h"
+#include "src/server/runtime/system_host.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::server {
@@ -48,36 +44,24 @@ class Node {
 
   Lifecycle& lifecycle() { return lifecycle_; }
   // REQUIRES: Start was successful.
-  const Replica& replica() const { return *replica_; }
+  const Replica& replica() const { return member_->replica(); }
   // 0 if Start failed before the data directory was read.
-  std::uint64_t member_id() const { return storage_ ? storage_->identity().self.value : 0; }
+  std::uint64_t member_id() const { return member_ ? member_->storage().identity().self.value : 0; }
 
  private:
   absl::Status Open();
-  void MakeRecovery();
-  void MakeRooms();
-  Replica::Outputs ReplicaOutputs();
-  void AttachThreads();
-  void EverySecond();
   MetricValues Metrics() const;
 
   // A part uses those above it, and is destroyed before them.
+  SystemHost host_;
   const Common common_;
   storage::PosixFileSystem file_system_;
-  Lifecycle lifecycle_;
+  LocalDisk disk_{&file_system_};
+  Lifecycle lifecycle_{&host_};
   std::unique_ptr<DataDir> data_dir_;
   Security security_;  // its audit log outlives every call
-  std::unique_ptr<BootState> boot_;
-  std::unique_ptr<Bootstrapper> bootstrapper_;
-  std::unique_ptr<Repair> repair_;  // the store's threads report to it until the store is closed
-  std::unique_ptr<MemberStorage> storage_;
-  std::unique_ptr<Threads> threads_;
-  std::unique_ptr<Replica> replica_;
-  std::unique_ptr<Peers> peers_;
-  std::unique_ptr<ConflictWatch> conflicts_;
-  std::unique_ptr<Leadership> leadership_;
-  std::unique_ptr<Maintenance> maintenance_;
-  std::unique_ptr<ClusterJoin> join_;
+  std::unique_ptr<GrpcPeerNetwork> network_;
+  std::unique_ptr<ClusterMember> member_;
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;
   bool stopped_ = false;

@@ -30,7 +30,7 @@ Peers::Peers(Surroundings around)
       .history = [this] { return replica_.View()->history(); },
       .leader = [this] { return raft::NodeId{replica_.facts().leader}; },
       .last_index = [this] { return raft::Index{replica_.facts().last_index}; }});
-  MakeTransport(around.dialer);
+  MakeTransport(around.network);
   admission_desk_ = std::make_unique<AdmissionDesk>(
       AdmissionDesk::Surroundings{[this] { return replica_.View(); },
                                   [this](std::function<void(const raft::RawNode&)> question) {
@@ -43,7 +43,7 @@ Peers::Peers(Surroundings around)
   MakeSnapshotReceiver(std::move(around.foreign_snapshot));
 }
 
-void Peers::MakeTransport(const PeerDialer* dialer) {
+void Peers::MakeTransport(PeerNetwork* network) {
   PeerTransport::Outputs outputs;
   outputs.introduction = [this] { return history_guard_->Introduction(); };
   outputs.unreachable = [this](raft::NodeId peer) {
@@ -54,8 +54,7 @@ void Peers::MakeTransport(const PeerDialer* dialer) {
   };
   outputs.snapshot_wanted = [this](raft::NodeId peer) { snapshot_sender_->Send(peer); };
   outputs.removed = [this] { OnRemoved(); };
-  transport_ =
-      std::make_unique<PeerTransport>(&threads_.peer_loop(), identity_, dialer, std::move(outputs));
+  transport_ = std::make_unique<PeerTransport>(network, identity_, std::move(outputs));
   AnnounceOthers();
 }
 
@@ -121,7 +120,7 @@ void Peers::MakeSnapshotReceiver(std::function<void()> foreign_snapshot) {
   // A leader that runs release 0.1.0 does not introduce its history when it connects.
   outputs.check = [this, refuse = std::move(foreign_snapshot)](raft::NodeId sender,
                                                                const std::string& dir) {
-    const absl::StatusOr<stelepb::History> history = ReadStoredHistory(dir);
+    const absl::StatusOr<stelepb::History> history = ReadStoredHistory(storage_.disk(), dir);
     if (!history.ok()) return history.status();
     if (!history_guard_->Check(*history, {.peer = sender}).ok()) refuse();
     return absl::OkStatus();

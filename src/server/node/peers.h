@@ -29,7 +29,7 @@ class Peers {
   // All outlive this object.
   struct Surroundings {
     const Common* common;
-    const PeerDialer* dialer;
+    PeerNetwork* network;
     Lifecycle* lifecycle;
     BootState* boot;
     MemberStorage* storage;
@@ -58,7 +58,7 @@ class Peers {
   const MethodRows* methods() const { return &peer_methods_; }
 
  private:
-  void MakeTransport(const PeerDialer* dialer);
+  void MakeTransport(PeerNetwork* network);
   void MakeSnapshotSender();
   void MakeSnapshotReceiver(std::function<void()> foreign_snapshot);
   void AnnounceOthers();

@@ -8,8 +8,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/server/front/event_loop.h"
-#include "src/server/recovery/lifecycle.h"
+#include "src/server/front/loop_mailbox.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
@@ -38,7 +37,7 @@ Replica::Replica(const Common* common, MemberStorage* storage)
           .space_is_short =
               [this] { return storage_.disk_space()->level() != DiskSpace::Level::kEnough; },
           .slow_after = SlowAfter(options_)},
-      &common_.clock, RandomBits());
+      &common_.clock, common_.host.RandomBits());
   reads_ = std::make_unique<Reads>(Reads::Options{.request_timeout = RequestTimeout(options_),
                                                   .slow_after = SlowAfter(options_)},
                                    &common_.clock, [this] { return View(); });
@@ -67,7 +66,7 @@ std::unique_ptr<raft::RawNode> Replica::MakeRawNode() const {
   config.heartbeat_interval_ticks = kTicksPerHeartbeat;
   config.election_timeout_ticks = static_cast<int>(
       options_.election_timeout_ms * kTicksPerHeartbeat / options_.heartbeat_interval_ms);
-  auto generator = std::make_shared<std::mt19937_64>(RandomBits());
+  auto generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits());
   return std::make_unique<raft::RawNode>(
       config, storage_.log(), storage_.log().hard_state(), storage_.log().base_conf_state(),
       storage_.store()->state_machine().applied_index(), [generator](std::uint64_t bound) {
@@ -102,7 +101,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
   };
   outputs.superseded = outputs_.superseded;
   outputs.contradicted = outputs_.contradicted;
-  outputs.fail_stop = FailStop;
+  outputs.fail_stop = outputs_.log_failed;
   raft_loop_ = std::make_unique<RaftLoop>(options, std::move(raft_), storage_.TakeLog(), transport,
                                           proposals_.get(), reads_.get(), &common_.clock,
                                           std::move(outputs));
@@ -163,7 +162,7 @@ void Replica::MakeWatchHub() {
   surroundings.view = [this] { return View(); };
   surroundings.raft_term = [this] { return raft_term(); };
   surroundings.now = [this] { return absl::UnixEpoch() + common_.clock.Now(); };
-  surroundings.random = [generator = std::make_shared<std::mt19937_64>(RandomBits())] {
+  surroundings.random = [generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits())] {
     return std::uniform_real_distribution<double>(0, 1)(*generator);
   };
   surroundings.wake = outputs_.wake_watch;

@@ -32,6 +32,7 @@ class Replica final : public NodeFacts {
     std::function<void()> compacted;
     std::function<void(const absl::Status&)> store_failed;
     // On the raft thread.
+    std::function<void(const absl::Status&)> log_failed;
     std::function<void(bool known)> leader_known;
     std::function<void()> superseded;
     std::function<void(raft::Index committed)> contradicted;

@@ -2,46 +2,46 @@
 
 namespace stele::server {
 
-Threads::Pumps::Pumps(const Rooms& rooms, Threads* threads)
-    : raft(rooms.raft, "raft"),
-      apply(rooms.apply, "apply"),
-      reads(rooms.reads, "reads"),
-      watch(rooms.watch, "watch"),
-      lease(rooms.lease, "lease"),
-      disk(rooms.disk, "disk"),
-      files(&threads->files_, "files"),
-      scans(&threads->scans_, "scans"),
-      pages(&threads->pages_, "pages"),
-      json(&threads->json_, "json"),
-      hash_one(threads->hashes_.pumps().data(), "hash-1"),
-      hash_two(&threads->hashes_.pumps()[1], "hash-2"),
-      scrub(rooms.scrub, "scrub") {}
+Threads::Pumps::Pumps(Host* host, const Rooms& rooms, Threads* threads)
+    : raft(host->MakeRunner(rooms.raft, "raft")),
+      apply(host->MakeRunner(rooms.apply, "apply")),
+      reads(host->MakeRunner(rooms.reads, "reads")),
+      watch(host->MakeRunner(rooms.watch, "watch")),
+      lease(host->MakeRunner(rooms.lease, "lease")),
+      disk(host->MakeRunner(rooms.disk, "disk")),
+      files(host->MakeRunner(&threads->files_, "files")),
+      scans(host->MakeRunner(&threads->scans_, "scans")),
+      pages(host->MakeRunner(&threads->pages_, "pages")),
+      json(host->MakeRunner(&threads->json_, "json")),
+      hash_one(host->MakeRunner(threads->hashes_.pumps().data(), "hash-1")),
+      hash_two(host->MakeRunner(&threads->hashes_.pumps()[1], "hash-2")),
+      scrub(host->MakeRunner(rooms.scrub, "scrub")) {}
 
 void Threads::Attach(const Rooms& rooms) {
-  pumps_ = std::make_unique<Pumps>(rooms, this);
-  files_.set_wake([this] { pumps_->files.Wake(); });
-  scans_.set_wake([this] { pumps_->scans.Wake(); });
-  pages_.set_wake([this] { pumps_->pages.Wake(); });
-  json_.set_wake([this] { pumps_->json.Wake(); });
-  hashes_.pumps()[0].set_wake([this] { pumps_->hash_one.Wake(); });
-  hashes_.pumps()[1].set_wake([this] { pumps_->hash_two.Wake(); });
+  pumps_ = std::make_unique<Pumps>(host_, rooms, this);
+  files_.set_wake([this] { pumps_->files->Wake(); });
+  scans_.set_wake([this] { pumps_->scans->Wake(); });
+  pages_.set_wake([this] { pumps_->pages->Wake(); });
+  json_.set_wake([this] { pumps_->json->Wake(); });
+  hashes_.pumps()[0].set_wake([this] { pumps_->hash_one->Wake(); });
+  hashes_.pumps()[1].set_wake([this] { pumps_->hash_two->Wake(); });
 }
 
 void Threads::Start() {
   Pumps& all = *pumps_;
-  for (ThreadRunner* runner :
+  for (const auto* runner :
        {&all.raft, &all.apply, &all.reads, &all.watch, &all.lease, &all.disk, &all.files,
         &all.scans, &all.pages, &all.json, &all.hash_one, &all.hash_two, &all.scrub}) {
-    runner->Start();
+    (*runner)->Start();
   }
 }
 
 void Threads::Stop() {
   Pumps& all = *pumps_;
-  for (ThreadRunner* runner :
+  for (const auto* runner :
        {&all.scrub, &all.hash_two, &all.hash_one, &all.json, &all.pages, &all.scans, &all.files,
         &all.lease, &all.disk, &all.raft, &all.apply, &all.reads, &all.watch}) {
-    runner->Stop();
+    (*runner)->Stop();
   }
   files_.set_wake([] {});  // what is posted from here on is destroyed with it
 }

@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "src/server/auth/hash_pool.h"
-#include "src/server/front/event_loop.h"
+#include "src/server/runtime/host.h"
 #include "src/server/runtime/pump.h"
+#include "src/server/runtime/task_loop.h"
 #include "src/server/runtime/task_pump.h"
-#include "src/server/runtime/thread_runner.h"
 
 namespace stele::server {
 
@@ -25,22 +25,25 @@ class Threads {
   };
   // The threads of the rooms, in the order in which they stop: inputs first.
   struct Pumps {
-    Pumps(const Rooms& rooms, Threads* threads);
+    Pumps(Host* host, const Rooms& rooms, Threads* threads);
 
-    ThreadRunner raft;
-    ThreadRunner apply;
-    ThreadRunner reads;
-    ThreadRunner watch;
-    ThreadRunner lease;
-    ThreadRunner disk;
-    ThreadRunner files;
-    ThreadRunner scans;
-    ThreadRunner pages;
-    ThreadRunner json;
-    ThreadRunner hash_one;
-    ThreadRunner hash_two;
-    ThreadRunner scrub;
+    const std::unique_ptr<Runner> raft;
+    const std::unique_ptr<Runner> apply;
+    const std::unique_ptr<Runner> reads;
+    const std::unique_ptr<Runner> watch;
+    const std::unique_ptr<Runner> lease;
+    const std::unique_ptr<Runner> disk;
+    const std::unique_ptr<Runner> files;
+    const std::unique_ptr<Runner> scans;
+    const std::unique_ptr<Runner> pages;
+    const std::unique_ptr<Runner> json;
+    const std::unique_ptr<Runner> hash_one;
+    const std::unique_ptr<Runner> hash_two;
+    const std::unique_ptr<Runner> scrub;
   };
+
+  // Both outlive this object.
+  Threads(Host* host, TaskLoop* peer_loop) : host_(host), peer_loop_(*peer_loop) {}
 
   // Gives each its thread, which Start starts.
   void Attach(const Rooms& rooms);
@@ -49,7 +52,7 @@ class Threads {
   void Stop();
 
   Pumps& pumps() { return *pumps_; }  // after Attach
-  EventLoop& peer_loop() { return peer_loop_; }
+  TaskLoop& peer_loop() { return peer_loop_; }
   TaskPump& files() { return files_; }
   TaskPump& scans() { return scans_; }
   TaskPump& pages() { return pages_; }
@@ -57,12 +60,13 @@ class Threads {
   HashPool& hashes() { return hashes_; }
 
  private:
+  Host* const host_;
+  TaskLoop& peer_loop_;
   // Outlive the loops and fronts, whose tasks and calls may still leave something to remove.
   TaskPump files_;  // reads and writes the files of snapshots and backups
   TaskPump scans_;  // what reads or rewrites the whole store
   TaskPump pages_;  // pieces of long answers
   TaskPump json_;   // large messages to and from JSON
-  EventLoop peer_loop_{"peers"};
   HashPool hashes_;
   std::unique_ptr<Pumps> pumps_;
 };

@@ -1,8 +1,6 @@
 #include "src/server/peer/admission.h"
 
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -111,43 +109,40 @@ Admission::Verdict Admission::Judge(absl::Duration now) const {
 
 namespace {
 
-constexpr std::chrono::milliseconds kAskAgainAfter{20};
+constexpr absl::Duration kAskAgainAfter = absl::Milliseconds(20);
 constexpr absl::Duration kNewsAfter = absl::Milliseconds(200);
 
 // Where answers arrive, maybe after nobody waits for them any more.
 struct Answers {
   std::mutex mutex;
-  std::condition_variable arrived;
   std::vector<std::pair<raft::NodeId, absl::StatusOr<Admission::Answer>>> queue;
 };
 
 }  // namespace
 
-Admission::Verdict SeekAdmission(Admission* admission, const Clock& clock,
+Admission::Verdict SeekAdmission(Admission* admission, Host* host,
                                  const AdmissionSurroundings& around,
                                  const std::function<bool()>& give_up) {
   const auto answers = std::make_shared<Answers>();
   std::map<raft::NodeId, absl::Duration> ask_at;  // infinite while an answer is awaited
   while (true) {
-    const Admission::Verdict verdict = admission->Judge(clock.Now());
+    const Admission::Verdict verdict = admission->Judge(host->Now());
     if (verdict != Admission::Verdict::kWait || give_up()) return verdict;
     for (const raft::NodeId peer : around.others()) {
       absl::Duration& due = ask_at[peer];
-      if (clock.Now() < due) continue;
+      if (host->Now() < due) continue;
       due = absl::InfiniteDuration();
-      around.ask(peer, [answers, peer](absl::StatusOr<Admission::Answer> answer) {
+      around.ask(peer, [host, answers, peer](absl::StatusOr<Admission::Answer> answer) {
         const std::lock_guard lock(answers->mutex);
+        // Failed questions are asked again in the next round, not at once.
+        if (answer.ok()) host->Notify();
         answers->queue.emplace_back(peer, std::move(answer));
-        answers->arrived.notify_one();
       });
     }
-    std::unique_lock lock(answers->mutex);
-    // Failed questions are asked again in the next round, not at once.
-    answers->arrived.wait_for(lock, kAskAgainAfter, [&answers] {
-      return std::ranges::any_of(answers->queue, [](const auto& each) { return each.second.ok(); });
-    });
+    host->Wait(kAskAgainAfter);
+    const std::lock_guard lock(answers->mutex);
     for (const auto& [peer, answer] : std::exchange(answers->queue, {})) {
-      ask_at[peer] = clock.Now() + (answer.ok() ? kNewsAfter : absl::ZeroDuration());
+      ask_at[peer] = host->Now() + (answer.ok() ? kNewsAfter : absl::ZeroDuration());
       answer.ok() ? admission->OnAnswer(peer, *answer) : admission->OnNoAnswer(peer);
     }
   }

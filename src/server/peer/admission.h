@@ -16,7 +16,7 @@
 #include "proto/command.pb.h"
 #include "proto/history.pb.h"
 #include "src/raft/types.h"
-#include "src/server/runtime/clock.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
@@ -103,7 +103,7 @@ struct AdmissionSurroundings {
 
 // Asks everybody, again and again, until there is a verdict other than kWait or `give_up` says so:
 // also those who have answered, as they learn of newer configs. Blocks.
-Admission::Verdict SeekAdmission(Admission* admission, const Clock& clock,
+Admission::Verdict SeekAdmission(Admission* admission, Host* host,
                                  const AdmissionSurroundings& around,
                                  const std::function<bool()>& give_up);
 

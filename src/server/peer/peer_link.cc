@@ -13,10 +13,9 @@ constexpr absl::Duration kRetryInterval = absl::Milliseconds(100);
 // Told of one loss: addresses are tried in turn, and each may have its own.
 constexpr std::size_t kReasonsMax = 8;
 constexpr absl::Duration kSettledAfter = absl::Seconds(1);
-constexpr absl::Duration kRoundTripInterval = absl::Seconds(10);
 
 // Collects the one answer of a unary call; deletes itself after the end.
-class UnaryAnswer final : public GrpcClientStream::Events {
+class UnaryAnswer final : public ClientStream::Events {
  public:
   explicit UnaryAnswer(std::function<void(absl::StatusOr<std::string>)> done)
       : done_(std::move(done)) {}
@@ -39,7 +38,7 @@ class UnaryAnswer final : public GrpcClientStream::Events {
 
 }  // namespace
 
-PeerLink::PeerLink(EventLoop* loop, const PeerIdentity& identity, PeerAddress address,
+PeerLink::PeerLink(TaskLoop* loop, const PeerIdentity& identity, PeerAddress address,
                    const Surroundings* around, std::shared_ptr<PeerMeter> meter)
     : loop_(loop),
       identity_(identity),
@@ -80,7 +79,7 @@ void PeerLink::Ask(const std::string& path, std::string request, absl::Duration 
     return done(absl::UnavailableError("not connected to the member"));
   }
   auto* answer = new UnaryAnswer(done);
-  std::shared_ptr<GrpcClientStream> call = connection_->Open(path, Metadata(), timeout, answer);
+  std::shared_ptr<ClientStream> call = connection_->Open(path, Metadata(), timeout, answer);
   if (call == nullptr) {
     delete answer;
     return done(absl::UnavailableError("the member is going away"));
@@ -89,8 +88,8 @@ void PeerLink::Ask(const std::string& path, std::string request, absl::Duration 
   call->HalfClose();
 }
 
-std::shared_ptr<GrpcClientStream> PeerLink::Open(const std::string& path,
-                                                 GrpcClientStream::Events* events) {
+std::shared_ptr<ClientStream> PeerLink::Open(const std::string& path,
+                                             ClientStream::Events* events) {
   if (connection_ == nullptr || !connection_->connected()) return nullptr;
   return connection_->Open(path, StreamMetadata(), absl::InfiniteDuration(), events);
 }
@@ -98,16 +97,13 @@ std::shared_ptr<GrpcClientStream> PeerLink::Open(const std::string& path,
 void PeerLink::MakeConnection() {
   const std::string& url = address_.urls[next_address_ % address_.urls.size()];
   ++next_address_;
-  GrpcClientOptions options = around_->dialer->To(url);
-  options.round_trip_interval = kRoundTripInterval;
-  connection_ = std::make_unique<GrpcClientConnection>(loop_, std::move(options), this);
+  connection_ = around_->network->NewConnection(url, this);
   connection_->Connect();
 }
 
 void PeerLink::OnConnected() {
-  exchange_ =
-      connection_->Open("/stelepb.Peer/Exchange", StreamMetadata(), absl::InfiniteDuration(),
-                        static_cast<GrpcClientStream::Events*>(this));
+  exchange_ = connection_->Open("/stelepb.Peer/Exchange", StreamMetadata(),
+                                absl::InfiniteDuration(), static_cast<ClientStream::Events*>(this));
   if (exchange_ == nullptr) return RetryLater(absl::UnavailableError("the member is going away"));
   meter_->connected = true;
   // Who does not want this member says so at once, each time.
@@ -145,15 +141,15 @@ void PeerLink::RetryLater(const absl::Status& reason) {
   });
 }
 
-GrpcClientConnection::Metadata PeerLink::Metadata() const {
+PeerConnection::Metadata PeerLink::Metadata() const {
   return {{"stele-cluster-id", fmt::format("{:x}", identity_.cluster_id)},
           {"stele-from", fmt::format("{:x}", identity_.self.value)},
           {"stele-to", fmt::format("{:x}", address_.id.value)},
           {"stele-peer-urls", around_->own_urls()}};
 }
 
-GrpcClientConnection::Metadata PeerLink::StreamMetadata() const {
-  GrpcClientConnection::Metadata metadata = Metadata();
+PeerConnection::Metadata PeerLink::StreamMetadata() const {
+  PeerConnection::Metadata metadata = Metadata();
   metadata.emplace_back("stele-history", around_->introduction());
   return metadata;
 }

@@ -15,11 +15,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/member/identity.h"
-#include "src/server/front/event_loop.h"
-#include "src/server/front/grpc_client_connection.h"
 #include "src/server/metrics/meter.h"
-#include "src/server/peer/peer_dialer.h"
+#include "src/server/peer/peer_network.h"
 #include "src/server/peer/transfer_meter.h"
+#include "src/server/runtime/task_loop.h"
 
 namespace stele::server {
 
@@ -35,21 +34,21 @@ struct PeerMeter {
   TransferMeter snapshots_received;
 };
 
-class PeerLink final : public GrpcClientConnection::Owner, public GrpcClientStream::Events {
+class PeerLink final : public ConnectionOwner, public ClientStream::Events {
  public:
   struct Surroundings {
     // The connection or its stream broke.
     std::function<void(raft::NodeId)> unreachable;
     // The other member says that this one was removed from the cluster.
     std::function<void()> removed;
-    const PeerDialer* dialer;
+    PeerNetwork* network;
     // This member's own peer URLs, for members that do not know them yet.
     std::function<std::string()> own_urls;
     std::function<std::string()> introduction;  // see HistoryGuard
   };
 
   // `around` outlives the link.
-  PeerLink(EventLoop* loop, const PeerIdentity& identity, PeerAddress address,
+  PeerLink(TaskLoop* loop, const PeerIdentity& identity, PeerAddress address,
            const Surroundings* around, std::shared_ptr<PeerMeter> meter);
   ~PeerLink() override;
 
@@ -64,7 +63,7 @@ class PeerLink final : public GrpcClientConnection::Owner, public GrpcClientStre
   void Ask(const std::string& path, std::string request, absl::Duration timeout,
            const std::function<void(absl::StatusOr<std::string>)>& done);
   // A streaming call; null when the link is down.
-  std::shared_ptr<GrpcClientStream> Open(const std::string& path, GrpcClientStream::Events* events);
+  std::shared_ptr<ClientStream> Open(const std::string& path, ClientStream::Events* events);
 
  private:
   void OnConnected() override;
@@ -75,19 +74,19 @@ class PeerLink final : public GrpcClientConnection::Owner, public GrpcClientStre
 
   void MakeConnection();
   void RetryLater(const absl::Status& reason);
-  GrpcClientConnection::Metadata Metadata() const;
-  GrpcClientConnection::Metadata StreamMetadata() const;
+  PeerConnection::Metadata Metadata() const;
+  PeerConnection::Metadata StreamMetadata() const;
 
-  EventLoop* const loop_;
+  TaskLoop* const loop_;
   const PeerIdentity identity_;
   PeerAddress address_;
   const Surroundings* const around_;
   const std::shared_ptr<PeerMeter> meter_;
   std::size_t next_address_ = 0;
-  std::unique_ptr<GrpcClientConnection> connection_;
-  std::shared_ptr<GrpcClientStream> exchange_;
-  EventLoop::TimerId retry_timer_;
-  EventLoop::TimerId settled_timer_;
+  std::unique_ptr<PeerConnection> connection_;
+  std::shared_ptr<ClientStream> exchange_;
+  TaskLoop::TimerId retry_timer_;
+  TaskLoop::TimerId settled_timer_;
   bool retry_pending_ = false;
   std::set<std::string> told_reasons_;  // logged once, not at every attempt
 };

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "proto/peer.pb.h"
+#include "src/server/front/loop_mailbox.h"
 #include "src/server/peer/codec.h"
 
 namespace stele::server {
@@ -39,12 +40,11 @@ bool IsSmall(const std::vector<raft::Message>& messages) {
 
 }  // namespace
 
-PeerTransport::PeerTransport(EventLoop* loop, const PeerIdentity& identity,
-                             const PeerDialer* dialer, Outputs outputs)
-    : loop_(loop),
+PeerTransport::PeerTransport(PeerNetwork* network, const PeerIdentity& identity, Outputs outputs)
+    : loop_(&network->loop()),
       identity_(identity),
       outputs_(std::move(outputs)),
-      link_surroundings_{outputs_.unreachable, outputs_.removed, dialer,
+      link_surroundings_{outputs_.unreachable, outputs_.removed, network,
                          [this] { return own_urls_; }, outputs_.introduction} {}
 
 void PeerTransport::Follow(std::vector<PeerAddress> members, std::vector<std::uint64_t> removed,

@@ -17,12 +17,12 @@
 #include "proto/command.pb.h"
 #include "proto/peer.pb.h"
 #include "src/member/identity.h"
-#include "src/server/front/event_loop.h"
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/metrics/peer_values.h"
 #include "src/server/peer/admission.h"
 #include "src/server/peer/peer_link.h"
 #include "src/server/replication/transport.h"
+#include "src/server/runtime/task_loop.h"
 
 namespace stele::server {
 
@@ -40,9 +40,8 @@ class PeerTransport final : public Transport, public LeaseForwarder {
     std::function<std::string()> introduction;
   };
 
-  // `loop` and `dialer` outlive the transport.
-  PeerTransport(EventLoop* loop, const PeerIdentity& identity, const PeerDialer* dialer,
-                Outputs outputs);
+  // `network` outlives the transport.
+  PeerTransport(PeerNetwork* network, const PeerIdentity& identity, Outputs outputs);
 
   // Links to exactly these members, except that those which announced themselves and are not
   // `removed` stay. `own_urls`: this member's, told to the others. Any thread.
@@ -102,7 +101,7 @@ class PeerTransport final : public Transport, public LeaseForwarder {
   void UpdateLink(raft::NodeId peer);
   std::shared_ptr<PeerMeter> MeterOf(raft::NodeId peer);
 
-  EventLoop* const loop_;
+  TaskLoop* const loop_;
   const PeerIdentity identity_;
   const Outputs outputs_;
   std::atomic<std::uint64_t> history_id_{0};

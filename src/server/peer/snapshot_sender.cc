@@ -51,7 +51,7 @@ absl::StatusOr<std::string> ReadChunk(storage::FileSystem* fs, const std::string
 }  // namespace
 
 // One transfer, from the making of the checkpoint to the last receipt.
-class SnapshotSender::Transfer final : public GrpcClientStream::Events {
+class SnapshotSender::Transfer final : public ClientStream::Events {
  public:
   Transfer(SnapshotSender* sender, raft::NodeId peer, std::uint64_t number)
       : sender_(sender),
@@ -186,19 +186,19 @@ class SnapshotSender::Transfer final : public GrpcClientStream::Events {
   const std::uint64_t number_;
   const std::string dir_;
   const std::unique_ptr<TransferRecord> record_;
-  std::shared_ptr<GrpcClientStream> stream_;
+  std::shared_ptr<ClientStream> stream_;
   FileList files_;
   int file_number_ = 0;       // of the next chunk to be read
   std::uint64_t offset_ = 0;  // and its place
   int under_way_ = 0;
   std::optional<storage::TransferPace> pace_;  // once the header is sent
-  EventLoop::TimerId timer_;
+  TaskLoop::TimerId timer_;
   bool waiting_ = false;
   bool complete_ = false;
   bool ended_ = false;
 };
 
-SnapshotSender::SnapshotSender(Options options, EventLoop* loop, TaskPump* work,
+SnapshotSender::SnapshotSender(Options options, TaskLoop* loop, TaskPump* work,
                                storage::FileSystem* fs, const PeerIdentity& identity,
                                Surroundings surroundings)
     : options_(std::move(options)),

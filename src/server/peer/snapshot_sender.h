@@ -17,8 +17,8 @@
 #include "absl/status/statusor.h"
 #include "src/member/identity.h"
 #include "src/raft/types.h"
-#include "src/server/front/event_loop.h"
 #include "src/server/peer/peer_link.h"
+#include "src/server/runtime/task_loop.h"
 #include "src/server/runtime/task_pump.h"
 #include "src/storage/file_system.h"
 
@@ -45,7 +45,7 @@ class SnapshotSender {
   };
 
   // All pointers outlive the sender, whose owner stops the loop and `work` first.
-  SnapshotSender(Options options, EventLoop* loop, TaskPump* work, storage::FileSystem* fs,
+  SnapshotSender(Options options, TaskLoop* loop, TaskPump* work, storage::FileSystem* fs,
                  const PeerIdentity& identity, Surroundings surroundings);
   ~SnapshotSender();
 
@@ -65,7 +65,7 @@ class SnapshotSender {
   void End(raft::NodeId peer, std::uint64_t number, const absl::Status& status);
 
   const Options options_;
-  EventLoop* const loop_;
+  TaskLoop* const loop_;
   TaskPump* const work_;
   storage::FileSystem* const fs_;
   const PeerIdentity identity_;

@@ -88,7 +88,7 @@ void BootState::NoteMembers(const storage::ReadView& view) {
   const std::lock_guard lock(boot_mutex_);
   if (lifecycle_.starts_over()) return;  // with what the record says by now
   SetMembers(members, view);
-  if (absl::Status status = Write(); !status.ok()) FailStop(status);
+  if (absl::Status status = Write(); !status.ok()) lifecycle_.FailStop(status);
 }
 
 void BootState::NoteStop(const storage::LogEnd& end) {
@@ -129,7 +129,7 @@ void BootState::Quarantine(absl::FunctionRef<absl::Status()> note_damage) {
   const std::lock_guard lock(boot_mutex_);
   lifecycle_.WillStartOver();  // before anybody can fail because of it
   absl::Status status = quarantined_ ? absl::OkStatus() : note_damage();
-  if (!status.ok()) FailStop(status);
+  if (!status.ok()) lifecycle_.FailStop(status);
   quarantined_ = true;
 }
 

@@ -75,13 +75,12 @@ std::vector<std::string> UrlsOfOthers(const std::vector<stelepb::MemberRecord>& 
   return urls;
 }
 
-std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url,
-                                                      const PeerDialer& dialer,
+std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url, PeerNetwork* network,
                                                       std::uint64_t cluster_id) {
   stelepb::MemberListQuestion question;
   question.set_serializable(true);  // nobody may lead yet
   absl::StatusOr<stelepb::MemberList> list =
-      FetchMembers({url}, dialer, kFirstListTimeout, question);
+      FetchMembers({url}, network, kFirstListTimeout, question);
   if (!list.ok() || list->cluster_id() == cluster_id) return std::nullopt;
   return *std::move(list);
 }
@@ -89,7 +88,7 @@ std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url,
 absl::StatusOr<BootstrapPlan> Bootstrapper::PlanBeginning() {
   if (absl::Status status = CheckIsNamed(options_); !status.ok()) return status;
   if (options_.initial_cluster_state != "existing") return PlanBootstrap(options_);
-  absl::StatusOr<JoinPlan> join = PlanJoin(options_, dialer_);
+  absl::StatusOr<JoinPlan> join = PlanJoin(options_, network_);
   if (!join.ok()) return join.status();
   if (join->has_started) {
     boot_.set_cluster_id(join->identity.cluster_id);
@@ -105,7 +104,7 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::PlanBeginning() {
 // that nobody else wants; two who have lost their data would find each other there, and begin anew.
 absl::Status Bootstrapper::CheckIsFirstStart(const BootstrapPlan& plan) {
   for (const std::string& url : UrlsOfOthers(plan.members, plan.identity.self)) {
-    const auto list = ListOfOtherCluster(url, dialer_, plan.identity.cluster_id);
+    const auto list = ListOfOtherCluster(url, network_, plan.identity.cluster_id);
     // Who waits for others to begin with may have been given flags with a mistake.
     if (!list || !HoldsData(*list)) continue;
     if (absl::Status lost = FindLostSelf(*list); !lost.ok()) return lost;

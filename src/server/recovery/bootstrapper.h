@@ -14,7 +14,7 @@
 #include "proto/peer.pb.h"
 #include "src/member/founding.h"
 #include "src/server/flags/options.h"
-#include "src/server/peer/peer_dialer.h"
+#include "src/server/peer/peer_network.h"
 #include "src/server/recovery/boot_state.h"
 #include "src/storage/state_machine/state_machine.h"
 
@@ -27,15 +27,14 @@ std::vector<std::string> UrlsOfOthers(const std::vector<stelepb::MemberRecord>& 
                                       raft::NodeId self);
 
 // Who belongs to the cluster of the member at `url`; none if that is `cluster_id`, or not known.
-std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url,
-                                                      const PeerDialer& dialer,
+std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url, PeerNetwork* network,
                                                       std::uint64_t cluster_id);
 
 class Bootstrapper {
  public:
   // All outlive this object.
-  Bootstrapper(const Options* options, const PeerDialer* dialer, BootState* boot)
-      : options_(*options), dialer_(*dialer), boot_(*boot) {}
+  Bootstrapper(const Options* options, PeerNetwork* network, BootState* boot)
+      : options_(*options), network_(network), boot_(*boot) {}
 
   // kDataLoss, here and below: the cluster has a member with these URLs, whose data is gone. The
   // boot record then names that member.
@@ -52,7 +51,7 @@ class Bootstrapper {
   absl::Status CheckRestored(raft::NodeId self) const;
 
   const Options& options_;
-  const PeerDialer& dialer_;
+  PeerNetwork* const network_;
   BootState& boot_;
 };
 

@@ -4,17 +4,17 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "src/server/peer/call_once.h"
 
 namespace stele::server {
 namespace {
 
 constexpr absl::Duration kFetchTimeout = absl::Seconds(10);
 
-absl::StatusOr<stelepb::MemberList> FetchFrom(GrpcClientOptions address, absl::Duration timeout,
+absl::StatusOr<stelepb::MemberList> FetchFrom(const std::string& url, PeerNetwork* network,
+                                              absl::Duration timeout,
                                               const stelepb::MemberListQuestion& question) {
-  const absl::StatusOr<std::string> bytes = CallOnce(
-      std::move(address), "/stelepb.Peer/ListMembers", question.SerializeAsString(), timeout);
+  const absl::StatusOr<std::string> bytes =
+      network->CallOnce(url, "/stelepb.Peer/ListMembers", question.SerializeAsString(), timeout);
   if (!bytes.ok()) return bytes.status();
   stelepb::MemberList list;
   if (!list.ParseFromString(*bytes)) return absl::InternalError("malformed answer");
@@ -24,11 +24,11 @@ absl::StatusOr<stelepb::MemberList> FetchFrom(GrpcClientOptions address, absl::D
 }  // namespace
 
 absl::StatusOr<stelepb::MemberList> FetchMembers(const std::vector<std::string>& urls,
-                                                 const PeerDialer& dialer, absl::Duration timeout,
+                                                 PeerNetwork* network, absl::Duration timeout,
                                                  const stelepb::MemberListQuestion& question) {
   absl::Status failure = absl::UnavailableError("no other member is named");
   for (const std::string& url : urls) {
-    absl::StatusOr<stelepb::MemberList> list = FetchFrom(dialer.To(url), timeout, question);
+    absl::StatusOr<stelepb::MemberList> list = FetchFrom(url, network, timeout, question);
     if (list.ok()) return list;
     failure = absl::Status(list.status().code(),
                            fmt::format("{}: {}", url, std::string(list.status().message())));
@@ -36,13 +36,13 @@ absl::StatusOr<stelepb::MemberList> FetchMembers(const std::vector<std::string>&
   return failure;
 }
 
-absl::StatusOr<JoinPlan> PlanJoin(const Options& options, const PeerDialer& dialer) {
+absl::StatusOr<JoinPlan> PlanJoin(const Options& options, PeerNetwork* network) {
   std::vector<std::string> urls;
   for (const InitialMember& member : options.initial_members) {
     if (member.name == options.name) continue;
     urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
   }
-  absl::StatusOr<stelepb::MemberList> cluster = FetchMembers(urls, dialer, kFetchTimeout);
+  absl::StatusOr<stelepb::MemberList> cluster = FetchMembers(urls, network, kFetchTimeout);
   if (!cluster.ok()) {
     return absl::Status(
         cluster.status().code(),

@@ -1,17 +1,15 @@
 #include "src/server/recovery/kept_data.h"
 
 #include <cstdint>
-#include <filesystem>
 #include <string>
-#include <system_error>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
 #include "src/member/boot_record.h"
 #include "src/member/new_member.h"
 #include "src/member/set_aside.h"
 #include "src/member/stored_history.h"
-#include "src/server/maintenance/disk_space.h"
 #include "src/storage/history/history.h"
 
 namespace stele::server {
@@ -20,15 +18,11 @@ namespace {
 // Of a directory that is not complete yet.
 constexpr char kPartSuffix[] = ".part";
 
-std::uint64_t BytesIn(const std::vector<std::string>& dirs) {
+std::uint64_t BytesIn(storage::FileSystem* fs, const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = fs->List(path);
+  if (!names.ok()) return fs->FileSize(path).value_or(0);
   std::uint64_t bytes = 0;
-  for (const std::string& dir : dirs) {
-    std::error_code error;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(dir, error)) {
-      std::error_code gone;
-      if (entry.is_regular_file(gone)) bytes += entry.file_size(gone);
-    }
-  }
+  for (const std::string& name : *names) bytes += BytesIn(fs, absl::StrCat(path, "/", name));
   return bytes;
 }
 
@@ -76,7 +70,7 @@ absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* 
 
 absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
   for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
-    if (!ClusterHoldsAllOf(fs_, dir, cluster)) continue;
+    if (!ClusterHoldsAllOf(disk_, dir, cluster)) continue;
     spdlog::info("quarantine: removing the damaged data in {}: the cluster holds all of it", dir);
     if (absl::Status removed = fs_->RemoveTree(dir); !removed.ok()) return removed;
   }
@@ -86,8 +80,11 @@ absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
 // The snapshot may need as much space as the damaged store, and so may a second one beside it.
 absl::Status KeptData::MakeRoom(const stelepb::History& cluster) {
   const auto is_short = [this] {
-    const absl::StatusOr<DiskSize> disk = MeasureDisk(data_dir_->member());
-    return disk.ok() && disk->available < 2 * BytesIn(ListSetAside(fs_, data_dir_->damaged()));
+    std::uint64_t kept = 0;
+    for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged()))
+      kept += BytesIn(fs_, dir);
+    const absl::StatusOr<DiskSize> disk = disk_->Measure(data_dir_->member());
+    return disk.ok() && disk->available < 2 * kept;
   };
   if (!is_short()) return absl::OkStatus();
   absl::Status status = RemoveRedundant(cluster);

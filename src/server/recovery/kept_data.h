@@ -9,6 +9,7 @@
 #include "proto/boot.pb.h"
 #include "proto/history.pb.h"
 #include "src/member/data_dir.h"
+#include "src/member/disk.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/file_system.h"
 
@@ -17,7 +18,8 @@ namespace stele::server {
 class KeptData {
  public:
   // Both outlive this object.
-  KeptData(storage::FileSystem* fs, const DataDir* data_dir) : fs_(fs), data_dir_(data_dir) {}
+  KeptData(Disk* disk, const DataDir* data_dir)
+      : disk_(disk), fs_(disk->files()), data_dir_(data_dir) {}
 
   // Moves the log and the store, which must be closed, to member/damaged, with a copy of `boot`.
   // After a crash, calling it again completes the move.
@@ -41,6 +43,7 @@ class KeptData {
   std::size_t count() const { return count_; }
 
  private:
+  Disk* const disk_;
   storage::FileSystem* const fs_;
   const DataDir* const data_dir_;
   std::atomic<std::size_t> count_ = 0;

@@ -5,7 +5,6 @@
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/server/rpc/errors.h"
-#include "src/server/runtime/logging.h"
 
 namespace stele::server {
 
@@ -26,12 +25,14 @@ void Lifecycle::OnRaftRuns() {
   if (removed_ && on_removed_) on_removed_();  // said so at the last moment
 }
 
-void StopWith(const absl::Status& status) {
+void Lifecycle::StopWith(const absl::Status& status) const {
   spdlog::critical("stopping: {}", std::string(status.message()));
-  StopLogging();
-  std::_Exit(1);
+  host_.Exit();
+  std::abort();
 }
 
-void FailStop(const absl::Status& status) { StopWith(Prefix("the disk failed: ", status)); }
+void Lifecycle::FailStop(const absl::Status& status) const {
+  StopWith(Prefix("the disk failed: ", status));
+}
 
 }  // namespace stele::server

@@ -9,11 +9,15 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
 class Lifecycle {
  public:
+  // `host` outlives this object.
+  explicit Lifecycle(Host* host) : host_(*host) {}
+
   // Told once, by any thread, when the cluster has removed this member for ever: it must stop then.
   // REQUIRES: before the node starts.
   void set_on_removed(std::function<void()> on_removed) { on_removed_ = std::move(on_removed); }
@@ -31,6 +35,12 @@ class Lifecycle {
   void WillStartOver() { starts_over_ = true; }
   void StartOver(const std::string& why);
 
+  // Logs the error and ends the process with exit code 1.
+  [[noreturn]] void StopWith(const absl::Status& status) const;
+  // A disk that failed once cannot be trusted with the next write: whatever is not yet acknowledged
+  // must not be, so the process ends at once.
+  [[noreturn]] void FailStop(const absl::Status& status) const;
+
   bool raft_runs() const { return raft_runs_; }
   void OnRaftRuns();
 
@@ -38,6 +48,7 @@ class Lifecycle {
   std::atomic<bool>* stopping() { return &stopping_; }
 
  private:
+  Host& host_;
   std::function<void()> on_removed_;
   std::function<void()> start_over_;
   std::atomic<bool> removed_ = false;
@@ -45,11 +56,5 @@ class Lifecycle {
   std::atomic<bool> raft_runs_ = false;
   std::atomic<bool> stopping_ = false;
 };
-
-// Logs the error and ends the process with exit code 1.
-[[noreturn]] void StopWith(const absl::Status& status);
-// A disk that failed once cannot be trusted with the next write: whatever is not yet acknowledged
-// must not be, so the process ends at once.
-[[noreturn]] void FailStop(const absl::Status& status);
 
 }  // namespace stele::server

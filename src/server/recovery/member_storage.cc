@@ -1,36 +1,29 @@
 #include "src/server/recovery/member_storage.h"
 
-#include <sys/random.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/member/new_member.h"
 #include "src/member/replay_log.h"
 #include "src/member/stored_history.h"
-#include "src/raft/check.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/open_files.h"
-#include "src/storage/engine/rocks_engine.h"
+#include "src/storage/engine/rocks_options.h"
 
 namespace stele::server {
 namespace {
 
-constexpr std::uint64_t kSegmentBytesMin = std::uint64_t{4} << 20U;
-constexpr std::uint64_t kSegmentsOfDisk = 32;
-
 // Brings the store in `dir` to the end of the log. Nobody else is left who could say otherwise, and
 // what was acknowledged may be committed without this member having heard of it.
-absl::Status ApplyAll(const storage::LogStore& log, const std::string& dir) {
-  const auto engine = storage::OpenRocksEngine(dir, {});
+absl::Status ApplyAll(Disk* disk, const storage::LogStore& log, const std::string& dir) {
+  const auto engine = disk->OpenStore(dir, {});
   if (!engine.ok()) return engine.status();
   const auto machine = storage::StateMachine::Open(engine->get(), {});
   if (!machine.ok()) return machine.status();
@@ -43,22 +36,24 @@ absl::Status ApplyAll(const storage::LogStore& log, const std::string& dir) {
 MemberStorage::MemberStorage(const Surroundings& around, Outputs outputs)
     : options_(*around.options),
       memory_budget_(*around.memory_budget),
-      file_system_(*around.file_system),
+      host_(*around.host),
+      disk_(*around.disk),
+      file_system_(*disk_.files()),
       data_dir_(*around.data_dir),
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
       bootstrapper_(*around.bootstrapper),
       outputs_(std::move(outputs)),
-      kept_data_(around.file_system, around.data_dir) {}
+      kept_data_(around.disk, around.data_dir) {}
 
 absl::Status MemberStorage::WatchDisk(const std::function<bool()>& give_up) {
   disk_space_ = std::make_unique<DiskSpace>(
       DiskSpace::Options{data_dir_.reserve(), options_.disk_reserve_bytes}, &file_system_,
-      [dir = data_dir_.member()] { return MeasureDisk(dir); });
+      [this] { return disk_.Measure(data_dir_.member()); });
   disk_space_->RunOnce();
   while (disk_space_->level() == DiskSpace::Level::kExhausted) {
     if (give_up()) return absl::CancelledError("told to stop while waiting for disk space");
-    absl::SleepFor(disk_space_->IdleTime());
+    host_.Sleep(disk_space_->IdleTime());
     disk_space_->RunOnce();
   }
   disk_space_->set_changed(outputs_.disk_level);
@@ -81,18 +76,6 @@ absl::Status MemberStorage::Recover() {
 void MemberStorage::Close() {
   log_.reset();
   store_.reset();
-}
-
-storage::LogStoreOptions MemberStorage::LogOptions() const {
-  storage::LogStoreOptions options;
-  STELE_CHECK(getrandom(&options.salt, sizeof(options.salt), 0) == sizeof(options.salt));
-  // Two segments are always there; on a small disk they must not be half of it.
-  const absl::StatusOr<DiskSize> disk = MeasureDisk(data_dir_.member());
-  if (disk.ok()) {
-    options.segment_bytes =
-        std::clamp(disk->total / kSegmentsOfDisk, kSegmentBytesMin, options.segment_bytes);
-  }
-  return options;
 }
 
 absl::Status MemberStorage::OpenLog() {
@@ -121,7 +104,7 @@ absl::Status MemberStorage::Bootstrap() {
 }
 
 absl::Status MemberStorage::OpenStore() {
-  absl::Status fit = CheckStoreCanBeOpened(&file_system_, data_dir_.store(), *log_);
+  absl::Status fit = CheckStoreCanBeOpened(&disk_, data_dir_.store(), *log_);
   if (!fit.ok()) return fit;
   const raft::Index base = log_->LatestSnapshot().last.index;
   storage::RocksEngineOptions engine;
@@ -136,7 +119,7 @@ absl::Status MemberStorage::OpenStore() {
   engine.memtable_bytes = memory_budget_.memtable_bytes;
   auto store = CurrentStore::Open(
       &file_system_, data_dir_.store(), SnapshotStoreName(base),
-      [engine](const std::string& dir) { return storage::OpenRocksEngine(dir, engine); },
+      [this, engine](const std::string& dir) { return disk_.OpenStore(dir, engine); },
       memory_budget_.state_machine);
   if (!store.ok()) return store.status();
   store_ = *std::move(store);
@@ -211,15 +194,15 @@ absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up
   }
   NewMember member;
   member.forced = true;
-  member.id_salt = fmt::format(" forced {:016x}{:016x}", RandomBits(), RandomBits());
+  member.id_salt = fmt::format(" forced {:016x}{:016x}", host_.RandomBits(), host_.RandomBits());
   const InitialMember self = OnlyMember();
   member.plan = PlanFounding({self}, self.name, options_.initial_cluster_token, member.id_salt);
   const std::string dir = data_dir_.restoring();
   absl::Status status = file_system_.CreateDir(dir);
   if (status.ok()) status = file_system_.CreateDir(dir + "/store");
   if (status.ok()) status = store_->engine().Checkpoint(NewStoreDir(dir));
-  if (status.ok()) status = ApplyAll(*log_, NewStoreDir(dir));
-  if (status.ok()) status = MakeNewMember(&file_system_, dir, member);
+  if (status.ok()) status = ApplyAll(&disk_, *log_, NewStoreDir(dir));
+  if (status.ok()) status = MakeNewMember(&disk_, dir, member);
   // The new member keeps a reserve of its own.
   if (status.ok() && file_system_.Exists(data_dir_.reserve())) {
     status = file_system_.Remove(data_dir_.reserve());

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "src/member/current_store.h"
 #include "src/member/data_dir.h"
+#include "src/member/disk.h"
 #include "src/member/identity.h"
 #include "src/server/flags/memory_budget.h"
 #include "src/server/flags/options.h"
@@ -29,7 +30,8 @@ class MemberStorage {
   struct Surroundings {
     const Options* options;
     const MemoryBudget* memory_budget;
-    storage::FileSystem* file_system;
+    Host* host;
+    Disk* disk;
     DataDir* data_dir;
     Lifecycle* lifecycle;
     BootState* boot;
@@ -53,7 +55,8 @@ class MemberStorage {
   absl::Status ForceNewCluster(const std::function<bool()>& give_up);
   void Close();
 
-  storage::LogStoreOptions LogOptions() const;
+  storage::LogStoreOptions LogOptions() const { return disk_.LogOptions(data_dir_.member()); }
+  Disk* disk() const { return &disk_; }
   storage::FileSystem* file_system() const { return &file_system_; }
   const DataDir& data_dir() const { return data_dir_; }
   DiskSpace* disk_space() const { return disk_space_.get(); }
@@ -77,6 +80,8 @@ class MemberStorage {
 
   const Options& options_;
   const MemoryBudget& memory_budget_;
+  Host& host_;
+  Disk& disk_;
   storage::FileSystem& file_system_;
   DataDir& data_dir_;
   Lifecycle& lifecycle_;

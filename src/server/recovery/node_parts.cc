@@ -1,9 +1,5 @@
 #include "src/server/recovery/node_parts.h"
 
-#include <sys/random.h>
-
-#include "src/raft/check.h"
-
 namespace stele::server {
 namespace {
 
@@ -52,18 +48,6 @@ absl::Duration SlowAfter(const Options& options) {
 
 std::int64_t QuotaBytes(const Options& options) {
   return options.quota_backend_bytes == 0 ? kQuotaBytesDefault : options.quota_backend_bytes;
-}
-
-std::uint64_t RandomBits() {
-  std::uint64_t bits = 0;
-  STELE_CHECK(getrandom(&bits, sizeof(bits), 0) == sizeof(bits));
-  return bits;
-}
-
-std::uint64_t RandomId() {
-  std::uint64_t id = 0;
-  while (id == 0) id = RandomBits();
-  return id;
 }
 
 }  // namespace stele::server

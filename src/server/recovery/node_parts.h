@@ -34,7 +34,4 @@ absl::Duration SlowAfter(const Options& options);
 // What --quota-backend-bytes stands for; negative: no quota.
 std::int64_t QuotaBytes(const Options& options);
 
-std::uint64_t RandomBits();
-std::uint64_t RandomId();  // never 0
-
 }  // namespace stele::server

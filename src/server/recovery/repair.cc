@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/maintenance/scrub.h"
@@ -33,8 +32,8 @@ bool HasOthers(const stelepb::BootRecord& record) {
 
 Repair::Repair(Surroundings around)
     : options_(*around.options),
-      clock_(*around.clock),
-      dialer_(*around.dialer),
+      host_(*around.host),
+      network_(around.network),
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
       storage_(*around.storage),
@@ -57,12 +56,12 @@ bool Repair::IsReadableSoon(const absl::Status& damage) {
   const auto file = damage.GetPayload(storage::kUnreadableFile);
   if (!file) return false;
   spdlog::error("{}; trying again", std::string(damage.message()));
-  const absl::Duration until = clock_.Now() + kUnreadablePatience;
+  const absl::Duration until = host_.Now() + kUnreadablePatience;
   absl::Status read;
   do {
-    absl::SleepFor(absl::Milliseconds(500));
+    host_.Sleep(absl::Milliseconds(500));
     read = storage_.file_system()->ReadAll(std::string(*file)).status();
-  } while (absl::IsDataLoss(read) && clock_.Now() < until);
+  } while (absl::IsDataLoss(read) && host_.Now() < until);
   return !absl::IsDataLoss(read);
 }
 
@@ -84,7 +83,7 @@ void Repair::OnStoreFailure(const absl::Status& status) {
     lifecycle_.StartOver(
         fmt::format("the disk is full, starting over: {}", std::string(status.message())));
   }
-  FailStop(status);
+  lifecycle_.FailStop(status);
 }
 
 // Writes down that this member must be replaced; from then on every start goes on with that.
@@ -100,7 +99,7 @@ absl::Status Repair::NoteDamage(const absl::Status& damage) {
                                     "restore a backup",
                                     std::string(damage.message())));
   }
-  return boot_.BeginRepair(std::string(damage.message()), RandomId());
+  return boot_.BeginRepair(std::string(damage.message()), host_.RandomId());
 }
 
 // Without a boot record: who this is by its log, or else by its flags.
@@ -126,8 +125,9 @@ absl::Status Repair::Heal(const absl::Status& damage, const std::function<bool()
   if (absl::Status status = NoteDamage(damage); !status.ok()) return status;
   spdlog::error("quarantine: {}", boot_.record().repair().cause());
   if (boot_.record().repair().is_copy()) return CopyError();
-  absl::StatusOr<JoinPlan> plan = ReplaceSelf(
-      boot_.record(), dialer_, std::max(kCopyPatience, 4 * ElectionTimeout(options_)), give_up);
+  absl::StatusOr<JoinPlan> plan =
+      ReplaceSelf(boot_.record(), &host_, network_,
+                  std::max(kCopyPatience, 4 * ElectionTimeout(options_)), give_up);
   lifecycle_.set_removed(IsMemberRemoved(plan.status()));
   if (absl::IsAlreadyExists(plan.status())) {
     // For good: the other one may be away for a moment when this is started again.

@@ -5,12 +5,12 @@
 
 #include "absl/status/status.h"
 #include "src/server/flags/options.h"
-#include "src/server/peer/peer_dialer.h"
+#include "src/server/peer/peer_network.h"
 #include "src/server/recovery/boot_state.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/recovery/lifecycle.h"
 #include "src/server/recovery/member_storage.h"
-#include "src/server/runtime/clock.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
@@ -19,8 +19,8 @@ class Repair {
   // All outlive this object.
   struct Surroundings {
     const Options* options;
-    const Clock* clock;
-    const PeerDialer* dialer;
+    Host* host;
+    PeerNetwork* network;
     Lifecycle* lifecycle;
     BootState* boot;
     MemberStorage* storage;
@@ -49,8 +49,8 @@ class Repair {
   absl::Status CopyError() const;
 
   const Options& options_;
-  const Clock& clock_;
-  const PeerDialer& dialer_;
+  Host& host_;
+  PeerNetwork* const network_;
   Lifecycle& lifecycle_;
   BootState& boot_;
   MemberStorage& storage_;

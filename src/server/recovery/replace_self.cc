@@ -1,18 +1,15 @@
 #include "src/server/recovery/replace_self.h"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "fmt/format.h"
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
-#include "src/server/peer/call_once.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/rpc/errors.h"
 
@@ -21,24 +18,24 @@ namespace {
 
 constexpr absl::Duration kListTimeout = absl::Seconds(2);
 constexpr absl::Duration kChangeTimeout = absl::Seconds(10);
-constexpr std::chrono::milliseconds kPollInterval{20};
+constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
 constexpr int kPollsPerRound = 10;
-constexpr std::chrono::seconds kHintAfter{30};
-using Clock = std::chrono::steady_clock;
+constexpr absl::Duration kHintAfter = absl::Seconds(30);
 
 bool Has(const stelepb::MemberList& cluster, std::uint64_t id) {
   return std::any_of(cluster.members().begin(), cluster.members().end(),
                      [id](const stelepb::MemberRecord& member) { return member.id() == id; });
 }
 
-absl::Status AskForReplacement(GrpcClientOptions address, const stelepb::BootRecord& record) {
+absl::Status AskForReplacement(const std::string& url, PeerNetwork* network,
+                               const stelepb::BootRecord& record) {
   stelepb::MemberChangeQuestion question;
   question.set_cluster_id(record.cluster_id());
   stelepb::MemberReplace* replace = question.mutable_change()->mutable_member_replace();
   replace->set_old_member_id(record.member_id());
   *replace->mutable_new_member() = SuccessorOf(record);
-  return CallOnce(std::move(address), "/stelepb.Peer/ChangeMembers", question.SerializeAsString(),
-                  kChangeTimeout)
+  return network
+      ->CallOnce(url, "/stelepb.Peer/ChangeMembers", question.SerializeAsString(), kChangeTimeout)
       .status();
 }
 
@@ -68,10 +65,10 @@ absl::Status Follow(const stelepb::MemberList& cluster, stelepb::BootRecord* rec
 }
 
 // One attempt with one member. Only kUnavailable is not final.
-absl::StatusOr<JoinPlan> TryAt(const std::string& url, const PeerDialer& dialer,
+absl::StatusOr<JoinPlan> TryAt(const std::string& url, PeerNetwork* network,
                                stelepb::BootRecord* record) {
-  const absl::Status asked = AskForReplacement(dialer.To(url), *record);
-  const absl::StatusOr<stelepb::MemberList> cluster = FetchMembers({url}, dialer, kListTimeout);
+  const absl::Status asked = AskForReplacement(url, network, *record);
+  const absl::StatusOr<stelepb::MemberList> cluster = FetchMembers({url}, network, kListTimeout);
   if (!cluster.ok()) return absl::UnavailableError(cluster.status().message());
   const raft::NodeId successor{record->repair().successor_id()};
   if (Has(*cluster, successor.value)) return PlanJoinOf(*cluster, successor);
@@ -110,26 +107,26 @@ stelepb::MemberRecord SuccessorOf(const stelepb::BootRecord& record) {
   return successor;
 }
 
-absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, const PeerDialer& dialer,
+absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, Host* host, PeerNetwork* network,
                                      absl::Duration copy_patience,
                                      const std::function<bool()>& give_up) {
   STELE_CHECK(record.has_repair());
   std::set<std::string> urls;
   std::set<std::string> told;
-  std::optional<Clock::time_point> copy_since;
-  std::optional<Clock::time_point> hint_at = Clock::now() + kHintAfter;
+  std::optional<absl::Duration> copy_since;
+  std::optional<absl::Duration> hint_at = host->Now() + kHintAfter;
   while (true) {
     AddUrlsOfOthers(record, &urls);
     for (const std::string& url : urls) {
-      absl::StatusOr<JoinPlan> plan = TryAt(url, dialer, &record);
+      absl::StatusOr<JoinPlan> plan = TryAt(url, network, &record);
       const bool is_copy = absl::IsAlreadyExists(plan.status());
-      if (is_copy && !copy_since) copy_since = Clock::now();
-      const bool may_pass = is_copy && absl::FromChrono(Clock::now() - *copy_since) < copy_patience;
+      if (is_copy && !copy_since) copy_since = host->Now();
+      const bool may_pass = is_copy && host->Now() - *copy_since < copy_patience;
       if (may_pass) continue;
       if (!absl::IsUnavailable(plan.status())) return plan;
       Report(url, plan.status(), &told);
     }
-    if (hint_at && Clock::now() >= *hint_at) {
+    if (hint_at && host->Now() >= *hint_at) {
       hint_at.reset();
       spdlog::warn(
           "quarantine: this needs a majority of the other members. If they are lost for good, and "
@@ -138,7 +135,7 @@ absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, const PeerDiale
     }
     for (int poll = 0; poll < kPollsPerRound; ++poll) {
       if (give_up()) return absl::CancelledError("asked to stop");
-      std::this_thread::sleep_for(kPollInterval);
+      host->Sleep(kPollInterval);
     }
   }
 }

@@ -7,8 +7,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/boot.pb.h"
-#include "src/server/peer/peer_dialer.h"
+#include "src/server/peer/peer_network.h"
 #include "src/server/recovery/join_plan.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
@@ -21,7 +22,7 @@ stelepb::MemberRecord SuccessorOf(const stelepb::BootRecord& record);
 // when another process has run as this member for `copy_patience`, which must be longer than the
 // leader takes to notice that a member has ended. The result is where the successor begins.
 // REQUIRES: record.has_repair().
-absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, const PeerDialer& dialer,
+absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, Host* host, PeerNetwork* network,
                                      absl::Duration copy_patience,
                                      const std::function<bool()>& give_up);
 

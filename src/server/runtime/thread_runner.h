@@ -7,28 +7,29 @@
 #include <string>
 #include <thread>
 
+#include "src/server/runtime/host.h"
 #include "src/server/runtime/pump.h"
 
 namespace stele::server {
 
-class ThreadRunner {
+class ThreadRunner final : public Runner {
  public:
   // `pump` outlives the runner. `name` (at most 15 characters) is what `top -H` shows.
   ThreadRunner(Pump* pump, std::string name);
-  ~ThreadRunner();  // stops
+  ~ThreadRunner() override;  // stops
 
   ThreadRunner(const ThreadRunner&) = delete;
   ThreadRunner& operator=(const ThreadRunner&) = delete;
 
-  void Start();
+  void Start() override;
   // Any thread. The pump runs once more at least after this call.
-  void Wake();
+  void Wake() override;
   // The same, but the caller's thread does the work if the pump sleeps: for work that is over
   // sooner than another thread is awake. Not from the pump's own RunOnce.
-  void RunHere();
+  void RunHere() override;
   // Returns after the pump's last RunOnce. Not from the pump's own thread, and not while somebody
   // may be in RunHere.
-  void Stop();
+  void Stop() override;
 
  private:
   using Clock = std::chrono::steady_clock;

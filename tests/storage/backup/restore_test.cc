@@ -31,7 +31,8 @@ class RestoreTest : public ::testing::Test {
     return request;
   }
   absl::StatusOr<RestoredMember> Restore(const RestoreRequest& request) {
-    return RestoreBackup(&fs_, request, [](std::uint64_t) {});
+    LocalDisk disk(&fs_);
+    return RestoreBackup(&disk, request, [](std::uint64_t) {});
   }
   std::string Damaged() {
     std::string bytes = ReadBytes(GoldenBackup());

@@ -1,0 +1,19 @@
+// The size of a file system and the space that is left on it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace stele::server {
+
+struct DiskSize {
+  std::uint64_t total = 0;
+  std::uint64_t available = 0;  // to this process; 0 also where no more files can be made
+};
+
+// Of the disk that holds `path`.
+absl::StatusOr<DiskSize> MeasureDisk(const std::string& path);
+
+}  // namespace stele::server

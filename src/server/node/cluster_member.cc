@@ -1,0 +1,175 @@
+#include "src/server/node/cluster_member.h"
+
+#include <utility>
+
+#include "spdlog/spdlog.h"
+#include "src/server/rpc/errors.h"
+
+namespace stele::server {
+
+ClusterMember::ClusterMember(Surroundings around)
+    : around_(std::move(around)),
+      lifecycle_(*around_.lifecycle),
+      boot_(around_.disk->files(), around_.data_dir, &lifecycle_),
+      bootstrapper_(&around_.common->options, around_.network, &boot_),
+      storage_({&around_.common->options, &around_.common->memory_budget, &around_.common->host,
+                around_.disk, around_.data_dir, &lifecycle_, &boot_, &bootstrapper_},
+               StorageOutputs()),
+      threads_(&around_.common->host, &around_.network->loop()) {
+  const auto step_down = [this] {
+    if (replica_->facts().is_leader) leadership_->LetAnotherLead("damaged");
+  };
+  repair_ = std::make_unique<Repair>(
+      Repair::Surroundings{&around_.common->options, &around_.common->host, around_.network,
+                           &lifecycle_, &boot_, &storage_, step_down});
+}
+
+MemberStorage::Outputs ClusterMember::StorageOutputs() {
+  MemberStorage::Outputs outputs;
+  outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
+  outputs.damaged = [this](const absl::Status& status) { repair_->EnterQuarantine(status); };
+  outputs.disk_level = [this](DiskSpace::Level level) {
+    if (lifecycle_.raft_runs()) maintenance_->OnDiskLevel(level);
+  };
+  return outputs;
+}
+
+absl::Status ClusterMember::Recover(const std::function<bool()>& give_up) {
+  absl::Status status = storage_.WatchDisk(give_up);
+  if (status.ok()) status = repair_->RecoverOrHeal(give_up);
+  if (status.ok() && around_.common->options.force_new_cluster) {
+    status = storage_.ForceNewCluster(give_up);
+  }
+  if (status.ok()) MakeParts();
+  return status;
+}
+
+void ClusterMember::MakeParts() {
+  const Common* const common = around_.common;
+  replica_ = std::make_unique<Replica>(common, &storage_);
+  peers_ = std::make_unique<Peers>(Peers::Surroundings{
+      common, around_.network, &lifecycle_, &boot_, &storage_, &threads_, replica_.get(),
+      [this] { lifecycle_.StopWith(conflicts_->ConflictError()); }});
+  PeerTransport* const transport = &peers_->transport();
+  replica_->Connect(transport, transport, ReplicaOutputs());
+  peers_->MakeMembership();
+  conflicts_ = std::make_unique<ConflictWatch>(ConflictWatch::Surroundings{
+      common, around_.data_dir, &lifecycle_, &boot_, repair_.get(), replica_.get(), peers_.get()});
+  leadership_ =
+      std::make_unique<Leadership>(common, &threads_.peer_loop(), replica_.get(), transport);
+  maintenance_ = std::make_unique<Maintenance>(
+      Maintenance::Surroundings{common, &lifecycle_, &storage_, repair_.get(), &threads_,
+                                replica_.get(), transport, leadership_.get()});
+  join_ = std::make_unique<ClusterJoin>(
+      ClusterJoin::Surroundings{common, around_.network, &lifecycle_, &boot_, &bootstrapper_,
+                                replica_.get(), peers_.get(), conflicts_.get(), leadership_.get()});
+  peers_->MakeMethods(&maintenance_->state_watch());
+  AttachThreads();
+}
+
+Replica::Outputs ClusterMember::ReplicaOutputs() {
+  Replica::Outputs outputs;
+  outputs.applied = [this](storage::ApplyOutput* output) {
+    if (output->members_changed) peers_->OnMembersChanged();
+    if (output->alarms_changed) maintenance_->TellAlarms();
+    if (!output->state_checks.empty()) {
+      maintenance_->state_watch().OnChecks(std::move(output->state_checks));
+    }
+    around_.applied(*output);
+  };
+  outputs.store_replaced = [this] {
+    peers_->OnMembersChanged();
+    maintenance_->TellAlarms();
+    around_.store_replaced();
+  };
+  outputs.compacted = [this] { maintenance_->MakeRoomIfShort(); };
+  outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
+  outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
+  outputs.leader_known = [this](bool known) {
+    leadership_->OnLeaderKnown(known);
+    maintenance_->OnDiskLevel(storage_.disk_space()->level());
+  };
+  outputs.superseded = [this] {
+    threads_.peer_loop().Post([this] { conflicts_->OnSuperseded(); });
+  };
+  outputs.contradicted = [this](raft::Index committed) { conflicts_->StopContradicted(committed); };
+  outputs.apply_here = [this] { threads_.pumps().apply->RunHere(); };
+  outputs.wake_watch = [this] { threads_.pumps().watch->Wake(); };
+  return outputs;
+}
+
+void ClusterMember::AttachThreads() {
+  threads_.Attach({&replica_->raft_loop(), &replica_->apply_loop(), &replica_->reads(),
+                   &replica_->watch_hub(), &replica_->lease_keeper(), storage_.disk_space(),
+                   &maintenance_->scrub()});
+  Threads::Pumps* const pumps = &threads_.pumps();
+  storage_.store()->set_background(
+      [files = &threads_.files()](auto task) { files->Post(std::move(task)); });
+  replica_->raft_loop().set_wake([pumps] { pumps->raft->Wake(); });
+  replica_->apply_loop().set_wake([pumps] { pumps->apply->Wake(); });
+  replica_->lease_keeper().set_wake([pumps] { pumps->lease->Wake(); });
+  replica_->reads().set_wakes([pumps] { pumps->raft->Wake(); }, [pumps] { pumps->reads->Wake(); });
+}
+
+// On the peer loop, which no disk keeps waiting.
+void ClusterMember::EverySecond() {
+  // The raft thread does so, too, and sooner, but not while a disk hangs: clients shall hear of it
+  // and go elsewhere.
+  replica_->proposals().ExpireOverdue();
+  replica_->reads().OnTick();
+  leadership_->LookForWayToLeader();
+  conflicts_->WatchConflicts();
+  threads_.peer_loop().RunAfter(absl::Seconds(1), [this] { EverySecond(); });
+}
+
+absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
+  spdlog::info("member {:x} '{}' of cluster {:x} starts: term {}, log {} to {}, applied {}",
+               replica_->member_id(), around_.common->options.name, replica_->cluster_id(),
+               replica_->raft_term(), replica_->at_start().first_index.value,
+               replica_->facts().last_index.load(), replica_->apply_loop().applied_index());
+  threads_.peer_loop().Start();
+  absl::Status status = join_->SeekAdmissionOfOthers(give_up);
+  if (absl::IsDataLoss(status)) repair_->EnterQuarantine(status);
+  if (!status.ok()) return status;
+  maintenance_->TellAlarms();
+  lifecycle_.OnRaftRuns();
+  threads_.Start();
+  threads_.peer_loop().Post([this] {
+    leadership_->Start();
+    EverySecond();
+  });
+  maintenance_->Start();
+  return absl::OkStatus();
+}
+
+absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
+  absl::Status status = join_->PublishAttributes(give_up);
+  if (status.ok()) status = join_->AwaitVote(give_up);
+  return status.ok() ? repair_->ConcludeRepair() : status;
+}
+
+void ClusterMember::Stop(const std::function<void()>& close_client_ports,
+                         const std::function<void()>& close_other_ports) {
+  *lifecycle_.stopping() = true;
+  leadership_->TransferLeadership();
+  if (lifecycle_.removed()) {
+    // Nobody tells this member any more what becomes of what it asked for.
+    replica_->proposals().Shutdown();
+    replica_->reads().Shutdown();
+  }
+  replica_->watch_hub().EndAllStreams(StoppedError());
+  close_client_ports();
+  replica_->proposals().Shutdown();
+  replica_->reads().Shutdown();
+  close_other_ports();
+  threads_.peer_loop().Stop();
+  threads_.Stop();
+  peers_->Close();
+  if (absl::Status status = replica_->apply_loop().Flush(); !status.ok()) {
+    spdlog::error("the store could not be flushed: {}; the next start replays the log",
+                  std::string(status.message()));
+  }
+  boot_.NoteStop(replica_->raft_loop().CloseLog());
+}
+
+}  // namespace stele::server

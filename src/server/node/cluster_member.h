@@ -1,0 +1,89 @@
+// One member of a cluster without its ports: recovery, replication, and all that it exchanges with
+// the other members. It reaches the machine only through the interfaces in Surroundings, so the
+// daemon (node.h) and the simulator run the same code.
+//
+// The owner's thread calls Recover, Join and AwaitReady in this order, and Stop. They block, and
+// ask `give_up` again and again meanwhile; kCancelled when it says so. Any other error is one line
+// that names the flag or the path and the cause.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "absl/status/status.h"
+#include "src/server/node/cluster_join.h"
+#include "src/server/node/common.h"
+#include "src/server/node/conflict_watch.h"
+#include "src/server/node/leadership.h"
+#include "src/server/node/maintenance.h"
+#include "src/server/node/peers.h"
+#include "src/server/node/replica.h"
+#include "src/server/node/threads.h"
+#include "src/server/recovery/repair.h"
+
+namespace stele::server {
+
+class ClusterMember {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Common* common;  // has the host
+    Disk* disk;
+    PeerNetwork* network;
+    DataDir* data_dir;
+    Lifecycle* lifecycle;
+    // On the apply thread, before watches hear of the same change.
+    std::function<void(const storage::ApplyOutput&)> applied;
+    std::function<void()> store_replaced;
+  };
+
+  explicit ClusterMember(Surroundings around);
+  ClusterMember(const ClusterMember&) = delete;
+  ClusterMember& operator=(const ClusterMember&) = delete;
+
+  // Recovers the WAL and the store and makes all parts. Damaged data is repaired first, which waits
+  // for the other members. The owner then serves peers().methods() on the peer port.
+  absl::Status Recover(const std::function<bool()>& give_up);
+  // Asks the others whether this member's data is the latest it had, and then runs Raft.
+  absl::Status Join(const std::function<bool()>& give_up);
+  // Returns when this member is known to a cluster with a leader, and may serve clients.
+  absl::Status AwaitReady(const std::function<bool()>& give_up);
+  // Hands leadership over and makes everything durable. `close_client_ports` lets running calls
+  // finish. REQUIRES: Recover was successful, and this is the first call.
+  void Stop(const std::function<void()>& close_client_ports,
+            const std::function<void()>& close_other_ports);
+
+  const BootState& boot() const { return boot_; }
+  MemberStorage& storage() { return storage_; }
+  // These need a successful Recover.
+  Threads& threads() { return threads_; }
+  Replica& replica() const { return *replica_; }
+  Peers& peers() const { return *peers_; }
+  Leadership& leadership() const { return *leadership_; }
+  Maintenance& maintenance() const { return *maintenance_; }
+
+ private:
+  MemberStorage::Outputs StorageOutputs();
+  void MakeParts();
+  Replica::Outputs ReplicaOutputs();
+  void AttachThreads();
+  void EverySecond();
+
+  // A part uses those above it, and is destroyed before them.
+  const Surroundings around_;
+  Lifecycle& lifecycle_;
+  BootState boot_;
+  Bootstrapper bootstrapper_;
+  std::unique_ptr<Repair> repair_;  // the store's threads report to it until the store is closed
+  MemberStorage storage_;
+  Threads threads_;
+  std::unique_ptr<Replica> replica_;
+  std::unique_ptr<Peers> peers_;
+  std::unique_ptr<ConflictWatch> conflicts_;
+  std::unique_ptr<Leadership> leadership_;
+  std::unique_ptr<Maintenance> maintenance_;
+  std::unique_ptr<ClusterJoin> join_;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,32 @@
+// The operating system as the host of a member.
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "src/server/runtime/clock.h"
+#include "src/server/runtime/host.h"
+
+namespace stele::server {
+
+class SystemHost final : public Host {
+ public:
+  absl::Duration Now() const override { return clock_.Now(); }
+  void Sleep(absl::Duration time) override;
+  void Wait(absl::Duration time) override;
+  void Notify() override;
+  std::uint64_t RandomBits() override;
+  std::unique_ptr<Runner> MakeRunner(Pump* pump, std::string name) override;
+  void Exit() override;
+
+ private:
+  const BootTimeClock clock_ = {};
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool notified_ = false;  // guarded by mutex_
+};
+
+}  // namespace stele::server
