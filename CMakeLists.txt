@@ -67,6 +67,7 @@ endif()
 if(NOT STELE_WITHOUT_GRPC)
   add_subdirectory(examples)
 endif()
+add_subdirectory(tools/manual)
 add_subdirectory(tests)
 add_subdirectory(bench)
 

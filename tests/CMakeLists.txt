@@ -1,5 +1,7 @@
 add_subdirectory(raft)
 add_subdirectory(storage)
+add_subdirectory(base)
+add_subdirectory(member)
 add_subdirectory(server)
 if(NOT STELE_WITHOUT_GRPC)
   add_subdirectory(client)

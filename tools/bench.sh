@@ -5,7 +5,7 @@ bench() {
   bootstrap_with_references
   case ${1:-} in
     side-by-side | scale)
-      local script=bench/${1//-/_}
+      local script=bench/comparison/${1//-/_}
       shift
       build steled stele-bench
       exec "$script" "$@"
@@ -13,7 +13,7 @@ bench() {
     instructions)
       shift
       build hot_paths
-      exec bench/count_instructions "$@"
+      exec bench/paths/count_instructions "$@"
       ;;
   esac
   build

@@ -4,7 +4,7 @@
 # CI lints the files that were added after this commit.
 readonly LINT_BASE=5146d83
 
-own_sources() { find src examples tests bench -name '*.cc' -o -name '*.h' | sort; }
+own_sources() { find src examples tests bench tools -name '*.cc' -o -name '*.h' | sort; }
 
 format() {
   bootstrap

@@ -40,7 +40,7 @@ def main(compile_commands: str, directory: str, *files: str) -> None:
     for entry in entries:
         entry["command"] = NOT_FOR_CLANG.sub("", entry["command"])
         name = os.path.relpath(entry["file"])
-        if re.match(r"(src|examples|tests|bench)/", name) and (not wanted or name in wanted):
+        if re.match(r"(src|examples|tests|bench|tools)/", name) and name in (wanted or [name]):
             commands.setdefault(name, entry["command"])
     lines = tidy_rule(directory)
     for name, command in commands.items():

@@ -1,1 +1,1 @@
-"""Parts of bench/side_by_side: two daemons, the same load, one table."""
+"""Parts of bench/comparison/side_by_side: two daemons, the same load, one table."""

@@ -1,5 +1,6 @@
 // Runs one fixed piece of work through the server's own code, in this process and thread, so that
-// callgrind can count the instructions of SessionPair::CountedTurn (bench/count_instructions).
+// callgrind can count the instructions of SessionPair::CountedTurn
+// (bench/paths/count_instructions).
 //
 //   hot_paths put|range|list|fanout      prints how many operations were counted
 #include <cstdio>

@@ -1,6 +1,6 @@
 // The rooms of a single member in one thread: Raft, log and store are the daemon's own, on real
 // files, but nothing runs unless RunRooms is called. What a request costs from its handler to its
-// answer is then a number of instructions that hardly varies (bench/count_instructions).
+// answer is then a number of instructions that hardly varies (bench/paths/count_instructions).
 //
 // Not thread-safe.
 #pragma once

@@ -26,6 +26,6 @@ endif()
 find_program(VALGRIND_PROGRAM valgrind)
 if(VALGRIND_PROGRAM AND CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS)
   add_test(NAME bench_instructions
-    COMMAND ${python} ${CMAKE_SOURCE_DIR}/bench/count_instructions --program $<TARGET_FILE:hot_paths>)
+    COMMAND ${python} ${CMAKE_SOURCE_DIR}/bench/paths/count_instructions --program $<TARGET_FILE:hot_paths>)
   set_tests_properties(bench_instructions PROPERTIES TIMEOUT 300)
 endif()

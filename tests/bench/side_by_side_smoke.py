@@ -11,7 +11,7 @@ import sys
 import tempfile
 import unittest
 
-BENCH = pathlib.Path(__file__).resolve().parent.parent.parent / "bench"
+BENCH = pathlib.Path(__file__).resolve().parent.parent.parent / "bench" / "comparison"
 
 
 class Smoke(unittest.TestCase):

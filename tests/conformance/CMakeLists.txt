@@ -36,8 +36,8 @@ stele_library(stele_conformance_parts
     watch_program.cc
     watch_programs.cc
     wire_client.cc
-    ../process/ports.cc
-    ../process/server_process.cc
+    ../process/harness/ports.cc
+    ../process/harness/server_process.cc
   LIBS
     stele_grpc_stubs nlohmann_json::nlohmann_json absl::cleanup absl::status absl::statusor
     absl::strings absl::synchronization absl::time PkgConfig::NGHTTP2

@@ -15,7 +15,7 @@
 #include "proto/rpc.pb.h"
 #include "src/raft/check.h"
 #include "tests/conformance/wire_client.h"
-#include "tests/process/ports.h"
+#include "tests/process/harness/ports.h"
 
 namespace stele::conformance {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "tests/process/server_process.h"
+#include "tests/process/harness/server_process.h"
 
 namespace stele::conformance {
 

@@ -16,7 +16,7 @@ import sys
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "process"))
+sys.path.insert(0, str(ROOT / "tests/process/harness/python"))
 
 from etcdctl_cluster import PATIENCE_S, die_with_parent  # noqa: E402
 from members import MembersTest  # noqa: E402

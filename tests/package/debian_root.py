@@ -137,7 +137,7 @@ class DebianRoot:
         self.start(unit)
 
     def check_watchdog(self, unit):
-        """Nobody watches here: tests/process/service_manager_test.py has the signs of life."""
+        """Nobody watches here: tests/process/operations/service_manager_test.py has the signs of life."""
 
 
 class BootedRoot(DebianRoot):

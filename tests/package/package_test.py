@@ -18,7 +18,7 @@ import sys
 import tempfile
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(SOURCE / "tests/process"))
+sys.path.insert(0, str(SOURCE / "tests/process/harness/python"))
 
 from debian_root import BootedRoot, DebianRoot, make_base  # noqa: E402
 

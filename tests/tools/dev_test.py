@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(SOURCE / "tests/process"))
+sys.path.insert(0, str(SOURCE / "tests/process/harness/python"))
 
 from etcdctl_cluster import free_ports  # noqa: E402
 

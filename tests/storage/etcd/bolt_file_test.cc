@@ -1,5 +1,5 @@
 // The trees of bbolt's files in all shapes, and damaged. Files that etcd itself has made:
-// tests/process/from_etcd_test.py.
+// tests/process/cluster/from_etcd_test.py.
 #include "src/storage/etcd/bolt_file.h"
 
 #include <gtest/gtest.h>

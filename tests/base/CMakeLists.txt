@@ -1,0 +1,1 @@
+stele_test(stele_scheduling_test SOURCES scheduling_test.cc LIBS stele_base stele_engine_rocks)

@@ -1,0 +1,100 @@
+"""A follower that hears its leader but cannot reach it, as behind a firewall that knows one direction:
+clients must find out, and what they were told has timed out must not happen later.
+usage: one_way_test.py --server STELED"""
+
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import grpc
+
+from etcdctl_cluster import die_with_parent, free_ports
+from wire_client import WireClient, eventually, failure_of
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+from relay import Relay
+
+SERVER = None
+MEMBERS = 3
+
+
+def target_of(link):
+    try:
+        return os.readlink(link)
+    except OSError:  # closed meanwhile
+        return ""
+
+
+def owns(pid, connection):
+    """Whether the other end of a connection to this process is a socket of the process `pid`."""
+    here, there = connection.getsockname()[1], connection.getpeername()[1]
+    ends = f":{there:04X}", f":{here:04X}"
+    for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]:
+        fields = line.split()
+        if (fields[1][8:], fields[2][8:]) == ends:
+            return any(target_of(link) == f"socket:[{fields[9]}]"
+                       for link in pathlib.Path(f"/proc/{pid}/fd").iterdir())
+    return False
+
+
+class OneWayTest(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory(prefix="stele-one-way-")
+        self.addCleanup(directory.cleanup)
+        ports = free_ports(3 * MEMBERS)
+        clients, listens, relays = (ports[i::3] for i in range(3))
+        self.relays = [Relay(listen, relay) for relay, listen in zip(relays, listens)]
+        founders = ",".join(f"m{i}=http://127.0.0.1:{port}" for i, port in enumerate(relays))
+        self.processes, self.clients = [], []
+        for i in range(MEMBERS):
+            client = f"http://127.0.0.1:{clients[i]}"
+            self.processes.append(subprocess.Popen(
+                [SERVER, "--name", f"m{i}", "--data-dir", f"{directory.name}/m{i}",
+                 "--listen-client-urls", client, "--advertise-client-urls", client,
+                 "--listen-peer-urls", f"http://127.0.0.1:{listens[i]}",
+                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{relays[i]}",
+                 "--initial-cluster", founders, "--log-outputs", f"{directory.name}/m{i}.log"],
+                preexec_fn=die_with_parent))
+            self.addCleanup(self.processes[i].wait)
+            self.addCleanup(self.processes[i].kill)
+            self.clients.append(WireClient(f"127.0.0.1:{clients[i]}"))
+            self.addCleanup(self.clients[i].close)
+
+    def test_a_follower_that_cannot_answer(self):
+        states = [client.call("Maintenance", "Status") for client in self.clients]
+        leader = next(i for i, state in enumerate(states)
+                      if state.header.member_id == states[0].leader)
+        follower = (leader + 1) % MEMBERS
+        client = self.clients[follower]
+        client.put(b"k", b"before")
+        client.metadata = (("hasleader", "true"),)
+        watch = client.watch(key=b"k")
+        leaders = client.stream("Election", "Observe", name=b"nobody")
+        client.metadata = ()
+        self.assertTrue(next(watch).created)
+
+        def is_followers(connection):
+            return owns(self.processes[follower].pid, connection)
+
+        self.relays[leader].is_refused = is_followers
+        self.relays[leader].cut(is_followers)
+        late = client.start("KV", "Put", key=b"k", value=b"late")
+        self.assertEqual(failure_of(lambda: next(watch)),
+                         ("UNAVAILABLE", "etcdserver: no leader"))
+        self.assertEqual(failure_of(lambda: next(leaders)),
+                         ("UNAVAILABLE", "etcdserver: no leader"))
+        self.assertEqual(late.exception().code(), grpc.StatusCode.UNAVAILABLE)
+        self.clients[leader].put(b"k", b"newer")
+
+        self.relays[leader].is_refused = lambda connection: False
+        # Whatever the follower has kept goes first.
+        eventually(lambda: failure_of(lambda: client.put(b"other")) is None)
+        self.assertEqual(client.range(b"k").kvs[0].value, b"newer")
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv[sys.argv.index("--server") + 1]
+    unittest.main(argv=sys.argv[:1])

@@ -1,0 +1,9 @@
+# The harness: servers as child processes, clients of one member each, loads that note a history.
+stele_library(stele_process_harness
+  SOURCES
+    cluster.cc experiment.cc loop_disk.cc member_client.cc ports.cc read_load.cc restored_members.cc
+    retrying_load.cc server_process.cc stele_command.cc watcher.cc write_load.cc
+  LIBS stele_history_wire stele_grpc_stubs absl::any_invocable absl::cleanup absl::statusor
+       absl::strings absl::synchronization absl::time GTest::gtest)
+target_compile_definitions(stele_process_harness PRIVATE
+  STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

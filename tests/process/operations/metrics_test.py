@@ -1,0 +1,253 @@
+"""What /metrics says, side by side with Debian's etcd: every metric that etcd has is there with the
+same type, labels and buckets, or docs/metrics.md says why not. usage: metrics_test.py --server STELED"""
+
+import fnmatch
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+import urllib.error
+import urllib.request
+
+from etcdctl_cluster import Cluster, PATIENCE_S, etcdctl_environment
+from metrics_page import scrape
+from wire_client import WireClient, eventually
+
+SERVER = None
+ETCD = "etcd"
+DOCUMENT = pathlib.Path(__file__).resolve().parents[3] / "docs" / "metrics.md"
+
+
+def absent_by_the_document():
+    """Patterns in the first column of the document's table of what is not there."""
+    text = DOCUMENT.read_text(encoding="utf-8")
+    section = text[text.index("## What etcd has and Stele has not"):]
+    rows = re.findall(r"^\| (`[^|]*) \|", section, re.M)
+    return [name for row in rows for name in re.findall(r"`([^`]+)`", row)]
+
+
+def use(address):
+    """The same requests for every server."""
+    commands = [["put", "k", "v"], ["put", "k", "w"], ["get", "k"], ["del", "k"],
+                ["lease", "grant", "100"], ["endpoint", "status"], ["endpoint", "hashkv"],
+                ["compaction", "2"], ["member", "list"], ["alarm", "list"], ["defrag"]]
+    for command in commands:
+        subprocess.run(["etcdctl", *command], env=etcdctl_environment([address]), check=True,
+                       capture_output=True, timeout=PATIENCE_S)
+
+
+def get(url):
+    try:
+        with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+
+
+class MetricsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        temporary = tempfile.TemporaryDirectory(prefix="stele-metrics-")
+        cls.addClassCleanup(temporary.cleanup)
+        directory = pathlib.Path(temporary.name)
+        flags = ["--metrics=extensive"]
+        cls.stele = Cluster(SERVER, directory / "stele", flags=flags)
+        cls.addClassCleanup(cls.stele.stop)
+        cls.etcd = Cluster(ETCD, directory / "etcd", flags=flags)
+        cls.addClassCleanup(cls.etcd.stop)
+        for cluster in (cls.stele, cls.etcd):
+            use(cluster.clients[0])
+        cls.ours = scrape(cls.stele.clients[0])
+        cls.theirs = scrape(cls.etcd.clients[0])
+
+    def test_all_of_etcds_are_there_or_the_document_says_why_not(self):
+        patterns = absent_by_the_document()
+        missing = set(self.theirs.families) - set(self.ours.families)
+        unexplained = {name for name in missing
+                       if not any(fnmatch.fnmatch(name, pattern) for pattern in patterns)}
+        self.assertEqual(unexplained, set())
+        for pattern in patterns:
+            with self.subTest(pattern):
+                self.assertFalse(fnmatch.filter(self.ours.families, pattern), "it is there")
+
+    def test_types_labels_and_buckets_are_etcds(self):
+        shared = set(self.theirs.families) & set(self.ours.families)
+        self.assertGreater(len(shared), 60)
+        for name in sorted(shared):
+            ours, theirs = self.ours.families[name], self.theirs.families[name]
+            with self.subTest(name):
+                self.assertEqual(ours.kind, theirs.kind)
+                self.assertEqual(ours.label_names(), theirs.label_names())
+                self.assertEqual(ours.bounds(), theirs.bounds())
+
+    def test_calls_have_etcds_methods_types_and_codes(self):
+        def values(page, name, label):
+            return {labels[label] for _, labels, _ in page.families[name].samples}
+
+        started = "grpc_server_started_total"
+        rows = {(labels["grpc_service"], labels["grpc_method"], labels["grpc_type"])
+                for _, labels, _ in self.theirs.families[started].samples}
+        ours = {(labels["grpc_service"], labels["grpc_method"], labels["grpc_type"])
+                for _, labels, _ in self.ours.families[started].samples}
+        self.assertEqual(rows - ours, set())
+        handled = "grpc_server_handled_total"
+        self.assertEqual(values(self.ours, handled, "grpc_code"),
+                         values(self.theirs, handled, "grpc_code"))
+
+    def test_the_same_requests_count_the_same(self):
+        for name, labels in [
+                ("etcd_mvcc_put_total", {}), ("etcd_mvcc_delete_total", {}),
+                ("etcd_mvcc_txn_total", {}), ("etcd_debugging_lease_granted_total", {}),
+                ("etcd_debugging_lease_ttl_total_sum", {}),
+                ("etcd_debugging_mvcc_total_put_size_in_bytes", {}),
+                ("etcd_debugging_mvcc_current_revision", {}),
+                ("etcd_debugging_mvcc_compact_revision", {}),
+                ("grpc_server_started_total", {"grpc_method": "Put"}),
+                ("grpc_server_handled_total", {"grpc_method": "Put", "grpc_code": "OK"}),
+                ("grpc_server_handling_seconds_count", {"grpc_method": "Put"}),
+                ("grpc_server_msg_received_total", {"grpc_method": "Range"}),
+                ("grpc_server_msg_sent_total", {"grpc_method": "Range"}),
+                ("etcd_server_client_requests_total", {"type": "unary"}),
+        ]:
+            with self.subTest(name=name, **labels):
+                self.assertEqual(self.ours.value(name, **labels), self.theirs.value(name, **labels))
+
+    def test_rooms_have_counted(self):
+        self.assertGreater(self.ours.value("etcd_disk_wal_fsync_duration_seconds_count"), 0)
+        self.assertGreater(self.ours.value("etcd_disk_wal_fsync_duration_seconds_sum"), 0)
+        self.assertGreater(self.ours.value("etcd_disk_wal_write_bytes_total"), 0)
+        self.assertGreater(self.ours.value("etcd_disk_backend_commit_duration_seconds_count"), 0)
+        self.assertEqual(self.ours.value("etcd_disk_backend_defrag_duration_seconds_count"), 1)
+        self.assertEqual(self.ours.value("etcd_mvcc_hash_rev_duration_seconds_count"), 1)
+        self.assertGreater(
+            self.ours.value("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count"), 0)
+        self.assertGreater(self.ours.value("stele_log_entries_per_sync_count"), 0)
+        self.assertEqual(self.ours.value("etcd_network_active_peers"), 2)
+        self.assertGreater(self.ours.value("etcd_network_peer_sent_bytes_total"), 0)
+        self.assertGreater(self.ours.value("etcd_network_peer_received_bytes_total"), 0)
+        self.assertEqual(self.ours.value("process_start_time_seconds"),
+                         scrape(self.stele.clients[0]).value("process_start_time_seconds"))
+        self.assertLess(abs(self.ours.value("process_start_time_seconds") - time.time()), 600)
+
+
+class SnapshotMetricsTest(unittest.TestCase):
+    def test_a_snapshot_between_members_is_counted_at_both_ends(self):
+        temporary = tempfile.TemporaryDirectory(prefix="stele-snapshots-")
+        self.addCleanup(temporary.cleanup)
+        cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele",
+                          flags=["--snapshot-count=20", "--snapshot-catchup-entries=5"])
+        self.addCleanup(cluster.stop)
+        cluster.kill_member(2)
+        client = WireClient(cluster.clients[0])
+        self.addCleanup(client.close)
+        for _ in range(300):  # the store is flushed after five times --snapshot-count
+            client.put(b"k")
+        cluster.start_member(2)
+
+        def counted(verb, members):
+            pages = [scrape(cluster.clients[i]) for i in members]
+            return tuple(sum(page.value(f"etcd_network_snapshot_{verb}_{what}") for page in pages)
+                         for what in ("inflights_total", "success", "total_duration_seconds_count"))
+
+        eventually(lambda: counted("send", [0, 1]) == (0, 1, 1))
+        self.assertEqual(counted("receive", [2]), (0, 1, 1))
+
+
+class HealthTest(unittest.TestCase):
+    def setUp(self):
+        temporary = tempfile.TemporaryDirectory(prefix="stele-health-")
+        self.addCleanup(temporary.cleanup)
+        self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele")
+        self.addCleanup(self.cluster.stop)
+        self.url = f"http://{self.cluster.clients[0]}"
+
+    def alarm(self, kind, action):
+        client = WireClient(self.cluster.clients[0])
+        self.addCleanup(client.close)
+        client.call("Maintenance", "Alarm", action=action, memberID=1, alarm=kind)
+
+    def eventually(self, path, expected):
+        deadline = time.monotonic() + PATIENCE_S
+        while (got := get(self.url + path)) != expected:
+            self.assertLess(time.monotonic(), deadline, got)
+            time.sleep(0.05)
+
+    def test_checks_by_name(self):
+        ready = ["data_corruption", "serializable_read", "linearizable_read", "non_learner"]
+        lines = "".join(f"[+]{name} ok\n" for name in ready)
+        for path, body in [("/livez", "ok\n"), ("/readyz", "ok\n"),
+                           ("/livez?verbose", "[+]serializable_read ok\nok\n"),
+                           ("/readyz?verbose", lines + "ok\n"),
+                           ("/readyz?verbose&exclude=linearizable_read",
+                            lines.replace("[+]linearizable_read ok\n", "") + "ok\n"),
+                           ("/readyz?verbose&allowlist=non_learner", "[+]non_learner ok\nok\n"),
+                           ("/livez/serializable_read", "ok\n"),
+                           *((f"/readyz/{name}", "ok\n") for name in ready)]:
+            with self.subTest(path):
+                self.assertEqual(get(self.url + path), (200, body))
+        self.assertEqual(get(self.url + "/readyz?exclude=non_learner&allowlist=non_learner")[0], 503)
+        self.assertEqual(get(self.url + "/readyz/nonsense")[0], 404)
+        self.assertEqual(get(self.url + "/livez/non_learner")[0], 404)
+
+    def test_an_alarm_of_corruption_is_no_readiness(self):
+        self.alarm("CORRUPT", "ACTIVATE")
+        failed = "[-]data_corruption failed: alarm activated: CORRUPT\n"
+        self.eventually("/readyz/data_corruption", (503, failed + "\n"))
+        status, body = get(self.url + "/readyz")
+        self.assertEqual(status, 503)
+        self.assertIn(failed + "[+]serializable_read ok\n", body)
+        page = scrape(self.cluster.clients[0])
+        asked = {"type": "readyz", "name": "data_corruption"}
+        self.assertEqual(page.value("etcd_server_healthcheck", **asked), 0)
+        self.assertGreaterEqual(page.value("etcd_server_healthchecks_total", status="error", **asked), 2)
+        self.assertEqual(get(self.url + "/readyz?exclude=data_corruption")[0], 200)
+        self.assertEqual(get(self.url + "/livez"), (200, "ok\n"))
+        self.assertEqual(get(self.url + "/health")[0], 503)
+
+    def test_an_alarm_of_space_is_no_matter_of_readiness(self):
+        self.alarm("NOSPACE", "ACTIVATE")
+        self.eventually("/health", (503, '{"health":"false","reason":"ALARM NOSPACE"}'))
+        self.assertEqual(get(self.url + "/health?exclude=NOSPACE")[0], 200)
+        self.assertEqual(get(self.url + "/readyz"), (200, "ok\n"))
+
+    def test_without_a_quorum_a_member_lives_and_is_not_ready(self):
+        # The leader: followers would soon know of none, and say so.
+        states = [WireClient(address).call("Maintenance", "Status") for address in self.cluster.clients]
+        leader = next(i for i, state in enumerate(states) if state.leader == state.header.member_id)
+        for member in range(self.cluster.size):
+            if member != leader:
+                self.cluster.kill_member(member)
+        url = f"http://{self.cluster.clients[leader]}"
+        self.assertEqual(get(url + "/livez"), (200, "ok\n"))
+        status, body = get(url + "/readyz")
+        self.assertEqual(status, 503)
+        self.assertIn("[-]linearizable_read failed: range error: etcdserver: request timed out",
+                      body)
+        self.assertEqual(get(url + "/health?serializable=true")[0], 200)
+        page = scrape(self.cluster.clients[leader])
+        self.assertGreater(page.value("etcd_server_read_indexes_failed_total"), 0)
+        self.assertGreater(page.value("etcd_server_health_failures"), 0)
+        self.assertGreater(page.value("etcd_server_health_success"), 0)
+        self.assertEqual(page.value("etcd_network_active_peers"), 0)
+        self.assertGreater(page.value("etcd_network_disconnected_peers_total"), 0)
+
+
+class BasicTest(unittest.TestCase):
+    def test_times_of_calls_are_extensive(self):
+        with tempfile.TemporaryDirectory(prefix="stele-metrics-") as temporary:
+            cluster = Cluster(SERVER, pathlib.Path(temporary) / "stele", members=1)
+            self.addCleanup(cluster.stop)
+            subprocess.run(["etcdctl", "put", "k", "v"], check=True, capture_output=True,
+                           env=etcdctl_environment(cluster.clients), timeout=PATIENCE_S)
+            page = scrape(cluster.clients[0])
+            cluster.stop()
+        self.assertNotIn("grpc_server_handling_seconds", page.families)
+        self.assertEqual(page.value("grpc_server_handled_total", grpc_method="Put"), 1)
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv[sys.argv.index("--server") + 1]
+    unittest.main(argv=sys.argv[:1])
