@@ -58,6 +58,7 @@ function(stele_sim_run name)
 endfunction()
 
 add_subdirectory(full)
+add_subdirectory(recovery)
 
 # The time limits are for machines that do other things besides; see docs/testing/simulation.md.
 stele_sim_run(stele_sim.three_cluster_days stele_sim --ci --threads=2 --shrink-budget=20 TIMEOUT 900)

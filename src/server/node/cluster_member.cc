@@ -148,6 +148,10 @@ absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
   return status.ok() ? repair_->ConcludeRepair() : status;
 }
 
+std::string ClusterMember::RemovedMessage() const {
+  return "the member has been permanently removed from the cluster";
+}
+
 void ClusterMember::Stop(const std::function<void()>& close_client_ports,
                          const std::function<void()>& close_other_ports) {
   *lifecycle_.stopping() = true;

@@ -54,6 +54,9 @@ class ClusterMember {
   void Stop(const std::function<void()>& close_client_ports,
             const std::function<void()>& close_other_ports);
 
+  // The last words of a member that the cluster has removed.
+  std::string RemovedMessage() const;
+
   const BootState& boot() const { return boot_; }
   MemberStorage& storage() { return storage_; }
   // These need a successful Recover.

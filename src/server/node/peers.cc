@@ -10,6 +10,7 @@
 #include "fmt/format.h"
 #include "src/member/stored_history.h"
 #include "src/server/peer/peer_service.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -167,7 +168,7 @@ void Peers::MakeMethods(StateWatch* state_watch) {
     return history_guard_->CheckCaller(std::move(caller));
   };
   outputs.is_foreign = [this](std::uint64_t history_id) {
-    return LiveApart(transport_->history_id(), history_id);
+    return LiveApart(transport_->history_id(), history_id) && !PlantedIgnoringOfHistories();
   };
   outputs.announced = [this](PeerAddress peer) { transport_->Announce(std::move(peer)); };
   outputs.state_report = [state_watch](const stelepb::StateReport& report, StateWatch::Done done) {

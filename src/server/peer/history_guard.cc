@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/history/history.h"
 
 namespace stele::server {
@@ -56,7 +57,7 @@ absl::Status HistoryGuard::CheckCaller(Caller caller) {
 
 absl::Status HistoryGuard::Check(const stelepb::History& theirs, HistoryConflict peer) {
   const stelepb::History own = around_.history();
-  if (!storage::Diverged(own, theirs)) {
+  if (!storage::Diverged(own, theirs) || PlantedIgnoringOfHistories()) {
     Forget(peer.peer);
     return absl::OkStatus();
   }

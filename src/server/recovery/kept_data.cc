@@ -10,6 +10,7 @@
 #include "src/member/new_member.h"
 #include "src/member/set_aside.h"
 #include "src/member/stored_history.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/history/history.h"
 
 namespace stele::server {
@@ -49,7 +50,8 @@ absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* 
   const absl::StatusOr<stelepb::History> after = storage::ReadHistory(*next->Snapshot());
   if (!before.ok()) return before.status();
   if (!after.ok()) return after.status();
-  if (storage::Holds(*after, *before)) return absl::OkStatus();
+  if (storage::Holds(*after, *before) || Planted(Mutation::kSnapshotErases))
+    return absl::OkStatus();
   // An earlier attempt can only have left a checkpoint of the store that is still in force.
   const std::string part = data_dir_->replaced() + kPartSuffix;
   absl::Status status = fs_->RemoveTree(part);
@@ -70,7 +72,7 @@ absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* 
 
 absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
   for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
-    if (!ClusterHoldsAllOf(disk_, dir, cluster)) continue;
+    if (!ClusterHoldsAllOf(disk_, dir, cluster) && !Planted(Mutation::kRepairErases)) continue;
     spdlog::info("quarantine: removing the damaged data in {}: the cluster holds all of it", dir);
     if (absl::Status removed = fs_->RemoveTree(dir); !removed.ok()) return removed;
   }

@@ -1,4 +1,4 @@
-// Planted bugs of watches and leases; see src/storage/mutation.h.
+// Planted bugs of watches, leases and recovery; see src/storage/mutation.h.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +22,17 @@ enum class Mutation : std::uint8_t {
   kRenewWithoutRound,        // a leader promises before it knows that it still leads
   kExpiringRenewed,          // a renewal is answered although the revoke is on its way
   kRenewalNotKept,           // ... or answered and forgotten
+  // Recovery. With both, members do not compare their histories.
+  kRepairErases,    // a repair removes the data that it replaced, unchecked
+  kSnapshotErases,  // a snapshot does
 };
 
 inline Mutation planted_mutation = Mutation::kNone;
 
 inline bool Planted(Mutation mutation) { return planted_mutation == mutation; }
+
+inline bool PlantedIgnoringOfHistories() {
+  return Planted(Mutation::kRepairErases) || Planted(Mutation::kSnapshotErases);
+}
 
 }  // namespace stele::server

@@ -1,0 +1,93 @@
+#include "tests/sim/recovery/daemon.h"
+
+#include <utility>
+
+#include "spdlog/spdlog.h"
+#include "src/server/flags/command_line.h"
+#include "tests/sim/journal.h"
+
+namespace stele::sim {
+namespace {
+
+server::Options ParseOptions(const std::vector<std::string>& arguments) {
+  absl::StatusOr<server::CommandLine> line = server::ParseCommandLine(arguments, {});
+  if (!line.ok()) throw Violation("refused flags: " + std::string(line.status().message()));
+  return std::move(line->options);
+}
+
+}  // namespace
+
+Daemon::Daemon(const std::vector<std::string>& arguments, Surroundings around)
+    : around_(std::move(around)),
+      options_(ParseOptions(arguments)),
+      scheduler_(std::make_shared<Scheduler>(around_.queue,
+                                             [this](std::string_view line) {
+                                               if (is_alive()) around_.log(line);
+                                             })),
+      host_(scheduler_.get(), around_.seed, [this] { End(/*starts_over=*/false); }),
+      common_{options_, host_, host_, server::PlanMemory(server::kCacheBytesMin, 0, std::nullopt)},
+      network_(around_.switchboard, {around_.machine, scheduler_}, &host_) {
+  lifecycle_.set_on_removed([this] { AskToStop(); });
+  lifecycle_.set_start_over([this] { End(/*starts_over=*/true); });
+  host_.StartMainThread([this] { Main(); });
+}
+
+Daemon::~Daemon() {
+  host_.UnwindMainThread();
+  around_.switchboard->Hangup(scheduler_.get(), halted_silently_);
+  network_.loop().Stop();
+  scheduler_->DropTasks();
+  if (!has_parts_) return;
+  member_->replica().proposals().Shutdown();
+  member_->replica().reads().Shutdown();
+  member_->threads().Stop();
+  member_->peers().Close();
+}
+
+void Daemon::AskToStop() {
+  stop_asked_ = true;
+  host_.Notify();
+}
+
+void Daemon::Halt(bool silently) {
+  scheduler_->End();
+  halted_silently_ = silently;
+}
+
+void Daemon::End(bool starts_over) {
+  if (is_alive()) around_.ended(starts_over);
+  throw ProcessEnd{};
+}
+
+absl::Status Daemon::Start() {
+  const auto give_up = [this] { return stop_asked_; };
+  auto data_dir = server::DataDir::Open(around_.disk->files(), options_.data_dir);
+  if (!data_dir.ok()) return data_dir.status();
+  data_dir_ = *std::move(data_dir);
+  member_ = std::make_unique<server::ClusterMember>(
+      server::ClusterMember::Surroundings{&common_, around_.disk, &network_, data_dir_.get(),
+                                          &lifecycle_, [](const storage::ApplyOutput&) {}, [] {}});
+  if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
+  has_parts_ = true;
+  around_.switchboard->Listen(options_.listen_peer_urls.front(),
+                              {around_.machine, scheduler_, member_->peers().methods()});
+  const absl::Status status = member_->Join(give_up);
+  return status.ok() ? member_->AwaitReady(give_up) : status;
+}
+
+void Daemon::Main() {
+  const absl::Status status = Start();
+  is_ready_ = status.ok();
+  while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
+  if (lifecycle_.raft_runs()) {
+    member_->Stop([this] { is_ready_ = false; }, [] {});
+  }
+  if (lifecycle_.removed()) {
+    spdlog::critical("{}", member_->RemovedMessage());
+  } else if (!status.ok() && !absl::IsCancelled(status)) {
+    spdlog::critical("{}", std::string(status.message()));
+  }
+  End(/*starts_over=*/false);
+}
+
+}  // namespace stele::sim

@@ -1,0 +1,70 @@
+// One simulated process of steled: a ClusterMember, run as main.cc and Node run it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "src/server/flags/options.h"
+#include "src/server/node/cluster_member.h"
+#include "tests/sim/recovery/sim_host.h"
+#include "tests/sim/recovery/switchboard.h"
+
+namespace stele::sim {
+
+class Daemon {
+ public:
+  // The pointers outlive this object.
+  struct Surroundings {
+    EventQueue* queue;
+    Switchboard* switchboard;
+    server::Disk* disk;
+    int machine;
+    std::uint64_t seed;
+    LogReader log;
+    // The process has ended by itself. The owner destroys it in a later event.
+    std::function<void(bool starts_over)> ended;
+  };
+
+  Daemon(const std::vector<std::string>& arguments, Surroundings around);
+  // REQUIRES: Halt was called, and the disk takes no more changes.
+  ~Daemon();
+  Daemon(const Daemon&) = delete;
+  Daemon& operator=(const Daemon&) = delete;
+
+  // SIGTERM.
+  void AskToStop();
+  // Nothing runs or is sent from now on. `silently`: its connections are not reset.
+  void Halt(bool silently);
+
+  bool is_alive() const { return scheduler_->is_alive(); }
+  // Its client port is open.
+  bool is_ready() const { return is_alive() && is_ready_; }
+  // REQUIRES: is_ready().
+  server::ClusterMember& member() const { return *member_; }
+  // Runs `task` in the process, unless that ends first.
+  void Post(Scheduler::Task task) { scheduler_->After(0, std::move(task)); }
+
+ private:
+  void Main();
+  absl::Status Start();
+  void End(bool starts_over);
+
+  const Surroundings around_;
+  const server::Options options_;
+  const std::shared_ptr<Scheduler> scheduler_;
+  SimHost host_;
+  const server::Common common_;
+  server::Lifecycle lifecycle_{&host_};
+  SimPeerNetwork network_;
+  std::unique_ptr<server::DataDir> data_dir_;
+  std::unique_ptr<server::ClusterMember> member_;
+  bool has_parts_ = false;
+  bool is_ready_ = false;
+  bool stop_asked_ = false;
+  bool halted_silently_ = false;
+};
+
+}  // namespace stele::sim

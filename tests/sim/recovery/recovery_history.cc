@@ -1,0 +1,123 @@
+#include "tests/sim/recovery/recovery_history.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/sim/journal.h"
+#include "tests/sim/recovery/runbook.h"
+
+namespace stele::sim {
+namespace {
+
+constexpr Micros kSetUpPatience = 20 * kSecond;
+
+std::vector<std::string> DrawMemberFlags(RandomStream* random) {
+  return {absl::StrCat("--snapshot-count=", random->Pick({5, 20, 100000})),
+          absl::StrCat("--snapshot-catchup-entries=", random->Pick({1, 5, 5000})),
+          "--disk-reserve-bytes=0", "--heartbeat-interval=200"};
+}
+
+void AwaitReady(Site* site, const Machine* machine) {
+  if (!site->RunUntil([machine] { return machine->is_ready(); }, kSetUpPatience)) {
+    throw Violation("set-up: a new member does not become ready");
+  }
+}
+
+void FoundTogether(Site* site) {
+  for (Machine* machine : site->machines()) {
+    machine->flags().initial_cluster = InitialClusterOf(site->machines());
+    machine->Start();
+  }
+  for (const Machine* machine : site->machines()) AwaitReady(site, machine);
+}
+
+// As kubeadm does it: the first member keeps flags that name only itself.
+void GrowFromOne(Site* site) {
+  Machine* const first = site->machines().front();
+  for (Machine* machine : site->machines()) {
+    const std::optional<std::string> cluster =
+        machine == first ? InitialClusterOf({first}) : AddUnlessListed(site, first, machine);
+    if (!cluster) throw Violation("set-up: a member cannot be added");
+    machine->flags().initial_cluster = *cluster;
+    machine->flags().joins = machine != first;
+    machine->Start();
+    AwaitReady(site, machine);
+  }
+}
+
+// With all writes settled, members that list each other have the same keys.
+void CheckAgreement(Site* site, bool expects_all_writes) {
+  struct State {
+    server::PeerIdentity identity;
+    MemberRecords members;
+    std::vector<std::string> keys;
+  };
+  std::map<std::string, State> states;
+  for (Machine* machine : site->machines()) {
+    if (!machine->is_ready()) continue;
+    const std::string& name = machine->flags().name;
+    const server::Replica& replica = machine->daemon()->member().replica();
+    states[name] = {replica.identity(), replica.View()->Members(),
+                    site->ledger().CheckState(name, *replica.View())};
+    if (expects_all_writes) site->ledger().CheckComplete(name, states[name].keys);
+  }
+  for (const auto& [name, one] : states) {
+    for (const auto& [other_name, other] : states) {
+      const bool are_peers = one.identity.cluster_id == other.identity.cluster_id &&
+                             one.identity.self != other.identity.self &&
+                             server::HasMember(one.members, other.identity.self) &&
+                             server::HasMember(other.members, one.identity.self);
+      if (are_peers && one.keys != other.keys) {
+        throw Violation(absl::StrCat("split: ", name, " and ", other_name, " serve other keys"));
+      }
+    }
+  }
+}
+
+void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
+  random->Chance(0.7) ? FoundTogether(site) : GrowFromOne(site);
+  site->SaveBackup(site->machines().front());
+  Mishaps mishaps(seed, site, tally);
+  for (std::int64_t round = 0, rounds = random->Between(1, 4); round < rounds; ++round) {
+    site->SetWriteInterval(random->Pick({50, 200, 1000}) * kMillisecond);
+    if (round == 0 || random->Chance(0.3)) {
+      site->RunFor(random->Between(0, kSecond));
+      mishaps.KeepCopies();
+      site->RunFor(random->Between(0, 2 * kSecond));
+    }
+    mishaps.DoOne();
+    site->RunFor(random->Between(0, random->Pick({1, 5, 15}) * kSecond));
+    site->Check();
+    if (random->Chance(0.5)) site->switchboard().Partition({});
+  }
+  site->SetWriteInterval(0);
+  mishaps.Calm();
+  BringAllToServe(seed, site, tally);
+  site->RunFor(3 * kSecond);
+  site->Check();
+  CheckAgreement(site, mishaps.were_tolerable());
+}
+
+}  // namespace
+
+HistoryResult RunRecoveryHistory(std::uint64_t seed, bool prints_trace) {
+  RandomStream random(seed, "history");
+  const int machines = random.Pick({1, 2, 3, 3, 3, 3, 4, 5});
+  Site site(seed, machines, DrawMemberFlags(&random), prints_trace);
+  HistoryResult result;
+  try {
+    Play(seed, &random, &site, &result.tally);
+  } catch (const Violation& violation) {
+    result.violation = violation.what();
+  }
+  result.simulated = site.now();
+  result.events = site.events();
+  result.tally["writes acknowledged"] = site.ledger().acknowledged();
+  result.tally["writes overwritten at the end of a WAL"] = site.ledger().overwritten_tails();
+  return result;
+}
+
+}  // namespace stele::sim

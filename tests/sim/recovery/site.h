@@ -1,0 +1,79 @@
+// The machines of one simulated history, their network and their clients, and the commands that an
+// operator can run on them. A command blocks while virtual time passes.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "proto/command.pb.h"
+#include "tests/sim/recovery/ledger.h"
+#include "tests/sim/recovery/machine.h"
+
+namespace stele::sim {
+
+using MemberRecords = std::vector<stelepb::MemberRecord>;
+
+// The value of --initial-cluster.
+std::string InitialClusterOf(const std::vector<Machine*>& machines);
+
+class Site {
+ public:
+  // `member_flags` are given to every member. `prints`: the trace goes to the standard output.
+  Site(std::uint64_t seed, int machines, const std::vector<std::string>& member_flags, bool prints);
+
+  const std::vector<Machine*>& machines() const { return machines_; }
+  Switchboard& switchboard() { return switchboard_; }
+  Ledger& ledger() { return ledger_; }
+  Micros now() const { return queue_.now(); }
+  std::uint64_t events() const { return queue_.executed(); }
+  void Trace(std::string_view who, std::string_view line) const;
+
+  void RunFor(Micros time);
+  // Whether `done` came true within `patience`.
+  bool RunUntil(const std::function<bool()>& done, Micros patience);
+  // From now on a client writes to a random member at this mean interval. 0: no client writes.
+  void SetWriteInterval(Micros interval);
+
+  // Those that acknowledge a write now.
+  std::vector<Machine*> Serving();
+  // SIGTERM, and SIGKILL if that takes too long.
+  void Stop(Machine* machine);
+  // `stele member add` and `update` at a ready member. Nothing if it was refused or timed out.
+  std::optional<MemberRecords> AddMember(Machine* at, const std::string& url);
+  std::optional<MemberRecords> UpdateMember(Machine* at, std::uint64_t id, const std::string& url);
+  // `stele snapshot save` at a ready member; the last one that succeeded is kept.
+  void SaveBackup(Machine* at);
+  // `stele snapshot restore` of that backup into a new data directory of a stopped member, which
+  // gets the flags for it.
+  void RestoreBackup(Machine* machine, const std::string& initial_cluster);
+
+  Holdings CurrentHoldings();
+  // The checks of Ledger, on all disks and all ready members.
+  void Check();
+
+ private:
+  void Write(Machine* machine, std::function<void(bool acknowledged)> done);
+  void WriteOften(std::uint64_t client);
+  std::optional<MemberRecords> ChangeMembers(Machine* at, const stelepb::Command& change);
+
+  const bool prints_;
+  RandomStream random_;
+  EventQueue queue_;
+  Switchboard switchboard_;
+  StoreImages images_;
+  Ledger ledger_;
+  std::string backup_;
+  Micros write_interval_ = 0;
+  std::uint64_t client_ = 0;
+  std::uint64_t writes_ = 0;
+  int restores_ = 0;
+  std::vector<std::unique_ptr<Machine>> owned_;
+  std::vector<Machine*> machines_;
+};
+
+}  // namespace stele::sim

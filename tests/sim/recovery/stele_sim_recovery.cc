@@ -1,0 +1,116 @@
+// Runs the recovery tier over many seeds (docs/testing/simulation.md).
+//
+//   stele_sim_recovery --seeds=5000 --threads=2
+//   stele_sim_recovery --seed=17 --trace     one history with the logs of its members
+//   stele_sim_recovery --mutants             how long it takes to find each planted bug
+#include <atomic>
+#include <cstdint>
+#include <cstdio>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "absl/strings/str_format.h"
+#include "src/raft/check.h"
+#include "src/server/runtime/mutation.h"
+#include "tests/sim/recovery/process_log.h"
+#include "tests/sim/recovery/recovery_history.h"
+#include "tests/sim/seed_runs.h"
+
+namespace stele::sim {
+namespace {
+
+constexpr double kMutantSecondsMax = 60;
+constexpr std::uint64_t kRepeatEvery = 25;
+constexpr std::uint64_t kProgressEvery = 500;
+
+thread_local std::uint64_t running_seed = 0;
+
+HistoryResult RunSeed(std::uint64_t seed, bool trace) {
+  running_seed = seed;
+  HistoryResult result = RunRecoveryHistory(seed, trace);
+  if (!trace && result.violation.empty() && seed % kRepeatEvery == 0 &&
+      RunRecoveryHistory(seed, false).events != result.events) {
+    result.violation = "random: a second run differs";
+  }
+  return result;
+}
+
+int RunSeeds(std::uint64_t first, std::uint64_t count, int threads, bool trace) {
+  std::atomic<std::uint64_t> next = first;
+  std::mutex mutex;
+  HistoryResult total;
+  std::uint64_t done = 0;
+  std::uint64_t failed = 0;
+  const auto work = [&] {
+    for (std::uint64_t seed = next++; seed < first + count; seed = next++) {
+      const HistoryResult result = RunSeed(seed, trace);
+      const std::lock_guard lock(mutex);
+      total.simulated += result.simulated;
+      for (const auto& [name, times] : result.tally) total.tally[name] += times;
+      if (++done % kProgressEvery == 0) absl::PrintF("%d of %d histories\n", done, count);
+      if (result.violation.empty()) continue;
+      ++failed;
+      absl::PrintF("--seed=%d: %s\n", seed, result.violation);
+    }
+  };
+  {
+    std::vector<std::jthread> workers;
+    for (int i = 1; i < threads; ++i) workers.emplace_back(work);
+    work();
+  }
+  for (const auto& [name, times] : total.tally) absl::PrintF("%10d %s\n", times, name);
+  absl::PrintF("%d histories, %.1f simulated hours, %d violations\n", count,
+               static_cast<double>(total.simulated) / kSecond / 3600, failed);
+  return failed == 0 ? 0 : 1;
+}
+
+// Only the loss of a write counts as finding the bug.
+bool FindMutant(const char* name, server::Mutation mutation) {
+  server::planted_mutation = mutation;
+  const double began = ThreadSeconds();
+  for (std::uint64_t seed = 1; ThreadSeconds() - began < kMutantSecondsMax; ++seed) {
+    running_seed = seed;
+    const HistoryResult result = RunRecoveryHistory(seed, false);
+    if (!result.violation.starts_with("lost:")) continue;
+    absl::PrintF("%s: found after %.1f s by seed %d: %s\n", name, ThreadSeconds() - began, seed,
+                 result.violation);
+    return true;
+  }
+  absl::PrintF("%s: NOT FOUND\n", name);
+  return false;
+}
+
+int Main(int argc, char** argv) {
+  std::uint64_t first = 1;
+  std::uint64_t count = 100;
+  std::uint64_t seed = 0;
+  int threads = 1;
+  bool trace = false;
+  bool mutants = false;
+  CLI::App app("Simulates operator actions and recovery with the daemon's own code");
+  app.add_option("--seeds", count, "How many histories");
+  app.add_option("--first-seed", first, "The seed of the first one");
+  app.add_option("--seed", seed, "Only this one");
+  app.add_option("--threads", threads, "Histories at a time");
+  app.add_flag("--trace", trace, "Print what the members log and the operator does");
+  app.add_flag("--mutants", mutants, "Search for the planted bugs");
+  CLI11_PARSE(app, argc, argv);
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);
+  KeepMemory();
+  CaptureLogs(trace);
+  check_failure_observer = [](const char*) { absl::PrintF("--seed=%d: aborted\n", running_seed); };
+  if (!mutants)
+    return seed != 0 ? RunSeeds(seed, 1, 1, trace) : RunSeeds(first, count, threads, trace);
+  const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases);
+  const bool by_snapshot =
+      FindMutant("a snapshot erases the last copy", server::Mutation::kSnapshotErases);
+  return by_repair && by_snapshot ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace stele::sim
+
+int main(int argc, char** argv) { return stele::sim::Main(argc, argv); }

@@ -1,0 +1,71 @@
+// The network between simulated processes, at the level of gRPC calls: connections by URL, ordered
+// messages, deadlines, and connections that break.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/server/peer/peer_network.h"
+#include "src/server/rpc/call.h"
+#include "tests/sim/random_stream.h"
+#include "tests/sim/recovery/scheduler.h"
+#include "tests/sim/recovery/sim_host.h"
+
+namespace stele::sim {
+
+// One process.
+struct Endpoint {
+  int machine = 0;
+  std::shared_ptr<Scheduler> scheduler;
+  const server::MethodTable* methods = nullptr;  // once it listens
+};
+
+class Wire;
+
+class Switchboard {
+ public:
+  explicit Switchboard(std::uint64_t seed) : random_(seed, "network") {}
+
+  void Listen(const std::string& url, const Endpoint& endpoint) { listeners_[url] = endpoint; }
+  // A process has ended. After a power cut, the others find out only by their keepalive.
+  void Hangup(const Scheduler* process, bool silently);
+  // These machines reach only each other. Empty: the network is whole.
+  void Partition(std::set<int> machines);
+
+  // Null if nobody answers there.
+  std::shared_ptr<Wire> Dial(const Endpoint& from, const std::string& url);
+
+ private:
+  bool AreApart(int one, int other) const { return apart_.contains(one) != apart_.contains(other); }
+  Micros DrawKeepalive() { return random_.Between(kMillisecond, 10 * kSecond); }
+
+  RandomStream random_;
+  std::map<std::string, Endpoint> listeners_;
+  std::vector<std::shared_ptr<Wire>> wires_;
+  std::set<int> apart_;
+};
+
+class SimPeerNetwork final : public server::PeerNetwork {
+ public:
+  // The pointers outlive this object.
+  SimPeerNetwork(Switchboard* switchboard, const Endpoint& self, server::Host* host)
+      : switchboard_(switchboard), self_(self), host_(host), loop_(self.scheduler.get()) {}
+
+  server::TaskLoop& loop() override { return loop_; }
+  std::unique_ptr<server::PeerConnection> NewConnection(const std::string& url,
+                                                        server::ConnectionOwner* owner) override;
+  absl::StatusOr<std::string> CallOnce(const std::string& url, const std::string& path,
+                                       const std::string& request, absl::Duration timeout) override;
+
+ private:
+  Switchboard* const switchboard_;
+  const Endpoint self_;
+  server::Host* const host_;
+  SimLoop loop_;
+};
+
+}  // namespace stele::sim
