@@ -41,6 +41,7 @@ ClusterJoin::ClusterJoin(const Surroundings& around)
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
       bootstrapper_(*around.bootstrapper),
+      storage_(*around.storage),
       replica_(*around.replica),
       peers_(*around.peers),
       conflicts_(*around.conflicts),
@@ -52,10 +53,17 @@ Admission ClusterJoin::MakeAdmission(absl::Duration patience) const {
   Admission::Config config{at_start.conf_index, {}};
   std::ranges::set_union(at_start.conf.voters, at_start.conf.voters_outgoing,
                          std::back_inserter(config.voters));
-  return Admission(
-      {identity_.self, boot_.record().epoch(), at_start.last, replica_.View()->history_id(),
-       boot_.record().newly_restored(), peers_.KnowsOnlyItself()},
-      std::move(config), host_.Now(), patience);
+  const stelepb::BootRecord& boot = boot_.record();
+  std::uint64_t admitted_epoch = boot.epoch() - boot.unadmitted_starts();
+  // Release 0.1.0 does not reset that count.
+  for (const stelepb::MemberRecord& member : replica_.View()->Members()) {
+    if (member.id() != identity_.self.value) continue;
+    admitted_epoch = std::max(admitted_epoch, member.boot_epoch());
+  }
+  return Admission({identity_.self, boot.epoch(), at_start.last, replica_.View()->history_id(),
+                    boot.newly_restored(), peers_.KnowsOnlyItself(), admitted_epoch,
+                    boot.outdated(), 4 * ElectionTimeout(options_)},
+                   std::move(config), host_.Now(), patience);
 }
 
 AdmissionSurroundings ClusterJoin::WayToOthers() const {
@@ -83,38 +91,61 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
   const std::optional<BootstrapPlan> founding = PlanOfNewFounder();
   Admission admission = MakeAdmission(
       founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
-  absl::Status is_first;
-  bool is_outvoted = false;
-  const absl::Duration judge_from = host_.Now() + kConflictPatience;
-  absl::Duration report_at = host_.Now() + kFirstReportAfter;
+  absl::Status ends_with;
+  const absl::Duration began = host_.Now();
+  absl::Duration report_at = began + kFirstReportAfter;
   absl::Duration look_at = report_at;
   absl::Duration removed_until = absl::InfiniteDuration();
   const auto stop_waiting = [&] {
     const absl::Duration now = host_.Now();
-    is_outvoted = now >= judge_from && conflicts_.JudgeConflicts() == ConflictAction::kExit;
-    if (is_outvoted) return true;
+    if (!admission.cause().empty() && boot_.record().outdated().empty()) {
+      ends_with = boot_.NoteOutdated(admission.cause());
+      report_at = now;
+    }
+    if (now >= began + kConflictPatience && conflicts_.JudgeConflicts() == ConflictAction::kExit) {
+      ends_with = conflicts_.ConflictError();
+    }
+    if (ends_with.ok() && founding && now >= look_at) {
+      ends_with = bootstrapper_.CheckIsFirstStart(*founding);
+      look_at = host_.Now() + kFirstReportAfter;
+    }
+    if (!ends_with.ok()) return true;
     if (now >= report_at) {
       report_at = now + kReportInterval;
-      spdlog::info("waiting for other members: {} of {} voters are there, this one included",
-                   admission.voters_satisfied(), admission.config().voters.size());
-      if (!founding) TellOtherClusters();
-    }
-    if (founding && now >= look_at) {
-      is_first = bootstrapper_.CheckIsFirstStart(*founding);
-      look_at = host_.Now() + kFirstReportAfter;
-      if (!is_first.ok()) return true;
+      ReportWaiting(admission, founding.has_value());
+      if (now >= began + kReportInterval) spdlog::warn("{}", storage_.advice().NoQuorum());
     }
     // Who says so may be nobody whom this member could ask.
     if (lifecycle_.removed()) removed_until = std::min(removed_until, now + kRemovedPatience);
     return now >= removed_until || give_up();
   };
-  switch (SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting)) {
+  const Admission::Verdict verdict = SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting);
+  return ends_with.ok() ? Conclude(verdict, admission) : ends_with;
+}
+
+void ClusterJoin::ReportWaiting(const Admission& admission, bool is_founding) {
+  spdlog::info("waiting for other members: {} of {} voters are there, this one included",
+               admission.voters_satisfied(), admission.config().voters.size());
+  if (!admission.cause().empty()) {
+    spdlog::warn(
+        "data directory {}: {}. Waiting for a leader that replaces this member, or for all voters",
+        options_.data_dir, admission.cause());
+  }
+  if (!is_founding) TellOtherClusters();
+}
+
+absl::Status ClusterJoin::Conclude(Admission::Verdict verdict, const Admission& admission) {
+  switch (verdict) {
     case Admission::Verdict::kAdmitted:
       if (admission.IsBestPlaced()) leadership_.CampaignSoon(kFirstCampaigns);
       return boot_.NoteAdmission();
+    case Admission::Verdict::kAdmittedAboveFloor:
+      spdlog::warn(
+          "all voters are there and none leads: the cluster goes on from the newest copy of its "
+          "data, which ends at entry {}. Later writes, if there were any, are lost",
+          admission.floor().last.index.value);
+      return boot_.NoteAdmissionAbove(admission.floor(), admission.known_epoch());
     case Admission::Verdict::kWait:
-      if (is_outvoted) return conflicts_.ConflictError();
-      if (!is_first.ok()) return is_first;
       if (lifecycle_.removed()) return FindFormerSelf(admission.config().members);
       return absl::CancelledError("asked to stop");
     case Admission::Verdict::kRemoved:
@@ -151,10 +182,10 @@ void ClusterJoin::TellOtherClusters() {
     if (!list) continue;
     spdlog::warn(
         "the member at {} belongs to another cluster, {:x}, at revision {}, and this member is at "
-        "revision {}. To join that cluster, `stele member list` must show this member there. {}",
+        "revision {}. {}",
         url, list->cluster_id(),
         list->has_history() ? fmt::to_string(list->history().revision()) : "unknown",
-        replica_.View()->current_revision(), conflicts_.Advice());
+        replica_.View()->current_revision(), storage_.advice().KeepOrJoin());
   }
 }
 
@@ -174,10 +205,11 @@ absl::Status ClusterJoin::FindFormerSelf(std::vector<stelepb::MemberRecord> memb
 }
 
 absl::Status ClusterJoin::OtherLifeError() const {
-  return absl::FailedPreconditionError(fmt::format(
-      "data directory {}: other members were restored from the same backup at another time: remove "
-      "the data of those that are not wanted, or restore all with another --initial-cluster-token",
-      options_.data_dir));
+  return absl::FailedPreconditionError(
+      fmt::format("data directory {}: other members were restored from the same backup at another "
+                  "time: restore "
+                  "all with another --initial-cluster-token, or choose one side. {}",
+                  options_.data_dir, storage_.advice().KeepOrJoin()));
 }
 
 // The member table has this start: the announcement may have come with a snapshot, whose entries
@@ -191,7 +223,6 @@ bool ClusterJoin::IsAnnounced() const {
 
 absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up) {
   std::string last_cause;
-  absl::Duration hint_at = host_.Now() + absl::Seconds(30);
   while (true) {
     stelepb::Command command;
     stelepb::MemberAttributes* attributes = command.mutable_member_attributes();
@@ -217,12 +248,6 @@ absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up
     if (status.ok()) return status;
     std::string cause(status.message());
     if (cause != last_cause) spdlog::warn("waiting for a leader: {}", cause);
-    if (host_.Now() >= hint_at) {
-      hint_at = absl::InfiniteDuration();
-      spdlog::warn(
-          "there is still no leader, for which a majority of the members is needed. If the others "
-          "are lost for good, start this one with --force-new-cluster");
-    }
     last_cause = std::move(cause);
     // Some refusals come at once, and would come as often as one asks.
     for (int poll = 0; poll < 10; ++poll) {

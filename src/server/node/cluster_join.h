@@ -29,6 +29,7 @@ class ClusterJoin {
     Lifecycle* lifecycle;
     BootState* boot;
     Bootstrapper* bootstrapper;
+    const MemberStorage* storage;
     Replica* replica;
     Peers* peers;
     ConflictWatch* conflicts;
@@ -49,6 +50,8 @@ class ClusterJoin {
  private:
   Admission MakeAdmission(absl::Duration patience) const;
   AdmissionSurroundings WayToOthers() const;
+  void ReportWaiting(const Admission& admission, bool is_founding);
+  absl::Status Conclude(Admission::Verdict verdict, const Admission& admission);
   std::optional<BootstrapPlan> PlanOfNewFounder() const;
   void TellOtherClusters();
   absl::Status FindFormerSelf(std::vector<stelepb::MemberRecord> members);
@@ -61,6 +64,7 @@ class ClusterJoin {
   Lifecycle& lifecycle_;
   BootState& boot_;
   Bootstrapper& bootstrapper_;
+  const MemberStorage& storage_;
   Replica& replica_;
   Peers& peers_;
   ConflictWatch& conflicts_;

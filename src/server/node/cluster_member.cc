@@ -2,10 +2,18 @@
 
 #include <utility>
 
+#include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/server/recovery/moved_member.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
+namespace {
+
+constexpr int kAdviceAfterSeconds = 30;
+constexpr int kAdviceEverySeconds = 600;
+
+}  // namespace
 
 ClusterMember::ClusterMember(Surroundings around)
     : around_(std::move(around)),
@@ -40,8 +48,16 @@ absl::Status ClusterMember::Recover(const std::function<bool()>& give_up) {
   if (status.ok() && around_.common->options.force_new_cluster) {
     status = storage_.ForceNewCluster(give_up);
   }
-  if (status.ok()) MakeParts();
-  return status;
+  if (!status.ok()) return status;
+  const Options& options = around_.common->options;
+  status = CheckIsNoCopy(options, boot_.members(), storage_.identity(), around_.network);
+  if (!status.ok()) {
+    return absl::FailedPreconditionError(fmt::format("data directory {}: {}. {}", options.data_dir,
+                                                     std::string(status.message()),
+                                                     storage_.advice().JoinOrRestore()));
+  }
+  MakeParts();
+  return absl::OkStatus();
 }
 
 void ClusterMember::MakeParts() {
@@ -60,9 +76,9 @@ void ClusterMember::MakeParts() {
   maintenance_ = std::make_unique<Maintenance>(
       Maintenance::Surroundings{common, &lifecycle_, &storage_, repair_.get(), &threads_,
                                 replica_.get(), transport, leadership_.get()});
-  join_ = std::make_unique<ClusterJoin>(
-      ClusterJoin::Surroundings{common, around_.network, &lifecycle_, &boot_, &bootstrapper_,
-                                replica_.get(), peers_.get(), conflicts_.get(), leadership_.get()});
+  join_ = std::make_unique<ClusterJoin>(ClusterJoin::Surroundings{
+      common, around_.network, &lifecycle_, &boot_, &bootstrapper_, &storage_, replica_.get(),
+      peers_.get(), conflicts_.get(), leadership_.get()});
   peers_->MakeMethods(&maintenance_->state_watch());
   AttachThreads();
 }
@@ -119,7 +135,15 @@ void ClusterMember::EverySecond() {
   replica_->reads().OnTick();
   leadership_->LookForWayToLeader();
   conflicts_->WatchConflicts();
+  AdviseIfLeaderless();
   threads_.peer_loop().RunAfter(absl::Seconds(1), [this] { EverySecond(); });
+}
+
+void ClusterMember::AdviseIfLeaderless() {
+  leaderless_seconds_ = leadership_->reaches_leader() ? 0 : leaderless_seconds_ + 1;
+  if (leaderless_seconds_ % kAdviceEverySeconds != kAdviceAfterSeconds) return;
+  // The advice looks at the data directory.
+  threads_.files().Post([this] { spdlog::warn("{}", storage_.advice().NoQuorum()); });
 }
 
 absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
@@ -127,6 +151,7 @@ absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
                replica_->member_id(), around_.common->options.name, replica_->cluster_id(),
                replica_->raft_term(), replica_->at_start().first_index.value,
                replica_->facts().last_index.load(), replica_->apply_loop().applied_index());
+  WarnIfMoved(around_.common->options, boot_.members(), replica_->identity().self);
   threads_.peer_loop().Start();
   absl::Status status = join_->SeekAdmissionOfOthers(give_up);
   if (absl::IsDataLoss(status)) repair_->EnterQuarantine(status);
@@ -149,7 +174,8 @@ absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
 }
 
 std::string ClusterMember::RemovedMessage() const {
-  return "the member has been permanently removed from the cluster";
+  return fmt::format("member {:x}: the member has been permanently removed from the cluster. {}",
+                     storage_.identity().self.value, storage_.advice().JoinOrRestore());
 }
 
 void ClusterMember::Stop(const std::function<void()>& close_client_ports,

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "src/server/node/cluster_join.h"
@@ -72,6 +73,7 @@ class ClusterMember {
   Replica::Outputs ReplicaOutputs();
   void AttachThreads();
   void EverySecond();
+  void AdviseIfLeaderless();
 
   // A part uses those above it, and is destroyed before them.
   const Surroundings around_;
@@ -87,6 +89,7 @@ class ClusterMember {
   std::unique_ptr<Leadership> leadership_;
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<ClusterJoin> join_;
+  int leaderless_seconds_ = 0;  // peer loop
 };
 
 }  // namespace stele::server

@@ -1,9 +1,9 @@
 #include "src/server/node/conflict_watch.h"
 
-#include <filesystem>
 #include <set>
 
 #include "fmt/format.h"
+#include "src/server/recovery/advice.h"
 
 namespace stele::server {
 
@@ -68,14 +68,10 @@ absl::Status ConflictWatch::ConflictError() const {
 }
 
 absl::Status ConflictWatch::ErrorOf(const std::string& conflict) const {
-  return absl::FailedPreconditionError(
-      fmt::format("data directory {}: {}. {}", options_.data_dir, conflict, Advice()));
-}
-
-std::string ConflictWatch::Advice() const {
-  // The operator's shell has another working directory.
-  return ConflictAdvice(std::filesystem::absolute(data_dir_.member()),
-                        std::filesystem::absolute(data_dir_.FreeDiscardPath()), options_.from_file);
+  return absl::FailedPreconditionError(fmt::format(
+      "data directory {}: {}. The data of this member is unchanged, and `stele snapshot save "
+      "--data-dir DIR FILE` saves that of either side. {}",
+      options_.data_dir, conflict, Advice::For(options_, data_dir_).KeepOrJoin()));
 }
 
 }  // namespace stele::server

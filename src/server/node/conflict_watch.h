@@ -32,7 +32,6 @@ class ConflictWatch {
   ConflictAction JudgeConflicts() const;
   // Names the known conflicts and the commands that resolve them.
   absl::Status ConflictError() const;
-  std::string Advice() const;
   [[noreturn]] void StopContradicted(raft::Index committed) const;
 
   // These two on the peer loop, for a member that runs.

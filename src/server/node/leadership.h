@@ -23,6 +23,7 @@ class Leadership {
   // These two on the peer loop: the first when Raft begins to run, the second once a second.
   void Start() { reached_leader_at_ = host_.Now(); }
   void LookForWayToLeader();
+  bool reaches_leader() const { return replica_.has_leader() && !cut_off_; }  // on the peer loop
 
   // Any thread.
   void CampaignSoon(int times);

@@ -7,9 +7,10 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "fmt/format.h"
+#include "absl/strings/str_join.h"
 #include "src/member/stored_history.h"
 #include "src/server/peer/peer_service.h"
+#include "src/server/recovery/moved_member.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/apply_rules.h"
 
@@ -32,14 +33,14 @@ Peers::Peers(Surroundings around)
       .leader = [this] { return raft::NodeId{replica_.facts().leader}; },
       .last_index = [this] { return raft::Index{replica_.facts().last_index}; }});
   MakeTransport(around.network);
-  admission_desk_ = std::make_unique<AdmissionDesk>(
-      AdmissionDesk::Surroundings{[this] { return replica_.View(); },
-                                  [this](std::function<void(const raft::RawNode&)> question) {
-                                    if (!lifecycle_.raft_runs()) return false;
-                                    replica_.raft_loop().Post(NodeInput{std::move(question)});
-                                    return true;
-                                  },
-                                  replica_.at_start().last});
+  admission_desk_ = std::make_unique<AdmissionDesk>(AdmissionDesk::Surroundings{
+      [this] { return replica_.View(); },
+      [this](std::function<void(const raft::RawNode&)> question) {
+        if (!lifecycle_.raft_runs()) return false;
+        replica_.raft_loop().Post(NodeInput{std::move(question)});
+        return true;
+      },
+      replica_.at_start().last, replica_.at_start().term, [this] { return boot_.is_outdated(); }});
   MakeSnapshotSender();
   MakeSnapshotReceiver(std::move(around.foreign_snapshot));
 }
@@ -61,6 +62,9 @@ void Peers::MakeTransport(PeerNetwork* network) {
 
 // A member that has not caught up finds the others by what it was told.
 void Peers::AnnounceOthers() {
+  for (PeerAddress& other : OthersByFlags(options_, boot_.members(), identity_.self)) {
+    transport_->Announce(std::move(other));
+  }
   if (HasMember(replica_.View()->Members(), identity_.self)) return;
   for (PeerAddress& other : OthersOf(boot_.members(), identity_.self)) {
     transport_->Announce(std::move(other));
@@ -159,6 +163,11 @@ void Peers::MakeMethods(StateWatch* state_watch) {
   PeerServiceOutputs outputs;
   outputs.messages = [this](std::vector<raft::Message> messages) {
     if (!lifecycle_.raft_runs()) return;  // nobody would take them, and they would grow old
+    if (const std::optional<VoteFloor> floor = boot_.vote_floor()) {
+      std::erase_if(messages, [&](const raft::Message& message) {
+        return !floor->Lets(message, replica_.at_start().last);
+      });
+    }
     replica_.raft_loop().Post(PeerInput{std::move(messages)});
   };
   outputs.received = [this](raft::NodeId from, std::size_t bytes) {
@@ -194,12 +203,10 @@ void Peers::OnMembersChanged() {
   const std::shared_ptr<const storage::ReadView> view = replica_.View();
   std::vector<stelepb::MemberRecord> members = view->Members();
   const std::vector<std::uint64_t> removed = view->RemovedMembers();
-  std::string own_urls = fmt::format("{}", fmt::join(options_.initial_advertise_peer_urls, ","));
+  std::string own_urls = absl::StrJoin(OwnPeerUrls(options_, members, identity_.self), ",");
   bool is_learner = false;
   for (const stelepb::MemberRecord& member : members) {
-    if (member.id() != identity_.self.value) continue;
-    is_learner = member.is_learner();
-    own_urls = fmt::format("{}", fmt::join(member.peer_urls(), ","));
+    if (member.id() == identity_.self.value) is_learner = member.is_learner();
   }
   replica_.set_is_learner(is_learner);
   replica_.proposals().set_apply_rule(storage::CommonApplyRule(*view, identity_.self.value));

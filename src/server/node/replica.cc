@@ -44,7 +44,7 @@ Replica::Replica(const Common* common, MemberStorage* storage)
   raft_ = MakeRawNode();
   const raft::Status status = raft_->GetStatus();
   at_start_ = {status.conf_state, raft_->conf_index(), storage_.log().first_index(),
-               status.last_entry};
+               status.last_entry, raft_->term()};
 }
 
 void Replica::Connect(Transport* transport, LeaseForwarder* forwarder, Outputs outputs) {

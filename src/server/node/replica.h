@@ -45,6 +45,7 @@ class Replica final : public NodeFacts {
     raft::Index conf_index;
     raft::Index first_index;  // of the log
     raft::EntryId last;
+    raft::Term term;
   };
 
   // `storage` has recovered. Both outlive this object.

@@ -16,7 +16,8 @@ Admission::Admission(const Self& self, Config config, absl::Duration start, absl
       alone_until_(start + patience / 2),
       config_(std::move(config)),
       knew_nobody_(config_.voters == std::vector{self_.id}),
-      impatient_at_(start + patience) {}
+      impatient_at_(start + patience),
+      cause_(self.outdated) {}
 
 // Of another life that began with the same backup, and so has the same ids. There a member of this
 // id has announced itself, though this one never took part in anything.
@@ -32,6 +33,7 @@ void Admission::OnOtherHistory(raft::NodeId from, const Answer& answer) {
   diverged_.insert(from);
   if (!self_.bootstrapped_alone || !answer.knows_leader) return;
   config_ = answer.config;
+  knows_leader_ = true;
   removed_ |= answer.removed;
   cause_ = fmt::format(
       "was empty when this member bootstrapped a cluster alone, but member {:x} belongs to the "
@@ -45,6 +47,13 @@ void Admission::OnAnswer(raft::NodeId from, const Answer& answer) {
   answered_[from] = answer.last;
   knows_leader_ |= answer.knows_leader;
   foreign_ |= IsForeign(answer);
+  if (answer.outdated) {
+    outdated_.insert(from);
+  } else {
+    outdated_.erase(from);
+  }
+  term_ = std::max({term_, answer.term, answer.last.term});
+  known_epoch_ = std::max(known_epoch_, answer.known_epoch);
   const bool is_news = answer.config.index > config_.index;
   // No change of the config can have passed the only voter by.
   const bool was_forgotten =
@@ -52,7 +61,13 @@ void Admission::OnAnswer(raft::NodeId from, const Answer& answer) {
   if (is_news) config_ = answer.config;
   removed_ |= answer.removed;
   if (!cause_.empty()) return;
-  if (answer.known_epoch >= self_.epoch) {
+  // A start is announced only after its admission, so starting an old copy again and again does not
+  // make it the newest.
+  const bool forgot_start = std::ranges::any_of(answer.config.members, [this](const auto& each) {
+    return each.id() == self_.id.value &&
+           each.boot_epoch() > self_.admitted_epoch.value_or(self_.epoch - 1);
+  });
+  if (answer.known_epoch >= self_.epoch || forgot_start) {
     cause_ = fmt::format(
         "member {:x} remembers start {} of this member, of which the data directory knows nothing: "
         "it is empty or an old copy",
@@ -89,10 +104,35 @@ std::size_t Admission::voters_satisfied() const {
   }));
 }
 
-Admission::Verdict Admission::Judge(absl::Duration now) const {
+VoteFloor Admission::floor() const {
+  VoteFloor floor{term_, self_.last};
+  for (const raft::NodeId voter : config_.voters) {
+    const auto answer = answered_.find(voter);
+    if (answer != answered_.end() && IsBehind(floor.last, answer->second)) {
+      floor.last = answer->second;
+    }
+  }
+  return floor;
+}
+
+// Only a leader can replace this member. If there is none although every voter is there, the others
+// are older copies too, and the cluster goes on from the newest.
+Admission::Verdict Admission::JudgeOlderCopy(absl::Duration now) {
+  const bool is_voter = std::ranges::find(config_.voters, self_.id) != config_.voters.end();
+  if (knows_leader_ || self_.history_id == 0 || !is_voter || knew_nobody_ ||
+      config_.voters.size() == 1) {
+    return Verdict::kDamaged;
+  }
+  all_there_since_ = voters_satisfied() == config_.voters.size() ? std::min(all_there_since_, now)
+                                                                 : absl::InfiniteDuration();
+  return now - all_there_since_ >= self_.leaderless_patience ? Verdict::kAdmittedAboveFloor
+                                                             : Verdict::kWait;
+}
+
+Admission::Verdict Admission::Judge(absl::Duration now) {
   if (foreign_) return Verdict::kForeign;
   if (removed_) return Verdict::kRemoved;
-  if (!cause_.empty()) return Verdict::kDamaged;
+  if (!cause_.empty()) return JudgeOlderCopy(now);
   const std::size_t satisfied = voters_satisfied();
   if (satisfied == config_.voters.size()) {
     if (config_.voters != std::vector{self_.id}) return Verdict::kAdmitted;
@@ -103,7 +143,13 @@ Admission::Verdict Admission::Judge(absl::Duration now) const {
     const bool is_contested = self_.bootstrapped_alone && !diverged_.empty();
     return forgot || is_contested || now < alone_until_ ? Verdict::kWait : Verdict::kAdmitted;
   }
-  const bool majority = 2 * satisfied > config_.voters.size();
+  // An older copy may have forgotten what would count against this member.
+  const auto is_witness = [this](raft::NodeId voter) {
+    return voter == self_.id || (answered_.contains(voter) && !outdated_.contains(voter));
+  };
+  const auto witnesses =
+      static_cast<std::size_t>(std::ranges::count_if(config_.voters, is_witness));
+  const bool majority = 2 * witnesses > config_.voters.size();
   return majority && now >= impatient_at_ ? Verdict::kAdmitted : Verdict::kWait;
 }
 

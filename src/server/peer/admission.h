@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "proto/command.pb.h"
 #include "proto/history.pb.h"
 #include "src/raft/types.h"
+#include "src/server/peer/vote_floor.h"
 #include "src/server/runtime/host.h"
 
 namespace stele::server {
@@ -29,6 +31,11 @@ class Admission {
     std::uint64_t history_id = 0;
     bool newly_restored = false;
     bool bootstrapped_alone = false;  // and has never had another member
+    // Of the last start that was admitted. Without it, every earlier start counts as admitted.
+    std::optional<std::uint64_t> admitted_epoch = {};
+    std::string outdated = {};  // the cause, if an earlier start found the data to be an older copy
+    // How long all voters must have responded without a leader before an older copy is admitted.
+    absl::Duration leaderless_patience = absl::Seconds(4);
   };
   struct Config {
     raft::Index index;  // nothing up to this entry is newer
@@ -45,11 +52,15 @@ class Admission {
     bool knows_leader = false;
     stelepb::History history = {};
     bool diverged = false;  // `history` is another one than this member's
+    raft::Term term = {};
+    bool outdated = false;  // the data of the member that responds is an older copy
   };
   enum class Verdict {
     kWait,
     kAdmitted,
     kDamaged,  // the disk is older than what this member may have promised
+    // It is older, but no leader is left that could replace this member, and all voters are there.
+    kAdmittedAboveFloor,
     kRemoved,  // somebody remembers that this member was taken out of the cluster
     kForeign,  // newly restored, but the others run an earlier restore of the same backup
   };
@@ -64,9 +75,12 @@ class Admission {
   // The exception is a member that bootstrapped alone: it defers to a cluster that has a leader.
   void OnAnswer(raft::NodeId from, const Answer& answer);
   void OnNoAnswer(raft::NodeId from) { diverged_.erase(from); }
-  Verdict Judge(absl::Duration now) const;
-  // What is wrong, after kDamaged.
+  Verdict Judge(absl::Duration now);
+  // What is wrong with the data; empty if nothing is so far.
   const std::string& cause() const { return cause_; }
+  // After kAdmittedAboveFloor.
+  VoteFloor floor() const;
+  std::uint64_t known_epoch() const { return known_epoch_; }
   // The newest that was heard of.
   const Config& config() const { return config_; }
   // Whether this member should campaign at once: none of the other voters that have answered has a
@@ -78,6 +92,7 @@ class Admission {
   std::size_t voters_satisfied() const;
 
  private:
+  Verdict JudgeOlderCopy(absl::Duration now);
   bool IsForeign(const Answer& answer) const;
   void OnOtherHistory(raft::NodeId from, const Answer& answer);
 
@@ -88,6 +103,10 @@ class Admission {
   const absl::Duration impatient_at_;
   std::map<raft::NodeId, raft::EntryId> answered_;  // with the ends of their logs
   std::set<raft::NodeId> diverged_;                 // and still answering
+  std::set<raft::NodeId> outdated_;
+  raft::Term term_;  // the greatest that was reported
+  std::uint64_t known_epoch_ = 0;
+  absl::Duration all_there_since_ = absl::InfiniteDuration();
   bool knows_leader_ = false;
   bool removed_ = false;
   bool foreign_ = false;

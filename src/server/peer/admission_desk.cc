@@ -27,6 +27,7 @@ void AdmissionDesk::Answer(const stelepb::AdmissionQuestion& question, Done done
   }
   answer.set_removed(std::ranges::binary_search(view->RemovedMembers(), question.member_id()));
   answer.set_history_id(history_id);
+  answer.set_outdated(around_.is_outdated());
   *answer.mutable_history() = view->history();
   answer.set_applied_index(view->applied_index().value);
   answer.mutable_members()->Assign(members.begin(), members.end());
@@ -35,6 +36,7 @@ void AdmissionDesk::Answer(const stelepb::AdmissionQuestion& question, Done done
   const bool asked = around_.ask_raft([member, answer, shared](const raft::RawNode& raft) mutable {
     const raft::Status status = raft.GetStatus();
     SetLastEntry(status.last_entry, &answer);
+    answer.set_term(raft.term().value);
     answer.set_knows_leader(status.leader != raft::kNoNode && status.leader != member);
     for (const raft::Status::Peer& peer : status.peers) {
       if (peer.id == member) answer.set_acked_index(peer.match_index.value);
@@ -43,6 +45,7 @@ void AdmissionDesk::Answer(const stelepb::AdmissionQuestion& question, Done done
   });
   if (asked) return;
   SetLastEntry(around_.last_entry, &answer);
+  answer.set_term(around_.term.value);
   (*shared)(answer);
 }
 

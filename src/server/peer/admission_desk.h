@@ -24,6 +24,8 @@ class AdmissionDesk {
     // acknowledgements to remember.
     std::function<bool(std::function<void(const raft::RawNode&)>)> ask_raft;
     raft::EntryId last_entry;  // of the log until then
+    raft::Term term = {};      // likewise
+    std::function<bool()> is_outdated = [] { return false; };
   };
   using Done = std::function<void(const stelepb::AdmissionAnswer&)>;
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_replace.h"
 #include "fmt/format.h"
 
 namespace stele::server {
@@ -18,13 +16,6 @@ bool TakesPlaceOf(const HistoryConflict& conflict, const stelepb::MemberRecord& 
   return conflict.peer.value == member.id() ||
          std::ranges::find_first_of(conflict.peer_urls, member.peer_urls()) !=
              conflict.peer_urls.end();
-}
-
-std::string ShellWord(const std::string& text) {
-  const bool is_plain = std::ranges::all_of(text, [](unsigned char c) {
-    return absl::ascii_isalnum(c) || c == '/' || c == '.' || c == '_' || c == '-';
-  });
-  return is_plain ? text : fmt::format("'{}'", absl::StrReplaceAll(text, {{"'", "'\\''"}}));
 }
 
 }  // namespace
@@ -71,18 +62,6 @@ std::string DescribeConflicts(const OwnSide& own, const std::vector<HistoryConfl
                        "its data or was put back to an older copy"
                      : ". One side lost its data and bootstrapped again, or was put back to "
                        "an older copy");
-}
-
-std::string ConflictAdvice(const std::string& member_dir, const std::string& discard_path,
-                           bool uses_config_file) {
-  return fmt::format(
-      "The data of this member is unchanged. To keep it: stop the other members, start this one "
-      "once with `steled --force-new-cluster` {}, and add the others again with empty data "
-      "directories. To discard it and join the others: run `mv {} {}` and start this member again. "
-      "`stele snapshot save --data-dir DIR FILE` saves the data of either side first",
-      uses_config_file ? "(`force-new-cluster: true` in its configuration file)"
-                       : "and its usual flags",
-      ShellWord(member_dir), ShellWord(discard_path));
 }
 
 }  // namespace stele::server

@@ -50,8 +50,4 @@ struct OwnSide {
 // Names the other members and the revision of each side.
 std::string DescribeConflicts(const OwnSide& own, const std::vector<HistoryConflict>& conflicts);
 
-// The two commands that resolve a conflict. `discard_path` is a free name in the data directory.
-std::string ConflictAdvice(const std::string& member_dir, const std::string& discard_path,
-                           bool uses_config_file);
-
 }  // namespace stele::server

@@ -212,6 +212,7 @@ void AnswerList(const PeerIdentity& identity, const std::string& id_salt, Reader
     const std::vector<stelepb::MemberRecord> founders = (*view)->Founders();
     *list.mutable_founders() = {founders.begin(), founders.end()};
     list.set_id_salt(id_salt);
+    list.set_member_id(identity.self.value);
     *list.mutable_history() = (*view)->history();
     call->Reply(list.SerializeAsString());
   };

@@ -285,7 +285,10 @@ void PeerTransport::AskAdmission(
                                          reply.history_id(),
                                          {{reply.last_index()}, {reply.last_term()}},
                                          reply.knows_leader(),
-                                         reply.history()});
+                                         reply.history(),
+                                         false,
+                                         {reply.term()},
+                                         reply.outdated()});
               });
   });
   if (!posted) answer(absl::UnavailableError("shutting down"));

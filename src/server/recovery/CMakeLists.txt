@@ -1,5 +1,5 @@
 # Bootstrap, the boot record, quarantine, repair and --force-new-cluster.
 stele_library(stele_recovery
-  SOURCES boot_state.cc bootstrapper.cc fetch_members.cc join_plan.cc kept_data.cc lifecycle.cc
-          member_storage.cc node_parts.cc repair.cc replace_self.cc
+  SOURCES advice.cc boot_state.cc bootstrapper.cc fetch_members.cc join_plan.cc kept_data.cc
+          lifecycle.cc member_storage.cc moved_member.cc node_parts.cc repair.cc replace_self.cc
   LIBS stele_flags stele_member stele_peer)

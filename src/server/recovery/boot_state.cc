@@ -1,5 +1,6 @@
 #include "src/server/recovery/boot_state.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -68,7 +69,10 @@ absl::Status BootState::CountStart(const storage::ReadView& view, const storage:
     }
   }
   boot_.set_epoch(boot_.epoch() + 1);
+  boot_.set_unadmitted_starts(boot_.unadmitted_starts() + 1);
   in_repair_ = boot_.has_repair();
+  is_outdated_ = !boot_.outdated().empty() || boot_.has_vote_floor();
+  has_vote_floor_ = boot_.has_vote_floor();
   boot_.set_forced(boot_.forced() && force_new_cluster);
   // A member that has not caught up knows less than what it was told when it joined.
   if (HasMember(members, self_)) SetMembers(members, view);
@@ -77,9 +81,36 @@ absl::Status BootState::CountStart(const storage::ReadView& view, const storage:
 
 absl::Status BootState::NoteAdmission() {
   const std::lock_guard lock(boot_mutex_);
-  if (!boot_.newly_restored()) return absl::OkStatus();
   boot_.clear_newly_restored();
+  boot_.clear_unadmitted_starts();
   return Write();
+}
+
+absl::Status BootState::NoteOutdated(const std::string& cause) {
+  const std::lock_guard lock(boot_mutex_);
+  boot_.set_outdated(cause);
+  is_outdated_ = true;
+  return Write();
+}
+
+absl::Status BootState::NoteAdmissionAbove(const VoteFloor& floor, std::uint64_t known_epoch) {
+  {
+    const std::lock_guard lock(boot_mutex_);
+    boot_.set_epoch(std::max(boot_.epoch(), known_epoch + 1));
+    boot_.clear_outdated();
+    boot_.mutable_vote_floor()->set_term(floor.term.value);
+    boot_.mutable_vote_floor()->set_last_term(floor.last.term.value);
+    boot_.mutable_vote_floor()->set_last_index(floor.last.index.value);
+    has_vote_floor_ = true;
+  }
+  return NoteAdmission();
+}
+
+std::optional<VoteFloor> BootState::vote_floor() const {
+  if (!has_vote_floor_) return std::nullopt;
+  const std::lock_guard lock(boot_mutex_);
+  const stelepb::VoteFloor& floor = boot_.vote_floor();
+  return VoteFloor{{floor.term()}, {{floor.last_index()}, {floor.last_term()}}};
 }
 
 void BootState::NoteMembers(const storage::ReadView& view) {
@@ -144,6 +175,9 @@ absl::Status BootState::BecomeSuccessor(const JoinPlan& plan, const storage::Log
   boot_.set_cluster_id(plan.identity.cluster_id);
   Assume(plan.identity.self, plan.members);
   boot_.set_epoch(0);
+  boot_.clear_unadmitted_starts();
+  boot_.clear_outdated();
+  boot_.clear_vote_floor();
   boot_.set_applied_index(0);
   boot_.clear_history();
   boot_.mutable_founders()->Assign(plan.founders.begin(), plan.founders.end());
@@ -156,10 +190,13 @@ absl::Status BootState::ConcludeRepair() {
   const std::lock_guard lock(boot_mutex_);
   // A repair that the record speaks of by now has only just begun.
   if (lifecycle_.starts_over()) return absl::AbortedError("this member is about to restart");
-  if (!boot_.has_repair()) return absl::OkStatus();
-  spdlog::info("quarantine is over: this member has all that the cluster has");
+  if (!boot_.has_repair() && !boot_.has_vote_floor()) return absl::OkStatus();
+  if (boot_.has_repair()) spdlog::info("quarantine is over: this member has caught up");
   boot_.clear_repair();
+  boot_.clear_vote_floor();
   in_repair_ = false;
+  is_outdated_ = false;
+  has_vote_floor_ = false;
   return Write();
 }
 

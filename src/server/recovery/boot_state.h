@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "proto/boot.pb.h"
 #include "src/member/data_dir.h"
 #include "src/member/identity.h"
+#include "src/server/peer/vote_floor.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/recovery/lifecycle.h"
 #include "src/storage/file_system.h"
@@ -36,6 +38,8 @@ class BootState {
   Members members() const { return {boot_.members().begin(), boot_.members().end()}; }
   // Any thread.
   bool in_repair() const { return in_repair_; }
+  bool is_outdated() const { return is_outdated_; }
+  std::optional<VoteFloor> vote_floor() const;
 
   // kDataLoss: the record is damaged, speaks of a repair, or does not fit the files beside it.
   absl::Status Open();
@@ -46,6 +50,10 @@ class BootState {
   absl::Status CountStart(const storage::ReadView& view, const storage::LogEnd& end,
                           bool force_new_cluster);
   absl::Status NoteAdmission();
+  // The others remember more than this data does.
+  absl::Status NoteOutdated(const std::string& cause);
+  // The same, and it takes part all the same. `known_epoch` is the last start that they remember.
+  absl::Status NoteAdmissionAbove(const VoteFloor& floor, std::uint64_t known_epoch);
   // Keeps the way to the others up to date. On the apply thread, or before it runs.
   void NoteMembers(const storage::ReadView& view);
   // After a clean stop the log ends exactly there.
@@ -67,7 +75,7 @@ class BootState {
   void Quarantine(absl::FunctionRef<absl::Status()> note_damage);
   absl::Status NoteCopy();
   absl::Status BecomeSuccessor(const JoinPlan& plan, const storage::LogEnd& end);
-  // kAborted if a quarantine has just begun.
+  // This member has caught up. kAborted if a quarantine has just begun.
   absl::Status ConcludeRepair();
 
  private:
@@ -78,11 +86,13 @@ class BootState {
   storage::FileSystem& file_system_;
   const DataDir& data_dir_;
   Lifecycle& lifecycle_;
-  std::mutex boot_mutex_;                // guards boot_ once the rooms run
+  mutable std::mutex boot_mutex_;        // guards boot_ once the rooms run
   stelepb::BootRecord boot_;             // as in the file
   bool quarantined_ = false;             // guarded by boot_mutex_
   std::atomic<bool> in_repair_ = false;  // boot_ speaks of a repair
-  raft::NodeId self_;                    // of this start
+  std::atomic<bool> is_outdated_ = false;
+  std::atomic<bool> has_vote_floor_ = false;
+  raft::NodeId self_;  // of this start
 };
 
 }  // namespace stele::server

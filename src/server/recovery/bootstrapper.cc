@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/member/member_ids.h"
+#include "src/server/recovery/advice.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
 
@@ -89,7 +90,12 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::PlanBeginning() {
   if (absl::Status status = CheckIsNamed(options_); !status.ok()) return status;
   if (options_.initial_cluster_state != "existing") return PlanBootstrap(options_);
   absl::StatusOr<JoinPlan> join = PlanJoin(options_, network_);
-  if (!join.ok()) return join.status();
+  if (!join.ok()) {
+    return absl::Status(
+        join.status().code(),
+        fmt::format("{}. To join, a cluster must serve. {}. {}",
+                    std::string(join.status().message()), Advice::Add(), Advice::Restore()));
+  }
   if (join->has_started) {
     boot_.set_cluster_id(join->identity.cluster_id);
     return LostSelf(join->identity.self, join->members);
@@ -110,9 +116,9 @@ absl::Status Bootstrapper::CheckIsFirstStart(const BootstrapPlan& plan) {
     if (absl::Status lost = FindLostSelf(*list); !lost.ok()) return lost;
     return absl::FailedPreconditionError(fmt::format(
         "--initial-cluster: the member at {} belongs to another cluster, {:x}, which does not know "
-        "this one by its token and peer URLs: correct the flags of either, or add this member "
-        "there with `stele member add` and start it with --initial-cluster-state existing",
-        url, list->cluster_id()));
+        "this one by its token and peer URLs: correct the flags of either, or join that cluster. "
+        "{}",
+        url, list->cluster_id(), Advice::Add()));
   }
   return absl::OkStatus();
 }
@@ -149,32 +155,34 @@ absl::Status Bootstrapper::LostSelf(raft::NodeId self,
                   options_.data_dir, self.value));
 }
 
-// Flags that speak of another cluster are a mistake: of the flags, or of the data directory. Not so
-// if that was made on purpose, by a restore or --force-new-cluster, which often get other flags
-// than the service has.
-absl::Status Bootstrapper::CheckCluster(const PeerIdentity& identity,
-                                        const storage::ReadView& view) const {
-  if (absl::Status mixed_up = CheckRestored(identity.self); !mixed_up.ok()) return mixed_up;
+// Flags that speak of another cluster may be a mistake. Not so if the data was made by a restore or
+// --force-new-cluster, which often get other flags than the service has.
+absl::Status Bootstrapper::CheckCluster(const PeerIdentity& identity, const storage::ReadView& view,
+                                        const Advice& advice) const {
+  if (absl::Status mixed_up = CheckRestored(identity.self, advice); !mixed_up.ok()) return mixed_up;
   if (!options_.initial_cluster_given || options_.initial_cluster_state == "existing" ||
       !boot_.record().id_salt().empty()) {
     return absl::OkStatus();
   }
   const BootstrapPlan plan = PlanBootstrap(options_);
   if (plan.identity.cluster_id == identity.cluster_id) return absl::OkStatus();
-  if (MayMean(options_, plan, view, identity.self)) return absl::OkStatus();
-  return AnotherCluster(identity, plan);
+  if (!MayMean(options_, plan, view, identity.self)) {
+    spdlog::warn("{}; the flags are ignored",
+                 std::string(AnotherCluster(identity, plan).message()));
+  }
+  return absl::OkStatus();
 }
 
 // Every machine has a copy of the same command when a cluster is restored.
-absl::Status Bootstrapper::CheckRestored(raft::NodeId self) const {
+absl::Status Bootstrapper::CheckRestored(raft::NodeId self, const Advice& advice) const {
   if (!boot_.record().newly_restored()) return absl::OkStatus();
   const std::vector<std::string>& own = options_.initial_advertise_peer_urls;
   for (const stelepb::MemberRecord& founder : boot_.record().founders()) {
     if (!HasPeerUrls(founder, own) || founder.id() == self.value) continue;
     return absl::FailedPreconditionError(fmt::format(
         "data directory {}: was restored for another member than '{}', whose peer URL is {}: "
-        "restore it with this one's --name and --initial-advertise-peer-urls",
-        options_.data_dir, founder.name(), fmt::join(own, ",")));
+        "restore it with this one's --name and --initial-advertise-peer-urls. {}",
+        options_.data_dir, founder.name(), fmt::join(own, ","), advice.JoinOrRestore()));
   }
   const std::size_t named = options_.initial_members.size();
   if (options_.initial_cluster_given && boot_.record().founders_size() == 1 && named > 1) {

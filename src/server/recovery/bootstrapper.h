@@ -15,6 +15,7 @@
 #include "src/member/founding.h"
 #include "src/server/flags/options.h"
 #include "src/server/peer/peer_network.h"
+#include "src/server/recovery/advice.h"
 #include "src/server/recovery/boot_state.h"
 #include "src/storage/state_machine/state_machine.h"
 
@@ -42,13 +43,15 @@ class Bootstrapper {
   absl::Status CheckIsFirstStart(const BootstrapPlan& plan);
   absl::Status FindLostSelf(const std::vector<stelepb::MemberRecord>& members);
 
-  absl::Status CheckCluster(const PeerIdentity& identity, const storage::ReadView& view) const;
+  // With data, the --initial-* flags are ignored, as in etcd; this warns if they do not fit.
+  absl::Status CheckCluster(const PeerIdentity& identity, const storage::ReadView& view,
+                            const Advice& advice) const;
   absl::Status AnotherCluster(const PeerIdentity& identity, const BootstrapPlan& plan) const;
 
  private:
   absl::Status FindLostSelf(const stelepb::MemberList& cluster);
   absl::Status LostSelf(raft::NodeId self, const std::vector<stelepb::MemberRecord>& members);
-  absl::Status CheckRestored(raft::NodeId self) const;
+  absl::Status CheckRestored(raft::NodeId self, const Advice& advice) const;
 
   const Options& options_;
   PeerNetwork* const network_;

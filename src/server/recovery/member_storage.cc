@@ -67,7 +67,7 @@ absl::Status MemberStorage::Recover() {
   if (status.ok()) status = boot_.Check(identity_, log_->end());
   if (status.ok()) status = OpenStore();
   if (status.ok()) status = ReplayKnown();
-  if (status.ok()) status = bootstrapper_.CheckCluster(identity_, *View());
+  if (status.ok()) status = bootstrapper_.CheckCluster(identity_, *View(), advice());
   if (status.ok()) status = CheckNotRemoved();
   if (status.ok()) status = boot_.CountStart(*View(), log_->end(), options_.force_new_cluster);
   return status;
@@ -188,7 +188,9 @@ InitialMember MemberStorage::OnlyMember() const {
 
 // The data stays as it is until the new member's is complete.
 absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up) {
-  if (boot_.record().forced()) {
+  // Forcing a member that is alone already would only give it new ids.
+  const bool acts_again = false /*MERGE*/ && View()->Members().size() > 1;
+  if (boot_.record().forced() && !acts_again) {
     spdlog::warn("--force-new-cluster has done its work: remove the flag");
     return absl::OkStatus();
   }

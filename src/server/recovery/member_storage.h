@@ -59,6 +59,7 @@ class MemberStorage {
   Disk* disk() const { return &disk_; }
   storage::FileSystem* file_system() const { return &file_system_; }
   const DataDir& data_dir() const { return data_dir_; }
+  Advice advice() const { return Advice::For(options_, data_dir_); }
   DiskSpace* disk_space() const { return disk_space_.get(); }
   KeptData* kept_data() { return &kept_data_; }
 

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/maintenance/scrub.h"
+#include "src/server/recovery/advice.h"
 #include "src/server/recovery/bootstrapper.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/recovery/replace_self.h"
@@ -45,7 +46,12 @@ absl::Status Repair::RecoverOrHeal(const std::function<bool()>& give_up) {
     status = storage_.Recover();
   }
   // Who forces a new cluster has given the others up, and damaged data makes no new beginning.
-  if (!absl::IsDataLoss(status) || options_.force_new_cluster) return status;
+  if (!absl::IsDataLoss(status)) return status;
+  if (options_.force_new_cluster) {
+    return absl::DataLossError(
+        fmt::format("{}; --force-new-cluster needs intact data: remove the flag. {}",
+                    std::string(status.message()), storage_.advice().JoinOrRestore()));
+  }
   status = Heal(status, give_up);
   return status.ok() ? storage_.Recover() : status;
 }
@@ -94,10 +100,11 @@ absl::Status Repair::NoteDamage(const absl::Status& damage) {
     GuessIdentity();
   }
   if (!HasOthers(boot_.record())) {
-    return absl::Status(damage.code(),
-                        fmt::format("{}; no other member is known that could repair this one: "
-                                    "restore a backup",
-                                    std::string(damage.message())));
+    return absl::Status(
+        damage.code(),
+        fmt::format("{}; no other member is known that could repair this one: "
+                    "restore a backup. {}",
+                    std::string(damage.message()), storage_.advice().JoinOrRestore()));
   }
   return boot_.BeginRepair(std::string(damage.message()), host_.RandomId());
 }
@@ -125,9 +132,9 @@ absl::Status Repair::Heal(const absl::Status& damage, const std::function<bool()
   if (absl::Status status = NoteDamage(damage); !status.ok()) return status;
   spdlog::error("quarantine: {}", boot_.record().repair().cause());
   if (boot_.record().repair().is_copy()) return CopyError();
-  absl::StatusOr<JoinPlan> plan =
-      ReplaceSelf(boot_.record(), &host_, network_,
-                  std::max(kCopyPatience, 4 * ElectionTimeout(options_)), give_up);
+  absl::StatusOr<JoinPlan> plan = ReplaceSelf(
+      boot_.record(), &host_, network_, std::max(kCopyPatience, 4 * ElectionTimeout(options_)),
+      storage_.advice(), give_up);
   lifecycle_.set_removed(IsMemberRemoved(plan.status()));
   if (absl::IsAlreadyExists(plan.status())) {
     // For good: the other one may be away for a moment when this is started again.
@@ -142,11 +149,10 @@ absl::Status Repair::Heal(const absl::Status& damage, const std::function<bool()
 }
 
 absl::Status Repair::CopyError() const {
-  return absl::FailedPreconditionError(
-      fmt::format("data directory {}: another process runs as member {:x}, whose data or peer URLs "
-                  "were copied: "
-                  "remove this directory, and give this member a name and peer URLs of its own",
-                  options_.data_dir, boot_.record().member_id()));
+  return absl::FailedPreconditionError(fmt::format(
+      "data directory {}: another process runs as member {:x}, whose data or peer URLs "
+      "were copied: give this member a name and peer URLs of its own. {}",
+      options_.data_dir, boot_.record().member_id(), storage_.advice().JoinOrRestore()));
 }
 
 // Repeated as a whole after a crash: until the boot record is the successor's, the successor has

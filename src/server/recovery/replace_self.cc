@@ -59,8 +59,7 @@ absl::Status Follow(const stelepb::MemberList& cluster, stelepb::BootRecord* rec
         fmt::format("belongs to cluster {:x} now, and so will this member", cluster.cluster_id()));
   }
   return absl::UnavailableError(
-      fmt::format("belongs to another cluster now, {:x}: add this member there with `stele member "
-                  "add`",
+      fmt::format("belongs to another cluster now, {:x}, which does not list this member",
                   cluster.cluster_id()));
 }
 
@@ -108,7 +107,7 @@ stelepb::MemberRecord SuccessorOf(const stelepb::BootRecord& record) {
 }
 
 absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, Host* host, PeerNetwork* network,
-                                     absl::Duration copy_patience,
+                                     absl::Duration copy_patience, const Advice& advice,
                                      const std::function<bool()>& give_up) {
   STELE_CHECK(record.has_repair());
   std::set<std::string> urls;
@@ -130,8 +129,8 @@ absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, Host* host, Pee
       hint_at.reset();
       spdlog::warn(
           "quarantine: this needs a majority of the other members. If they are lost for good, and "
-          "one that is left is not in quarantine, start that one with --force-new-cluster and add "
-          "this member there");
+          "one that is left is not in quarantine, start that one with --force-new-cluster. {}",
+          advice.JoinOrRestore());
     }
     for (int poll = 0; poll < kPollsPerRound; ++poll) {
       if (give_up()) return absl::CancelledError("asked to stop");

@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "proto/boot.pb.h"
 #include "src/server/peer/peer_network.h"
+#include "src/server/recovery/advice.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/runtime/host.h"
 
@@ -23,7 +24,7 @@ stelepb::MemberRecord SuccessorOf(const stelepb::BootRecord& record);
 // leader takes to notice that a member has ended. The result is where the successor begins.
 // REQUIRES: record.has_repair().
 absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, Host* host, PeerNetwork* network,
-                                     absl::Duration copy_patience,
+                                     absl::Duration copy_patience, const Advice& advice,
                                      const std::function<bool()>& give_up);
 
 }  // namespace stele::server

@@ -120,7 +120,7 @@ std::vector<std::string> Ledger::CheckState(const std::string& who, const storag
 
 void Ledger::CheckComplete(const std::string& who, const std::vector<std::string>& keys) const {
   const std::set<std::string> served(keys.begin(), keys.end());
-  for (const auto& [key, revision] : revisions_) {
+  for (const std::string& key : protected_) {
     if (!served.contains(key)) {
       throw Violation(absl::StrCat("incomplete: ", who, " lacks the acknowledged write ", key));
     }

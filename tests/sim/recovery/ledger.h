@@ -39,7 +39,7 @@ class Ledger {
   // The store has each write at the revision that was acknowledged, and after the same write as in
   // every other store. Returns its keys in the order of their revisions.
   std::vector<std::string> CheckState(const std::string& who, const storage::ReadView& view);
-  // `keys` has every acknowledged write.
+  // `keys` has every write that CheckDisks demands.
   void CheckComplete(const std::string& who, const std::vector<std::string>& keys) const;
 
  private:

@@ -77,8 +77,43 @@ void CheckAgreement(Site* site, bool expects_all_writes) {
   }
 }
 
-void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
-  random->Chance(0.7) ? FoundTogether(site) : GrowFromOne(site);
+// Each member in turn is stopped, copied and started again. After a disaster all copies are put
+// back, and started in any order with crashes in between. The cluster must serve by itself, with
+// every write that any copy shows to be committed.
+void PlayColdCopies(RandomStream* random, Site* site) {
+  std::vector<std::unique_ptr<SimFileSystem>> copies;
+  for (Machine* machine : site->machines()) {
+    site->RunFor(random->Between(0, kSecond));
+    site->Stop(machine);
+    copies.push_back(machine->CopyDisk());
+    machine->Start();
+    AwaitReady(site, machine);
+    site->RunFor(kSecond);  // all members apply the announcement of that start
+  }
+  for (Machine* machine : site->machines()) machine->Kill(/*cut_power=*/true);
+  for (Machine* machine : site->machines()) {
+    machine->ReplaceDisk(*copies[static_cast<std::size_t>(machine->number() - 1)]);
+  }
+  site->ledger().Rebase(site->CurrentHoldings());
+  for (std::int64_t left = random->Between(0, 12); left > 0; --left) {
+    Machine* const machine = site->machines()[random->Below(site->machines().size())];
+    if (random->Chance(0.5)) machine->Kill(random->Chance(0.5));
+    if (random->Chance(0.3)) machine->CrashAtOperation(1 + random->Below(60));
+    machine->Start();
+    site->RunFor(random->Between(0, random->Pick({1, 6}) * kSecond));
+  }
+  for (Machine* machine : site->machines()) machine->CrashAtOperation(0);
+  site->RunFor(1);
+  for (Machine* machine : site->machines()) machine->Start();
+  site->SetWriteInterval(0);
+  for (int tries = 0; site->Serving() != site->machines(); ++tries) {
+    if (tries == 30) throw Violation("cold: the copies do not serve by themselves");
+    site->RunFor(kSecond);
+  }
+}
+
+// Returns whether Raft's own guarantees cover all writes.
+bool PlayMishaps(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
   site->SaveBackup(site->machines().front());
   Mishaps mishaps(seed, site, tally);
   for (std::int64_t round = 0, rounds = random->Between(1, 4); round < rounds; ++round) {
@@ -96,9 +131,22 @@ void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
   site->SetWriteInterval(0);
   mishaps.Calm();
   BringAllToServe(seed, site, tally);
+  return mishaps.were_tolerable();
+}
+
+void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
+  random->Chance(0.7) ? FoundTogether(site) : GrowFromOne(site);
+  bool expects_all_writes = true;
+  if (random->Chance(0.1)) {
+    ++(*tally)["action: cold copies of all members"];
+    site->SetWriteInterval(200 * kMillisecond);
+    PlayColdCopies(random, site);
+  } else {
+    expects_all_writes = PlayMishaps(seed, random, site, tally);
+  }
   site->RunFor(3 * kSecond);
   site->Check();
-  CheckAgreement(site, mishaps.were_tolerable());
+  CheckAgreement(site, expects_all_writes);
 }
 
 }  // namespace

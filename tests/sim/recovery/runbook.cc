@@ -28,7 +28,9 @@ struct Advice {
   std::vector<std::string> move;  // the two arguments of mv
   bool add = false;
   bool join_flags = false;
+  bool remove = false;
   bool force = false;
+  bool start_before_force = false;
   bool restore = false;
 
   bool names_a_command() const { return !move.empty() || add || force || restore; }
@@ -42,8 +44,9 @@ Advice ParseAdvice(const std::string& line) {
   }
   advice.add = absl::StrContains(line, "`stele member add`");
   advice.join_flags = absl::StrContains(line, "--initial-cluster-state existing");
-  advice.force = absl::StrContains(line, "this one once with `steled --force-new-cluster`") ||
-                 absl::StrContains(line, "this one with --force-new-cluster");
+  advice.remove = absl::StrContains(line, "`stele member remove`");
+  advice.force = absl::StrContains(line, "this one once with `steled --force-new-cluster`");
+  advice.start_before_force = absl::StrContains(line, "only after a start without it");
   advice.restore = absl::StrContains(line, "`stele snapshot restore`");
   return advice;
 }
@@ -111,6 +114,7 @@ class Operator {
   bool Join(Machine* machine, const Advice& advice) {
     if (serving_.empty() || (advice.move.empty() && !advice.add)) return false;
     std::optional<std::string> cluster;
+    if (advice.remove) RemoveOldEntries();
     if (advice.add) {
       cluster = AddUnlessListed(&site_, serving_.front(), machine);
       if (!cluster) return false;
@@ -131,9 +135,28 @@ class Operator {
     return true;
   }
 
+  // Those whose peer URL no machine has any more, and that do not serve at another one.
+  void RemoveOldEntries() {
+    Machine* const at = serving_.front();
+    if (!at->is_ready()) return;
+    const MemberRecords entries = at->daemon()->member().replica().View()->Members();
+    for (const stelepb::MemberRecord& entry : entries) {
+      const bool is_in_use = std::ranges::any_of(site_.machines(), [&entry](Machine* each) {
+        return each->flags().peer_url == entry.peer_urls(0) ||
+               (each->is_ready() && each->daemon()->member().replica().member_id() == entry.id());
+      });
+      if (!is_in_use) site_.RemoveMember(at, entry.id());
+    }
+  }
+
   bool Force(Machine* machine, const Advice& advice) {
     if (!advice.force) return false;
     Begin("force", machine);
+    if (advice.start_before_force) {
+      machine->Start();
+      site_.RunFor(kSecond);
+      site_.Stop(machine);
+    }
     machine->flags().force_new_cluster = true;
     machine->Start();
     machine->flags().force_new_cluster = false;

@@ -133,6 +133,12 @@ std::optional<MemberRecords> Site::AddMember(Machine* at, const std::string& url
   return ChangeMembers(at, change);
 }
 
+std::optional<MemberRecords> Site::RemoveMember(Machine* at, std::uint64_t id) {
+  stelepb::Command change;
+  change.mutable_member_remove()->set_member_id(id);
+  return ChangeMembers(at, change);
+}
+
 std::optional<MemberRecords> Site::UpdateMember(Machine* at, std::uint64_t id,
                                                 const std::string& url) {
   stelepb::Command change;

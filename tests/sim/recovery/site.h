@@ -43,8 +43,10 @@ class Site {
   std::vector<Machine*> Serving();
   // SIGTERM, and SIGKILL if that takes too long.
   void Stop(Machine* machine);
-  // `stele member add` and `update` at a ready member. Nothing if it was refused or timed out.
+  // `stele member add`, `remove` and `update` at a ready member. Nothing if it was refused or timed
+  // out.
   std::optional<MemberRecords> AddMember(Machine* at, const std::string& url);
+  std::optional<MemberRecords> RemoveMember(Machine* at, std::uint64_t id);
   std::optional<MemberRecords> UpdateMember(Machine* at, std::uint64_t id, const std::string& url);
   // `stele snapshot save` at a ready member; the last one that succeeded is kept.
   void SaveBackup(Machine* at);

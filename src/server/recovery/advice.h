@@ -1,0 +1,36 @@
+// The commands that get a stuck member out, as sentences for its log. The recovery tier of the
+// simulator runs what they say.
+#pragma once
+
+#include <string>
+
+#include "src/member/data_dir.h"
+#include "src/server/flags/options.h"
+
+namespace stele::server {
+
+struct Advice {
+  std::string member_dir;
+  std::string discard_path;  // a free name in the data directory
+  bool uses_config_file = false;
+  bool force_is_set = false;  // so giving the flag again would change nothing
+
+  static Advice For(const Options& options, const DataDir& data_dir);
+
+  // Makes this member's data a new cluster.
+  std::string Keep() const;
+  // Sets this member's data aside, and joins a cluster that serves.
+  std::string Join() const;
+  // Join() for a member without data.
+  static std::string Add();
+  // For when no member has usable data.
+  static std::string Restore();
+
+  // For a member with intact data, and for one without.
+  std::string KeepOrJoin() const { return Keep() + ". " + Join(); }
+  std::string JoinOrRestore() const { return Join() + ". " + Restore(); }
+  // For a member that has had no leader for a long time.
+  std::string NoQuorum() const;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,88 @@
+#include "src/server/recovery/moved_member.h"
+
+#include <algorithm>
+
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/server/recovery/fetch_members.h"
+#include "src/server/recovery/join_plan.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kFormerUrlTimeout = absl::Seconds(1);
+
+// The member's own entry, if it has moved. The default URL is no statement about where it is.
+const stelepb::MemberRecord* EntryIfMoved(const Options& options,
+                                          const std::vector<stelepb::MemberRecord>& members,
+                                          raft::NodeId self) {
+  const auto own = std::ranges::find(members, self.value, &stelepb::MemberRecord::id);
+  const bool has_moved = own != members.end() && options.Given("initial-advertise-peer-urls") &&
+                         !HasPeerUrls(*own, options.initial_advertise_peer_urls);
+  return has_moved ? &*own : nullptr;
+}
+
+}  // namespace
+
+std::vector<std::string> OwnPeerUrls(const Options& options,
+                                     const std::vector<stelepb::MemberRecord>& members,
+                                     raft::NodeId self) {
+  const auto own = std::ranges::find(members, self.value, &stelepb::MemberRecord::id);
+  std::vector<std::string> urls;
+  if (own == members.end() || EntryIfMoved(options, members, self) != nullptr) {
+    urls = options.initial_advertise_peer_urls;
+  }
+  if (own != members.end())
+    urls.insert(urls.end(), own->peer_urls().begin(), own->peer_urls().end());
+  return urls;
+}
+
+std::vector<PeerAddress> OthersByFlags(const Options& options,
+                                       const std::vector<stelepb::MemberRecord>& members,
+                                       raft::NodeId self) {
+  std::vector<PeerAddress> others;
+  if (EntryIfMoved(options, members, self) == nullptr) return others;
+  for (const stelepb::MemberRecord& member : members) {
+    const auto listed =
+        std::ranges::find(options.initial_members, member.name(), &InitialMember::name);
+    if (listed == options.initial_members.end() || member.name().empty()) continue;
+    others.push_back({{member.id()}, listed->peer_urls});
+  }
+  return others;
+}
+
+absl::Status CheckIsNoCopy(const Options& options,
+                           const std::vector<stelepb::MemberRecord>& members,
+                           const PeerIdentity& identity, PeerNetwork* network) {
+  const stelepb::MemberRecord* const own = EntryIfMoved(options, members, identity.self);
+  if (own == nullptr || members.size() == 1) return absl::OkStatus();
+  const auto has_name = [&](const auto& member) { return member.name() == options.name; };
+  if (!has_name(*own) && std::ranges::any_of(members, has_name)) {
+    return absl::FailedPreconditionError(
+        fmt::format("holds the data of member {:x} '{}', but --name is that of the member '{}'",
+                    own->id(), own->name(), options.name));
+  }
+  stelepb::MemberListQuestion question;
+  question.set_serializable(true);
+  for (const std::string& url : own->peer_urls()) {
+    const auto list = FetchMembers({url}, network, kFormerUrlTimeout, question);
+    if (list.ok() && list->cluster_id() == identity.cluster_id && list->member_id() == own->id()) {
+      return absl::FailedPreconditionError(
+          fmt::format("is a copy: another process runs as member {:x} at {}", own->id(), url));
+    }
+  }
+  return absl::OkStatus();
+}
+
+void WarnIfMoved(const Options& options, const std::vector<stelepb::MemberRecord>& members,
+                 raft::NodeId self) {
+  const stelepb::MemberRecord* const own = EntryIfMoved(options, members, self);
+  if (own == nullptr) return;
+  spdlog::warn(
+      "--initial-advertise-peer-urls is {0}, but the cluster lists this member at {1}. Both are "
+      "used. If it has moved, run `stele member update {2:x} --peer-urls={0}`",
+      fmt::join(options.initial_advertise_peer_urls, ","), fmt::join(own->peer_urls(), ","),
+      own->id());
+}
+
+}  // namespace stele::server
