@@ -20,6 +20,7 @@ if(STELE_SANITIZE STREQUAL "thread")
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
+include(SteleBuildTime)
 include(SteleOptions)
 include(SteleProto)
 include(SteleTest)
@@ -50,16 +51,14 @@ if(NOT STELE_PROGRAMS_ONLY)
 endif()
 
 if(STELE_FUZZ)
+  add_subdirectory(proto EXCLUDE_FROM_ALL)
+  add_subdirectory(src EXCLUDE_FROM_ALL)
   add_subdirectory(tests/fuzz)
   return()
 endif()
 
 add_subdirectory(proto)
 add_subdirectory(src)
-stele_parsed_messages(
-  stele_store stele_backup_state stele_member stele_rpc stele_gateway stele_auth stele_audit stele_api
-  stele_replication stele_watch stele_lease stele_membership stele_maintenance stele_peer
-  stele_monitoring stele_flags stele_recovery stele_node)
 if(STELE_PROGRAMS_ONLY)
   return()
 endif()
@@ -70,11 +69,6 @@ endif()
 add_subdirectory(tools/manual)
 add_subdirectory(tests)
 add_subdirectory(bench)
-
-stele_parsed_messages(
-  stele_store_test stele_auth_store_test stele_watch_test stele_gateway_test stele_auth_test
-  stele_server_test
-  stele_sim_world stele_sim_test stele_sim_full_world stele_sim_full_test)
 
 # All that debian/ puts into packages.
 if(NOT STELE_WITHOUT_GRPC)

@@ -1,3 +1,7 @@
 add_subdirectory(load)
-add_subdirectory(micro)
+add_subdirectory(micro EXCLUDE_FROM_ALL)
 add_subdirectory(paths)
+
+# No test runs the micro benchmarks, so only `./dev bench` and `./dev test --long` build them.
+get_directory_property(micro_benchmarks DIRECTORY micro BUILDSYSTEM_TARGETS)
+add_custom_target(stele_benchmarks DEPENDS ${micro_benchmarks} paths_bench)

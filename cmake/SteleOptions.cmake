@@ -13,7 +13,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(stele_options INTERFACE -Wno-restrict -Wno-stringop-overflow)
 endif()
 
-if(STELE_SANITIZE)
+if(STELE_FUZZ)
+  # Warnings are left to the g++ builds. tests/fuzz/CMakeLists.txt chooses the files to instrument.
+  add_compile_options(-w)
+elseif(STELE_SANITIZE)
   # Everything in the process, so that the sanitizer sees every allocation and lock of ours.
   add_compile_options(-fsanitize=${STELE_SANITIZE} -fno-omit-frame-pointer)
   if(NOT STELE_SANITIZE STREQUAL "thread")
@@ -36,4 +39,5 @@ function(stele_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC stele_options ${ARG_LIBS})
+  stele_unity(${name})
 endfunction()

@@ -2,4 +2,5 @@
 foreach(example IN ITEMS leader_election reloading_config service_discovery)
   add_executable(stele_example_${example} ${example}.cc)
   target_link_libraries(stele_example_${example} PRIVATE stele_client)
+  stele_optimize(0 stele_example_${example})
 endforeach()

@@ -1,3 +1,5 @@
+stele_precompile_test_headers()
+
 add_subdirectory(raft)
 add_subdirectory(storage)
 add_subdirectory(base)

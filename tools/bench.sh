@@ -16,7 +16,7 @@ bench() {
       exec bench/paths/count_instructions "$@"
       ;;
   esac
-  build
+  build stele_benchmarks
   local program found=
   for program in build/"$preset"/bin/*_bench; do
     [[ -x $program ]] || continue
@@ -30,8 +30,6 @@ bench() {
 # fuzz [TARGET...] [--seconds N]; `--build` alone only builds. tests/fuzz/run has the other options.
 fuzz() {
   bootstrap
-  # Clang compiles what decodes; the rest is the release build's.
-  build stele_gateway stele_flags stele_peer stele_cli stele_engine_mem stele_sim_file_system
   preset=fuzz build
   [[ ${1:-} == --build ]] || exec tests/fuzz/run "$@"
 }

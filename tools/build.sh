@@ -54,6 +54,7 @@ build() {
   if [[ $# -gt 0 ]]; then targets=(--target "$@"); fi
   say "Building ${*:-everything} in build/$preset"
   cmake --build --preset "$preset" -j "$(tools/job_count)" "${targets[@]}" ||
-    fail "the build failed; the first error above is the one to look at"
+    fail "the build failed; the first error above is the one to look at. If it is a name that two" \
+      ".cc files both define, rename it or see \"Unity builds\" in docs/testing/building.md"
   say "Built in $((SECONDS - start)) s"
 }

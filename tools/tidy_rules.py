@@ -12,7 +12,8 @@ import sys
 
 # clang cannot read g++'s precompiled headers and does not know all of its warnings.
 NOT_FOR_CLANG = re.compile(
-    r"^\S*ccache |-include \S*cmake_pch\.hxx|-Winvalid-pch|-Wno-restrict|-Wno-stringop-overflow")
+    r"^\S*ccache |-include \S*cmake_pch\.hxx|-Winvalid-pch"
+    r"|-Wno-(restrict|stringop-overflow|subobject-linkage)")
 
 
 def tidy_rule(directory: str) -> list[str]:
@@ -33,8 +34,19 @@ def build_statement(directory: str, name: str, command: str) -> list[str]:
             f"  compile = {preprocess}"]
 
 
+def split_unity(entry: dict[str, str]) -> list[dict[str, str]]:
+    """Returns one entry for each source that a unity file includes, or else the entry itself."""
+    unity = entry["file"]
+    if pathlib.Path(unity).parent.name != "Unity":
+        return [entry]
+    sources = re.findall(r'^#include "(.*\.cc)"', pathlib.Path(unity).read_text(), re.M)
+    return [{**entry, "file": source, "command": entry["command"].replace(unity, source)}
+            for source in sources]
+
+
 def main(compile_commands: str, directory: str, *files: str) -> None:
-    entries: list[dict[str, str]] = json.loads(pathlib.Path(compile_commands).read_bytes())
+    entries = [entry for unit in json.loads(pathlib.Path(compile_commands).read_bytes())
+               for entry in split_unity(unit)]
     wanted = {os.path.relpath(name) for name in files}
     commands: dict[str, str] = {}  # a file of two targets is checked once
     for entry in entries:

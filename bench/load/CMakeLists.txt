@@ -8,6 +8,7 @@ stele_library(stele_load
   LIBS
     stele_proto stele_base absl::status absl::statusor absl::synchronization
     absl::time CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json PkgConfig::NGHTTP2 Threads::Threads)
+stele_unity_group(fan_out.cc)
 
 add_executable(stele-bench main.cc)
 target_link_libraries(stele-bench PRIVATE stele_load)

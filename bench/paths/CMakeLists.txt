@@ -4,5 +4,5 @@ stele_library(stele_paths
   LIBS stele_lease stele_front stele_watch stele_engine_rocks stele_load)
 add_executable(hot_paths hot_paths.cc)
 target_link_libraries(hot_paths PRIVATE stele_paths)
-add_executable(paths_bench paths_bench.cc)
+add_executable(paths_bench EXCLUDE_FROM_ALL paths_bench.cc)
 target_link_libraries(paths_bench PRIVATE stele_paths benchmark::benchmark)

@@ -5,6 +5,6 @@ stele_library(stele_client
           keep_alive.cc keep_alive_stream.cc key_prefix.cc local_copy.cc lock.cc queue_place.cc
           requests.cc retry.cc session.cc stop_signal.cc tls_credentials.cc txn_builder.cc watch_cursor.cc watcher.cc
   LIBS stele_grpc_stubs absl::status absl::statusor absl::strings absl::synchronization absl::time)
-target_precompile_headers(stele_client PRIVATE <grpcpp/grpcpp.h> <proto/rpc.grpc.pb.h>)
+stele_unity_group(watcher.cc)
 
 add_subdirectory(cli)

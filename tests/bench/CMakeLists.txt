@@ -4,6 +4,7 @@ stele_test(stele_load_test
     message_reader_test.cc options_test.cc pacer_test.cc run_test.cc scripted_server.cc
     stream_run_test.cc watch_message_test.cc workload_test.cc
   LIBS stele_load)
+stele_unity_group(stream_run_test.cc workload_test.cc)
 
 # Every workload against a real member, and the parts of the comparison that need none.
 set(python /usr/bin/python3 -B)

@@ -6,14 +6,17 @@ stele_test(stele_cli_unit_test
   SOURCES cli_flags_test.cc cli_go_text_test.cc cli_output_test.cc cli_people_test.cc
           cli_txn_text_test.cc
   LIBS stele_cli)
+stele_unity_group(cli_txn_text_test.cc)
 stele_library(stele_client_servers
   SOURCES etcd_process.cc
   LIBS stele_client GTest::gtest)
+stele_use_test_headers(stele_client_servers)
 target_compile_definitions(stele_client_servers PRIVATE
   STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 stele_test(stele_client_test
   SOURCES auth_test.cc client_test.cc
   LIBS stele_client_servers TIMEOUT 60)
+stele_unity_group(auth_test.cc)
 stele_test(stele_client_clock_test
   SOURCES clock_steps_test.cc
   LIBS stele_client_servers TIMEOUT 120)

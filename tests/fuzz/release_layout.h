@@ -1,6 +1,5 @@
-// Comes before all else that clang compiles for libFuzzer. Abseil's containers have other members
-// under the address sanitizer than in the release build, of which the rest of a fuzzer is made:
-// both must take theirs for the same.
+// Included first in every file that is instrumented for libFuzzer. Abseil's containers have extra
+// members under the address sanitizer, and the uninstrumented files must agree on their layout.
 #pragma once
 
 #include "absl/base/config.h"

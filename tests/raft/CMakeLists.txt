@@ -1,5 +1,5 @@
 # Tests of src/raft.
-stele_test(stele_raft_test
+stele_test(stele_raft_test OPTIMIZED
   SOURCES
     cluster_test.cc
     conf_change_test.cc
@@ -14,3 +14,4 @@ stele_test(stele_raft_test
     test_node.cc
   LIBS stele_raft absl::flat_hash_set
   TIMEOUT 180)
+stele_unity_group(quorum_test.cc replacement_model_test.cc)

@@ -19,6 +19,7 @@ stele_test(stele_server_test
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc
     runtime/slow_requests_test.cc runtime/thread_runner_test.cc
   LIBS stele_monitoring stele_recovery stele_engine_mem)
+stele_unity_group(runtime/thread_runner_test.cc)
 # What the command line, the environment and the file say.
 stele_test(stele_flags_test
   SOURCES
@@ -31,5 +32,6 @@ stele_test(stele_server_disk_test
     maintenance/disk_space_test.cc maintenance/scrub_test.cc peer/snapshot_install_test.cc
     replication/apply_loop_test.cc
   LIBS stele_peer stele_engine_mem stele_sim_file_system)
+stele_unity_group(maintenance/scrub_test.cc)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -19,6 +19,7 @@ function(stele_manual_file name)
 endfunction()
 
 add_executable(steled_manual steled_manual.cc)
+stele_optimize(0 stele_manual_page steled_manual)
 target_link_libraries(steled_manual PRIVATE stele_manual_page stele_flags)
 stele_manual_file(steled.8 COMPONENT server DESTINATION man/man8 COMMAND steled_manual page)
 stele_manual_file(stele.yaml COMPONENT server DESTINATION doc/stele-server/examples
@@ -45,3 +46,4 @@ stele_manual_file(_stele COMPONENT client DESTINATION zsh/vendor-completions
                   COMMAND stele completion zsh)
 stele_manual_file(stele.fish COMPONENT client DESTINATION fish/vendor_completions.d
                   COMMAND stele completion fish)
+stele_optimize(0 stele_page help_page)

@@ -10,6 +10,10 @@ stele_library(stele_cli
           txn_text.cc utf8.cc watch_runner.cc
   LIBS stele_client stele_backup_state stele_member nlohmann_json::nlohmann_json absl::cleanup absl::strings
        absl::str_format OpenSSL::SSL)
+stele_unity_group(commands_check.cc commands_lease.cc commands_snapshot.cc commands_user.cc commands_watch.cc password_prompt.cc printer_auth.cc)
+stele_unity_group(commands_kv.cc commands_role.cc)
+stele_unity_group(commands_member.cc)
+stele_optimize(1 stele_cli)
 
 add_executable(stele main.cc)
 target_link_libraries(stele PRIVATE stele_cli)

@@ -5,3 +5,6 @@ stele_library(stele_api
           maintenance.cc member_rules.cc method_rows.cc observe.cc propose.cc queue_entry.cc
           queue_wait.cc quota.cc range_stream.cc reflection.cc snapshot.cc validate.cc
   LIBS stele_audit stele_auth stele_backup stele_member stele_raft)
+stele_unity_group(auth.cc delete_limit.cc)
+stele_unity_group(election.cc reflection.cc)
+stele_unity_group(lock.cc)

@@ -5,3 +5,5 @@ stele_library(stele_flags
           options.cc rows_clients.cc rows_member.cc rows_observe.cc rows_security.cc rows_storage.cc
           tls_options.cc
   LIBS stele_api stele_maintenance stele_tls yaml-cpp)
+stele_unity_group(feature_gates.cc tls_options.cc)
+stele_optimize(1 stele_flags)

@@ -35,3 +35,4 @@ stele_library(stele_front
     absl::any_invocable absl::btree absl::cleanup absl::function_ref absl::inlined_vector
     absl::status absl::statusor absl::strings absl::time
     PkgConfig::DEFLATE PkgConfig::NGHTTP2 Threads::Threads)
+stele_unity_group(grpc_client_callbacks.cc listener.cc request_head.cc)

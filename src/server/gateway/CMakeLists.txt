@@ -5,3 +5,4 @@ stele_library(stele_gateway
     ordered_conversion.cc
   LIBS stele_front stele_proto absl::cord absl::flat_hash_map absl::status absl::statusor absl::strings absl::time
        nlohmann_json::nlohmann_json)
+stele_unity_group(json_transcoder.cc)

@@ -3,3 +3,5 @@ stele_library(stele_monitoring
   SOURCES call_metrics.cc families.cc health_checks.cc http_endpoints.cc metrics_text.cc
           process_metrics.cc
   LIBS stele_api stele_peer stele_watch prometheus-cpp::core)
+stele_unity_group(health_checks.cc)
+stele_unity_group(process_metrics.cc)

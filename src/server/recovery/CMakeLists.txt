@@ -3,3 +3,5 @@ stele_library(stele_recovery
   SOURCES advice.cc boot_state.cc bootstrapper.cc fetch_members.cc join_plan.cc kept_data.cc
           lifecycle.cc member_storage.cc moved_member.cc node_parts.cc repair.cc replace_self.cc
   LIBS stele_flags stele_member stele_peer)
+stele_unity_group(replace_self.cc)
+stele_optimize(1 stele_recovery)

@@ -6,3 +6,4 @@ stele_library(stele_tls
   LIBS
     absl::cleanup absl::status absl::statusor absl::strings absl::time fmt::fmt spdlog::spdlog
     OpenSSL::SSL Threads::Threads)
+stele_unity_group(self_signed.cc)

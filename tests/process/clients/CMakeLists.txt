@@ -1,6 +1,7 @@
 # Third-party clients, unchanged, and a model of how Kubernetes uses the API.
 stele_process_test(stele_kubernetes_pattern_test TIMEOUT 300 SERIAL
   SOURCES kubernetes_pattern_test.cc list_watch_cache.cc object_writer.cc)
+stele_unity_group(object_writer.cc)
 
 stele_python_test(stele_etcdctl_output_test etcdctl_compare.py TIMEOUT 180)
 stele_python_test(stele_etcdctl_kill_test etcdctl_kill_test.py TIMEOUT 180 SERIAL)

@@ -14,6 +14,8 @@ stele_process_test(stele_random_programs_test TIMEOUT 300 SERIAL
     outside_view.cc outside_view_test.cc random_faults.cc random_kv_client.cc random_lease_client.cc
     random_programs_test.cc random_run.cc random_scene.cc random_watcher.cc
   LIBS stele_history_draw)
+stele_unity_group(random_programs_test.cc)
+stele_unity_group(random_run.cc)
 stele_test(stele_manifest_test TIMEOUT 120 LABELS process
   SOURCES manifest_test.cc LIBS stele_engine_rocks)
 

@@ -5,5 +5,8 @@ stele_library(stele_process_harness
     retrying_load.cc server_process.cc stele_command.cc watcher.cc write_load.cc
   LIBS stele_history_wire stele_grpc_stubs absl::any_invocable absl::cleanup absl::statusor
        absl::strings absl::synchronization absl::time GTest::gtest)
+stele_unity_group(experiment.cc)
+stele_unity_group(restored_members.cc)
+stele_optimize(1 stele_process_harness)
 target_compile_definitions(stele_process_harness PRIVATE
   STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

@@ -1,12 +1,13 @@
 # Tests of the network front.
-add_library(front_test_service STATIC test_service.cc test_client.cc raw_socket.cc)
-target_link_libraries(front_test_service PUBLIC stele_front)
+stele_library(front_test_service SOURCES test_service.cc test_client.cc raw_socket.cc LIBS stele_front)
+stele_optimize(1 front_test_service)
 
 stele_test(front_parts_test
   SOURCES event_loop_test.cc grpc_framing_test.cc grpc_headers_test.cc http1_body_test.cc http1_parser_test.cc
           http_access_test.cc open_calls_test.cc
           request_head_test.cc running_calls_test.cc session_memory_test.cc
   LIBS stele_front ZLIB::ZLIB)
+stele_unity_group(http1_body_test.cc)
 stele_test(front_test SOURCES front_test.cc LIBS front_test_service)
 stele_test(front_hostile_test SOURCES hostile_test.cc LIBS front_test_service)
 stele_test(front_handshake_test SOURCES handshake_test.cc LIBS front_test_service)

@@ -9,7 +9,7 @@ stele_test(stele_wal_test
   LIBS stele_log stele_sim_file_system)
 
 # Exhaustive: every disk operation of a script fails in every way; every bit of a log flips.
-stele_test(stele_wal_sweep
+stele_test(stele_wal_sweep OPTIMIZED
   SOURCES
     bit_flip_sweep_test.cc
     crash_sweep_test.cc

@@ -1,0 +1,40 @@
+# What keeps the build short: unity builds and lower optimisation levels off the hot paths.
+# docs/testing/building.md has the rules and the measurements.
+option(STELE_UNITY "Compile the sources of each target as one translation unit" ON)
+
+# Unity files include the sources by absolute path. With relative paths in __FILE__, ccache can
+# share objects between checkouts.
+add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
+# stele_unity(TARGET): compiles the target's sources as one translation unit, so that the headers
+# are parsed and their templates instantiated once.
+function(stele_unity target)
+  get_target_property(sources ${target} SOURCES)
+  list(LENGTH sources count)
+  if(NOT STELE_UNITY OR count EQUAL 1)
+    return()
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP main)
+  # g++ takes an included source file for a header, where a type from an unnamed namespace would
+  # be a mistake.
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endfunction()
+
+# stele_unity_group(file...): moves these sources into a translation unit of their own. Call it
+# after the target is defined, for files whose local names clash with those of another file.
+function(stele_unity_group first)
+  get_filename_component(group ${first} NAME_WE)
+  set_source_files_properties(${ARGV} PROPERTIES UNITY_GROUP ${group})
+endfunction()
+
+# stele_optimize(LEVEL target...): compiles the targets at -O<LEVEL> in the release build. The other
+# presets keep their own level. Use no level below 1 for code in steled: the linker keeps one copy
+# of each template, and could choose the unoptimised one for the hot path.
+function(stele_optimize level)
+  if(CMAKE_CXX_FLAGS MATCHES "-O2")
+    foreach(target ${ARGN})
+      target_compile_options(${target} PRIVATE -O${level})
+    endforeach()
+  endif()
+endfunction()
