@@ -2,14 +2,18 @@
 
 import ctypes
 import os
+import pathlib
 import shutil
 import signal
-import socket
 import subprocess
+import sys
 import tempfile
 import time
 
 from . import accounting
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/process/harness/python"))
+from reserved_ports import free_ports  # noqa: E402
 
 START_ATTEMPTS = 3  # a port that was free may be taken before the daemon binds it
 READY_SECONDS_MAX = 30
@@ -27,18 +31,6 @@ class StartFailed(Exception):
 def die_with_parent():
     """In a child: ends it with the script, even if the script is killed with SIGKILL."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-
-
-def free_ports(count):
-    """Different ones, which is certain only while all are held."""
-    listeners = [socket.socket() for _ in range(count)]
-    try:
-        for listener in listeners:
-            listener.bind(("127.0.0.1", 0))
-        return [listener.getsockname()[1] for listener in listeners]
-    finally:
-        for listener in listeners:
-            listener.close()
 
 
 def wait_or_kill(process, seconds_max):

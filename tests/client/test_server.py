@@ -1,25 +1,17 @@
 """A server of one member for the tests in this directory: Debian's etcd, or a steled."""
 
 import os
+import pathlib
 import shutil
-import socket
 import subprocess
+import sys
 import tempfile
 import time
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/process/harness/python"))
+from reserved_ports import free_ports  # noqa: E402
+
 START_SECONDS_MAX = 20
-
-
-def free_ports(count):
-    """Ports nobody listens on, found by binding them together so that they differ."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
-    finally:
-        for one in sockets:
-            one.close()
 
 
 def clean_environment(**extra):

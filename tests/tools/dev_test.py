@@ -34,13 +34,10 @@ FAKES = {
 
 def free_range(count):
     """The first of `count` consecutive free ports."""
-    for first in free_ports(100):
-        try:
-            for port in range(first, first + count):
-                socket.create_server(("127.0.0.1", port)).close()
-            return first
-        except OSError:
-            continue
+    for _ in range(20):
+        ports = free_ports(count)
+        if ports == list(range(ports[0], ports[0] + count)):
+            return ports[0]
     raise RuntimeError(f"no {count} consecutive free ports")
 
 

@@ -1,22 +1,25 @@
 #include "tests/process/harness/ports.h"
 
-#include <absl/cleanup/cleanup.h>
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include <cstddef>
 #include <fstream>
 #include <mutex>
 #include <random>
-#include <set>
+#include <string>
 
 #include "src/raft/check.h"
 
 namespace stele::process {
 namespace {
 
+// python/reserved_ports.py has the same two values.
 constexpr int kLowestPort = 10000;
+constexpr int kBlockSize = 32;
 
 int LowestOutgoingPort() {
   std::ifstream range("/proc/sys/net/ipv4/ip_local_port_range");
@@ -25,48 +28,60 @@ int LowestOutgoingPort() {
   return lowest > kLowestPort + 1000 ? lowest : 32768;
 }
 
-// A listening socket, or -1 if the port is taken.
-int Occupy(int port) {
+bool IsFree(int port) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   STELE_CHECK(fd >= 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(static_cast<std::uint16_t>(port));
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  if (bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 &&
-      listen(fd, 1) == 0) {
-    return fd;
-  }
+  const bool bound = bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
   close(fd);
-  return -1;
+  return bound;
+}
+
+// Binds an abstract Unix socket named after the block, and keeps it until the process ends.
+bool TryReserveBlock(int first_port) {
+  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  STELE_CHECK(fd >= 0);
+  const std::string name = "stele-test-ports-" + std::to_string(first_port);
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  name.copy(&address.sun_path[1], name.size());
+  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + name.size());
+  if (bind(fd, reinterpret_cast<const sockaddr*>(&address), size) == 0) return true;
+  close(fd);
+  return false;
+}
+
+// Returns the first port of the block.
+int ReserveBlock() {
+  const int blocks = (LowestOutgoingPort() - kLowestPort) / kBlockSize;
+  std::random_device random;
+  const int start = std::uniform_int_distribution<int>(0, blocks - 1)(random);
+  for (int tried = 0;; ++tried) {
+    STELE_CHECK(tried < blocks);
+    const int first_port = kLowestPort + (start + tried) % blocks * kBlockSize;
+    if (TryReserveBlock(first_port)) return first_port;
+  }
 }
 
 }  // namespace
 
 std::vector<int> FreePorts(int count) {
-  // Tests run beside each other in one process, too: between this and the start of a server nobody
-  // else may get its port, or one test would talk to the other's server.
   static std::mutex mutex;
   const std::lock_guard lock(mutex);
-  static std::set<int> given;
-  static std::mt19937 random{std::random_device{}()};
-  std::uniform_int_distribution<int> any(kLowestPort, LowestOutgoingPort() - 1);
+  static int next = 0;
+  static int block_end = 0;
   std::vector<int> ports;
-  std::vector<int> sockets;
-  const absl::Cleanup close_all = [&sockets] {
-    for (const int fd : sockets) close(fd);
-  };
-  // All sockets stay open until every port is found, so that no port comes twice.
-  for (int attempt = 0; attempt < 1000 && std::ssize(ports) < count; ++attempt) {
-    const int port = any(random);
-    if (given.contains(port)) continue;
-    if (const int fd = Occupy(port); fd >= 0) {
-      given.insert(port);
-      sockets.push_back(fd);
-      ports.push_back(port);
+  while (std::ssize(ports) < count) {
+    if (next == block_end) {
+      next = ReserveBlock();
+      block_end = next + kBlockSize;
     }
+    const int port = next++;
+    if (IsFree(port)) ports.push_back(port);
   }
-  STELE_CHECK(std::ssize(ports) == count);
   return ports;
 }
 

@@ -5,10 +5,9 @@
 
 namespace stele::process {
 
-// `count` different ports that were free a moment ago. They lie below the range from which the
-// kernel takes the ports of outgoing connections: while a killed server is down, nobody else's
-// connection (nor a client that connects to itself) may take its port. Another program still can,
-// so the caller must be ready to start over with other ports.
+// `count` free ports, which no other test will get: the process reserves them until it ends. They
+// lie below the range that the kernel uses for outgoing connections, so a port stays free while its
+// server is down. A program that is not a test can still take one.
 std::vector<int> FreePorts(int count);
 
 }  // namespace stele::process

@@ -3,12 +3,12 @@
 import ctypes
 import os
 import pathlib
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import time
+
+from reserved_ports import free_ports
 
 READY = b"ready to serve client requests"
 PATIENCE_S = 30
@@ -18,22 +18,6 @@ _LIBC = ctypes.CDLL(None)  # Loaded here: a child of a program with threads must
 def die_with_parent():
     """Runs in the child: ask the kernel to kill it when this program ends in whatever way."""
     _LIBC.prctl(1, signal.SIGKILL)
-
-
-def free_ports(count):
-    """Ports below the range of outgoing connections, which may not take them by chance."""
-    sockets, ports = [], []
-    while len(ports) < count:
-        candidate = socket.socket()
-        try:
-            candidate.bind(("127.0.0.1", random.randrange(10000, 32768)))
-            sockets.append(candidate)
-            ports.append(candidate.getsockname()[1])
-        except OSError:
-            candidate.close()
-    for each in sockets:
-        each.close()
-    return ports
 
 
 class Cluster:
