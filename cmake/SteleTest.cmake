@@ -1,10 +1,12 @@
 include(GoogleTest)
 
-# Puts build/reference/bin, which tools/unpack_references fills, first in the PATH of every test.
+# Puts the programs from tools/unpack_references and tools/prepare_long_tests first in the PATH of
+# every test.
 # ctest reads the file written here before it starts a test, and tests inherit its environment.
 function(stele_tests_use_references)
   set(script ${CMAKE_BINARY_DIR}/reference_path.cmake)
-  file(WRITE ${script} "set(ENV{PATH} \"${CMAKE_SOURCE_DIR}/build/reference/bin:\$ENV{PATH}\")\n")
+  set(path ${CMAKE_SOURCE_DIR}/build/reference/bin:${CMAKE_SOURCE_DIR}/build/long/kubernetes/bin)
+  file(WRITE ${script} "set(ENV{PATH} \"${path}:\$ENV{PATH}\")\n")
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${script})
 endfunction()
 
@@ -30,13 +32,60 @@ function(stele_use_test_headers target)
   target_precompile_headers(${target} REUSE_FROM stele_test_headers)
 endfunction()
 
-# stele_test(NAME SOURCES file... LIBS target... [TIMEOUT seconds] [LABELS label...]
-#            [ARGS argument...] [WHOLE] [OPTIMIZED])
-# Registers every case with ctest. Every case has a time limit. WHOLE registers the program as one
-# test, for suites whose cases share expensive set-up. Test code is compiled without optimisation,
-# unless OPTIMIZED says that it does much computing of its own.
+# stele_add_test(NAME TIMEOUT seconds COMMAND program argument... [LABELS label...]
+#                [ENVIRONMENT NAME=value...] [WEIGHT slots | SERIAL]
+#                [LONG] [SHORT_ARGS argument...] [SHORT_SCALE factor])
+# Registers a command as a test. Exit code 77 means that the test is skipped.
+#
+# ./dev test has two slots for each CPU, and two more. A test that mostly waits takes one slot, the
+# default. A test that computes takes a WEIGHT of 2 for each busy thread. A SERIAL test runs alone.
+#
+# A LONG test runs only in ./dev test --long. SHORT_ARGS and SHORT_SCALE imply LONG, and add the
+# test NAME.short to the default tier: the same command with more arguments, or with that
+# STELE_PROCESS_SCALE.
+function(stele_add_test name)
+  cmake_parse_arguments(ARG "SERIAL;LONG" "TIMEOUT;WEIGHT;SHORT_SCALE"
+                        "COMMAND;LABELS;ENVIRONMENT;SHORT_ARGS" ${ARGN})
+  if(ARG_UNPARSED_ARGUMENTS OR NOT ARG_TIMEOUT)
+    message(FATAL_ERROR "${name}: no TIMEOUT, or unknown arguments: ${ARG_UNPARSED_ARGUMENTS}")
+  endif()
+  if(NOT ARG_WEIGHT)
+    set(ARG_WEIGHT 1)
+  endif()
+  # COST: the tests that may take longest start first, so that none is left alone at the end.
+  set(properties TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} PROCESSORS ${ARG_WEIGHT}
+                 RUN_SERIAL ${ARG_SERIAL} SKIP_RETURN_CODE 77)
+  if(ARG_SHORT_ARGS OR ARG_SHORT_SCALE)
+    set(ARG_LONG TRUE)
+    add_test(NAME ${name}.short COMMAND ${ARG_COMMAND} ${ARG_SHORT_ARGS})
+    set_tests_properties(${name}.short PROPERTIES ${properties})
+    set_property(TEST ${name}.short PROPERTY LABELS ${ARG_LABELS} short)
+    if(ARG_SHORT_SCALE)
+      set(scale STELE_PROCESS_SCALE=${ARG_SHORT_SCALE})
+    else()
+      set(scale)
+    endif()
+    set_property(TEST ${name}.short PROPERTY ENVIRONMENT ${ARG_ENVIRONMENT} ${scale})
+  endif()
+  if(ARG_LONG)
+    list(APPEND ARG_LABELS long)
+  endif()
+  add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  set_tests_properties(${name} PROPERTIES ${properties})
+  set_property(TEST ${name} PROPERTY LABELS ${ARG_LABELS})
+  set_property(TEST ${name} PROPERTY ENVIRONMENT ${ARG_ENVIRONMENT})
+endfunction()
+
+# stele_test(NAME SOURCES file... LIBS target... [TIMEOUT seconds] [LABELS label...] [OPTIMIZED]
+#            [LONG_CASES pattern...] [EXCLUDED_CASES pattern...] [WHOLE [SCHEDULE option...]])
+# Builds a GoogleTest program and registers every case with ctest, each with a time limit. Cases
+# that match LONG_CASES run only in ./dev test --long, and the caller registers EXCLUDED_CASES
+# itself. WHOLE instead registers the program as one test, for suites whose cases share expensive
+# set-up; SCHEDULE then takes the options of stele_add_test.
+# Test code is compiled without optimisation, unless OPTIMIZED says that it computes a lot itself.
 function(stele_test name)
-  cmake_parse_arguments(ARG "WHOLE;OPTIMIZED" "TIMEOUT" "SOURCES;LIBS;LABELS;ARGS" ${ARGN})
+  cmake_parse_arguments(ARG "WHOLE;OPTIMIZED" "TIMEOUT"
+                        "SOURCES;LIBS;LABELS;LONG_CASES;EXCLUDED_CASES;SCHEDULE" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 60)
   endif()
@@ -54,14 +103,20 @@ function(stele_test name)
   else()
     stele_use_test_headers(${name})
   endif()
-  set(properties TIMEOUT ${ARG_TIMEOUT})
+  if(ARG_WHOLE)
+    stele_add_test(${name} ${ARG_SCHEDULE} TIMEOUT ${ARG_TIMEOUT} LABELS ${ARG_LABELS} COMMAND ${name})
+    return()
+  endif()
+  set(properties TIMEOUT ${ARG_TIMEOUT} PROCESSORS 2)
+  if(ARG_LONG_CASES)
+    list(JOIN ARG_LONG_CASES ":" long_cases)
+    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_FILTER "${long_cases}"
+                         PROPERTIES ${properties} LABELS long)
+  endif()
   if(ARG_LABELS)
     list(APPEND properties LABELS "${ARG_LABELS}")
   endif()
-  if(ARG_WHOLE)
-    add_test(NAME ${name} COMMAND ${name} ${ARG_ARGS})
-    set_tests_properties(${name} PROPERTIES ${properties})
-  else()
-    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST PROPERTIES ${properties})
-  endif()
+  string(JOIN ":" others ${ARG_LONG_CASES} ${ARG_EXCLUDED_CASES})
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_FILTER "*-${others}"
+                       PROPERTIES ${properties})
 endfunction()

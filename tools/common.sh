@@ -31,3 +31,13 @@ step() {
 
 # listed_packages FILE...: the package names in the lists, one a line.
 listed_packages() { sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/^$/d' "$@"; }
+
+# download_packages PACKAGE...: into the current directory.
+download_packages() {
+  apt-get "${APT_OPTIONS[@]}" download "$@" && return
+  # The system's package lists are absent or out of date. Private ones can be fetched without root.
+  local private=("${APT_OPTIONS[@]}" -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD/cache")
+  mkdir -p lists/partial cache
+  apt-get "${private[@]}" update || echo "apt-get update failed; going on with the lists it fetched"
+  apt-get "${private[@]}" download "$@"
+}

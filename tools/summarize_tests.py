@@ -1,11 +1,18 @@
 """Prints the closing line of ./dev test from ctest's JUnit report and exit code.
 
-usage: summarize_tests.py REPORT CODE
+usage: summarize_tests.py REPORT CODE TIER
+
+In the tier "long", a test that is skipped, or that skips one of its cases, counts as failed.
 """
 
 import re
 import sys
 from xml.etree import ElementTree
+
+# How GoogleTest 1.12 and Python's unittest (verbose, or else only a count) report a skipped case.
+GTEST_SKIP = re.compile(r"^\S+: Skipped\n(.*)\n(?:.*\n)*?\[  SKIPPED \] (\S+)", re.M)
+UNITTEST_SKIP = re.compile(r"^(test\w+) \(.*(?:\n(?!test).*)??skipped ['\"](.*)['\"]$", re.M)
+UNITTEST_COUNT = re.compile(r"^OK \(skipped=(\d+)", re.M)
 
 
 def is_skipped(case: ElementTree.Element) -> bool:
@@ -14,11 +21,17 @@ def is_skipped(case: ElementTree.Element) -> bool:
         reason is not None and reason.get("message", "").startswith("SKIP_"))
 
 
-def print_skip(case: ElementTree.Element) -> None:
-    """A test prints why it is skipped as its last line, before GoogleTest's own lines."""
-    lines = [line for line in (case.findtext("system-out") or "").splitlines()
-             if line.strip() and not line.startswith("[")]
-    print(f"skipped {case.get('name')}: {lines[-1] if lines else case.get('status')}")
+def skips(case: ElementTree.Element) -> list[str]:
+    """Returns the reason why the test was skipped, or a line for each case that it skipped."""
+    output = case.findtext("system-out") or ""
+    found = [f"{name}: {reason}" for reason, name in GTEST_SKIP.findall(output)]
+    found += [f"{name}: {reason}" for name, reason in UNITTEST_SKIP.findall(output)]
+    found = found or [f"{count} of its cases; unittest's verbosity=2 would print why"
+                      for count in UNITTEST_COUNT.findall(output)]
+    if found or not is_skipped(case):
+        return found
+    # A script prints the reason as its last line.
+    return [output.strip().rpartition("\n")[2] or str(case.get("status"))]
 
 
 def print_failure(case: ElementTree.Element) -> None:
@@ -29,17 +42,24 @@ def print_failure(case: ElementTree.Element) -> None:
         print(failure)
 
 
-def main(report: str, code: str) -> int:
+def main(report: str, code: str, tier: str) -> int:
     passed = failed = skipped = 0
     for case in ElementTree.parse(report).getroot().findall("testcase"):
-        if case.get("status") == "run":
+        reasons = skips(case)
+        for reason in reasons:
+            print(f"skipped {case.get('name')}: {reason}")
+        if reasons and tier == "long":
+            failed += 1
+            print(f"--- {case.get('name')}: a skip is a failure in the long tier")
+        elif case.get("status") == "run":
             passed += 1
         elif is_skipped(case):
             skipped += 1
-            print_skip(case)
         else:  # also a test that could not be started
             failed += 1
             print_failure(case)
+    if passed + failed + skipped == 0 and tier != "long":
+        print("No test of the default tier matches; --long has more.")
     if skipped:
         print(f"({skipped} skipped)")
     print(f"{passed} passed, {failed} failed")

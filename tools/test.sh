@@ -18,26 +18,45 @@ daemon_under_tsan() {
   fi
 }
 
+bootstrap_long_tests() {
+  [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
+  install_listed packages-long.txt
+  # Debian's npm conflicts with other vendors' packages of Node.js, which include their own.
+  command -v npm >/dev/null || tools/install_packages npm
+  tools/prepare_long_tests
+}
+
 run_tests() {
-  local arguments=() report start=$SECONDS code=0
+  local arguments=() report start=$SECONDS code=0 tier=default excluded=
   while [[ $# -gt 0 ]]; do
     case $1 in
       --preset) preset=${2:-}; shift 2 || fail "--preset needs a name" ;;
       --preset=*) preset=${1#*=}; shift ;;
+      --long) tier=long; shift ;;
+      # With two of these options, ctest would exclude only the tests that match both.
+      -LE | --label-exclude) excluded+="|${2:-}"; shift 2 || fail "$1 needs a pattern" ;;
       *) arguments+=("$1"); shift ;;
     esac
   done
   bootstrap_with_references
-  build
+  if [[ $tier == long ]]; then
+    bootstrap_long_tests
+    build all stele_benchmarks
+    excluded="^short\$$excluded"
+  else
+    build
+    excluded="^long\$$excluded"
+  fi
   export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
   report=$PWD/build/$preset/test-report.xml
   rm -f "$report"
-  say "Testing in build/$preset"
-  # Many tests wait more than they work. Those that measure time run alone (RUN_SERIAL).
-  ctest --test-dir "build/$preset" -j$(($(tools/job_count --cpus) + 1)) --output-on-failure \
-    --output-junit "$report" "${arguments[@]}" || code=$?
+  say "Testing the $tier tier in build/$preset"
+  # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
+  ctest --test-dir "build/$preset" -j$((2 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
+    --output-on-failure --output-junit "$report" --test-output-size-passed 1000000 \
+    "${arguments[@]}" || code=$?
   if [[ $preset == tsan ]]; then daemon_under_tsan || code=$?; fi
   say "Tested in $((SECONDS - start)) s, build included"
   [[ -s $report ]] || fail "the test tool left no report"
-  python3 -B tools/summarize_tests.py "$report" "$code"
+  python3 -B tools/summarize_tests.py "$report" "$code" "$tier"
 }

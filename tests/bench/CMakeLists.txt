@@ -18,15 +18,13 @@ add_test(NAME bench_comparison COMMAND ${python} ${here}/comparison_test.py)
 
 # Every part of the comparison once, a moment each: the daemons, their misfortunes and the report.
 if(NOT STELE_SANITIZE)
-  add_test(NAME bench_side_by_side
+  stele_add_test(bench_side_by_side TIMEOUT 900 LONG WEIGHT 2
     COMMAND ${python} ${here}/side_by_side_smoke.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
-  set_tests_properties(bench_side_by_side PROPERTIES TIMEOUT 900 COST 200)
 endif()
 
 # The counts hold for the release build's compiler flags alone.
 find_program(VALGRIND_PROGRAM valgrind)
 if(VALGRIND_PROGRAM AND CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS)
-  add_test(NAME bench_instructions
+  stele_add_test(bench_instructions TIMEOUT 300 WEIGHT 2
     COMMAND ${python} ${CMAKE_SOURCE_DIR}/bench/paths/count_instructions --program $<TARGET_FILE:hot_paths>)
-  set_tests_properties(bench_instructions PROPERTIES TIMEOUT 300)
 endif()

@@ -9,7 +9,7 @@ stele_test(stele_cli_unit_test
 stele_unity_group(cli_txn_text_test.cc)
 stele_library(stele_client_servers
   SOURCES etcd_process.cc
-  LIBS stele_client GTest::gtest)
+  LIBS stele_client stele_test_ports GTest::gtest)
 stele_use_test_headers(stele_client_servers)
 target_compile_definitions(stele_client_servers PRIVATE
   STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
@@ -38,8 +38,7 @@ set_tests_properties(stele_examples PROPERTIES TIMEOUT 120)
 
 # The command line, as a whole.
 foreach(test IN ITEMS transcript transcript_auth transcript_duty cli_people)
-  add_test(NAME stele_${test}
+  stele_add_test(stele_${test} TIMEOUT 480
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py $<TARGET_FILE:stele>
             ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(stele_${test} PROPERTIES TIMEOUT 480)
 endforeach()

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/process/harness/ports.h"
+
 namespace stele::client {
 
 class EtcdProcess {
@@ -37,8 +39,7 @@ class EtcdProcess {
   pid_t pid_ = -1;
 };
 
-// Ports nobody listens on.
-std::vector<int> FreePorts(int count);
+using process::FreePorts;
 
 // Started members of one cluster; not necessarily serving yet.
 std::vector<std::unique_ptr<EtcdProcess>> StartEtcdCluster(int members,

@@ -36,10 +36,9 @@ stele_library(stele_conformance_parts
     watch_program.cc
     watch_programs.cc
     wire_client.cc
-    ../process/harness/ports.cc
     ../process/harness/server_process.cc
   LIBS
-    stele_grpc_stubs nlohmann_json::nlohmann_json absl::cleanup absl::status absl::statusor
+    stele_test_ports stele_grpc_stubs nlohmann_json::nlohmann_json absl::cleanup absl::status absl::statusor
     absl::strings absl::synchronization absl::time PkgConfig::NGHTTP2
     Threads::Threads)
 stele_unity_group(case_runner.cc report.cc watch_programs.cc)
@@ -62,19 +61,14 @@ stele_test(stele_conformance_cases_test
 
 # All beside Debian's etcd. STELE_CONFORMANCE_PROGRAMS and STELE_CONFORMANCE_WATCH_PROGRAMS in the
 # environment say how many programs there are.
-add_test(NAME stele_conformance_cases
-         COMMAND stele-conformance cases --reference-server etcd
-                 --cases ${CMAKE_CURRENT_SOURCE_DIR}/cases)
-add_test(NAME stele_conformance_programs
-         COMMAND stele-conformance programs --reference-server etcd)
-add_test(NAME stele_conformance_watches
-         COMMAND stele-conformance watches --threads 2 --reference-server etcd)
-set_tests_properties(
-  stele_conformance_cases stele_conformance_programs stele_conformance_watches PROPERTIES
-  TIMEOUT 600 LABELS process)
-set_tests_properties(stele_conformance_programs stele_conformance_watches PROPERTIES PROCESSORS 2)
-# COST, here and elsewhere: the longest tests begin first, so that none is left alone at the end.
-set_tests_properties(stele_conformance_programs PROPERTIES COST 200)
+stele_add_test(stele_conformance_cases TIMEOUT 600 LABELS process WEIGHT 2
+  COMMAND stele-conformance cases --reference-server etcd --cases ${CMAKE_CURRENT_SOURCE_DIR}/cases)
+stele_add_test(stele_conformance_programs TIMEOUT 600 LABELS process WEIGHT 4
+  COMMAND stele-conformance programs --reference-server etcd
+  SHORT_ARGS --programs 100)
+stele_add_test(stele_conformance_watches TIMEOUT 600 LABELS process WEIGHT 4
+  COMMAND stele-conformance watches --threads 2 --reference-server etcd
+  SHORT_ARGS --watch-programs 400)
 # A suite that cannot fail would prove nothing.
 add_test(NAME stele_conformance_fails
          COMMAND stele-conformance cases --no-reference

@@ -13,7 +13,11 @@ if(NOT STELE_FUZZ)
     SOURCES replay_test.cc corpus.cc fuzz_target.cc mutations.cc running_input.cc wire_service.cc
             ../storage/etcd/bolt_pages.cc ${sources}
     LIBS ${libraries}
+    LONG_CASES *.ChangedInputs/*
     TIMEOUT 300)  # an input that hangs is found by the program itself
+  stele_add_test(Fuzz/TargetTest.ChangedInputs.short TIMEOUT 600 WEIGHT 2 LABELS short
+    ENVIRONMENT STELE_FUZZ_RUNS=10000
+    COMMAND stele_fuzz_replay_test --gtest_filter=*.ChangedInputs/*)
   # Every target has a function Run.
   set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   return()

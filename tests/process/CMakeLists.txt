@@ -2,26 +2,25 @@
 # another server with the same flags (Debian's etcd, for instance). The tests mostly wait, so they
 # run beside each other. Those that measure time are marked SERIAL and run alone.
 
-# stele_process_test(NAME TIMEOUT seconds SOURCES file... [LIBS target...] [SERIAL])
+# Both functions also take the options of stele_add_test (cmake/SteleTest.cmake): SERIAL, WEIGHT,
+# LONG, SHORT_ARGS and SHORT_SCALE. Put them before SOURCES, LIBS and ARGS.
+
+# stele_process_test(NAME TIMEOUT seconds [option...] SOURCES file... [LIBS target...])
 function(stele_process_test name)
-  cmake_parse_arguments(ARG "SERIAL" "TIMEOUT" "SOURCES;LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LIBS" ${ARGN})
   stele_test(${name} SOURCES ${ARG_SOURCES} LIBS stele_process_harness ${ARG_LIBS}
-             TIMEOUT ${ARG_TIMEOUT} LABELS process WHOLE)
-  set_tests_properties(${name} PROPERTIES RUN_SERIAL ${ARG_SERIAL})
+             TIMEOUT ${ARG_TIMEOUT} LABELS process WHOLE SCHEDULE ${ARG_UNPARSED_ARGUMENTS})
   add_dependencies(${name} steled stele)
 endfunction()
 
-# stele_python_test(NAME SCRIPT TIMEOUT seconds [ARGS argument...] [SERIAL])
+# stele_python_test(NAME SCRIPT TIMEOUT seconds [option...] [ARGS argument...])
 # Runs the script with Debian's Python, which has the gRPC module, and harness/python on its path.
-# The script exits with 77 if a program that it needs is not installed.
 function(stele_python_test name script)
-  cmake_parse_arguments(ARG "SERIAL" "TIMEOUT" "ARGS" ${ARGN})
-  add_test(NAME ${name}
-           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARG_ARGS}
-                   --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
-  set_tests_properties(${name} PROPERTIES
-    TIMEOUT ${ARG_TIMEOUT} LABELS process SKIP_RETURN_CODE 77 RUN_SERIAL ${ARG_SERIAL}
-    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python)
+  cmake_parse_arguments(ARG "" "" "ARGS" ${ARGN})
+  stele_add_test(${name} ${ARG_UNPARSED_ARGUMENTS} LABELS process
+    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python
+    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARG_ARGS}
+            --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
 endfunction()
 
 add_subdirectory(harness)

@@ -13,5 +13,9 @@ stele_test(stele_raft_test OPTIMIZED
     script_test.cc
     test_node.cc
   LIBS stele_raft absl::flat_hash_set
+  EXCLUDED_CASES *.DISABLED_ThreeTerms
   TIMEOUT 180)
 stele_unity_group(quorum_test.cc replacement_model_test.cc)
+# Disabled in the program, because it takes a minute and 3 GB.
+stele_add_test(ReplacementModelTest.ThreeTerms TIMEOUT 1800 LONG WEIGHT 2
+  COMMAND stele_raft_test --gtest_also_run_disabled_tests --gtest_filter=*.DISABLED_ThreeTerms)

@@ -47,23 +47,22 @@ stele_test(stele_sim_test OPTIMIZED
   LABELS sim
   TIMEOUT 180)
 
-# stele_sim_run(NAME program args... TIMEOUT seconds): a long run that uses both cores. It demands a
-# speed, so that builds with sanitizers or slow checks leave it to the tests above.
+# stele_sim_run(NAME program argument... TIMEOUT seconds [LONG] [SHORT_ARGS argument...]): a run on
+# two threads. Some demand a speed, so builds with sanitizers or slow checks leave all of them out.
 function(stele_sim_run name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "" ${ARGN})
-  if(STELE_SANITIZE OR STELE_SLOW_CHECKS)
-    return()
+  if(NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS)
+    stele_add_test(${name} LABELS sim WEIGHT 4 COMMAND ${ARGN})
   endif()
-  add_test(NAME ${name} COMMAND ${ARG_UNPARSED_ARGUMENTS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS sim PROCESSORS 2)
 endfunction()
 
 add_subdirectory(full)
 add_subdirectory(recovery)
 
 # The time limits are for machines that do other things besides; see docs/testing/simulation.md.
-stele_sim_run(stele_sim.three_cluster_days stele_sim --ci --threads=2 --shrink-budget=20 TIMEOUT 900)
+stele_sim_run(stele_sim.three_cluster_days stele_sim --ci --threads=2 --shrink-budget=20 TIMEOUT 900 LONG)
+stele_sim_run(stele_sim.seeds stele_sim --first-seed=1 --seeds=200 --threads=2 --shrink-budget=20 TIMEOUT 300)
 stele_sim_run(stele_sim.sweep stele_sim --sweep --stride=47 --threads=2 TIMEOUT 300)
-stele_sim_run(stele_sim_full.six_hours stele_sim_full --ci --threads=2 TIMEOUT 900)
+stele_sim_run(stele_sim_full.six_hours stele_sim_full --ci --threads=2 TIMEOUT 900 LONG)
+stele_sim_run(stele_sim_full.seeds stele_sim_full --first-seed=1 --seeds=40 --threads=2 TIMEOUT 300)
 stele_sim_run(stele_sim_full.planted_bugs stele_sim_full --all-mutations --threads=2 TIMEOUT 900)
 stele_sim_run(stele_sim_full.sweep stele_sim_full --sweep --stride=47 --threads=2 TIMEOUT 300)

@@ -1,17 +1,17 @@
 # Third-party clients, unchanged, and a model of how Kubernetes uses the API.
-stele_process_test(stele_kubernetes_pattern_test TIMEOUT 300 SERIAL
+stele_process_test(stele_kubernetes_pattern_test TIMEOUT 300 SERIAL SHORT_SCALE 0.25
   SOURCES kubernetes_pattern_test.cc list_watch_cache.cc object_writer.cc)
 stele_unity_group(object_writer.cc)
 
 stele_python_test(stele_etcdctl_output_test etcdctl_compare.py TIMEOUT 180)
 stele_python_test(stele_etcdctl_kill_test etcdctl_kill_test.py TIMEOUT 180 SERIAL)
 stele_python_test(stele_etcdctl_membership_test etcdctl_membership_test.py TIMEOUT 180)
-stele_python_test(stele_etcdctl_uses_test etcdctl_uses_test.py TIMEOUT 180)
+stele_python_test(stele_etcdctl_uses_test etcdctl_uses_test.py TIMEOUT 300 SHORT_SCALE 0.25)
 stele_python_test(stele_python3_etcd3_test python3_etcd3_test.py TIMEOUT 180)
 stele_python_test(stele_npm_etcd3_test npm_etcd3_test.py TIMEOUT 300
   ARGS ${CMAKE_CURRENT_BINARY_DIR}/npm_etcd3)
 set_property(TEST stele_npm_etcd3_test APPEND PROPERTY LABELS npm)
-stele_python_test(stele_patroni_test patroni_test.py TIMEOUT 600)
-stele_python_test(stele_kubernetes_test kubernetes_test.py TIMEOUT 600)
-stele_python_test(stele_go_clientv3_test go_clientv3_test.py TIMEOUT 600
+stele_python_test(stele_patroni_test patroni_test.py TIMEOUT 600 LONG)
+stele_python_test(stele_kubernetes_test kubernetes_test.py TIMEOUT 600 WEIGHT 4 LONG)
+stele_python_test(stele_go_clientv3_test go_clientv3_test.py TIMEOUT 600 WEIGHT 2 LONG
   ARGS ${CMAKE_CURRENT_BINARY_DIR}/go_clientv3)

@@ -252,14 +252,18 @@ class MaintenanceTest(EtcdctlTest):
         told = self.etcdctl("txn", stdin='version("t") = "0"\n\nput t 1\n\nget t\n\n')
         self.assertEqual(told, "FAILURE\n\nt\n1\n")
 
-    @unittest.skipIf(IS_STELE, "Maintenance.Snapshot comes later")
     def test_snapshot(self):
         path = f"{self.directory.name}/snapshot.db"
         saved = run(self.endpoints[:1], "snapshot", "save", path)
         self.assertEqual(saved.returncode, 0, saved.stderr)
-        self.etcdctl("snapshot", "status", path)
+        if IS_STELE:  # etcdctl cannot read Stele's backup format
+            stele = os.path.join(os.path.dirname(SERVER), "stele")
+            subprocess.run([stele, "snapshot", "status", path], check=True, timeout=60)
+        else:
+            self.etcdctl("snapshot", "status", path)
 
-    @unittest.skipIf(float(os.environ.get("STELE_PROCESS_SCALE", "1")) <= 1, "takes a minute")
+    @unittest.skipIf(float(os.environ.get("STELE_PROCESS_SCALE", "1")) < 1,
+                     "takes a minute; ./dev test --long runs it")
     def test_check_perf(self):
         checked = subprocess.run(
             ["etcdctl", "check", "perf", "--load=s", "--auto-compact", "--auto-defrag"],
@@ -331,4 +335,4 @@ class ProxyTest(EtcdctlTest):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)

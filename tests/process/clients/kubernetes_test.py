@@ -23,7 +23,7 @@ SERVER = sys.argv[sys.argv.index("--server") + 1]
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubemark", "kubectl", "openssl")
 MISSING = [each for each in PROGRAMS if shutil.which(each) is None]
 if MISSING or os.geteuid() != 0:
-    print(f"skipped: needs root and {', '.join(MISSING) or 'nothing else'}")
+    print(f"skipped: needs root and {', '.join(MISSING) or 'nothing else'}; see ./dev test --long")
     sys.exit(77)
 
 OWN_NETWORK = "STELE_TEST_HAS_OWN_NETWORK"

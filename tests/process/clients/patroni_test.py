@@ -19,23 +19,35 @@ import urllib.request
 from etcdctl_cluster import Cluster, die_with_parent, free_ports
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
-POSTGRES = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
+BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
+POSTGRES_ROOT = BUILD / "long/postgresql"
+POSTGRES = sorted(POSTGRES_ROOT.glob("usr/lib/postgresql/*/bin"))
 if shutil.which("patroni") is None or not POSTGRES or os.geteuid() != 0:
-    print("skipped: needs patroni, postgresql, and root to become somebody else")
+    print("skipped: needs root, and Patroni and PostgreSQL from ./dev test --long")
     sys.exit(77)
 
 PATIENCE_S = 90
-USER = "postgres"  # PostgreSQL does not run as root.
+USER, GROUP = "nobody", "nogroup"  # PostgreSQL does not run as root.
+SUPERUSER = "postgres"
 # The shortest that Patroni takes.
 TTL_S = 20
-UNPACKED = pathlib.Path(__file__).resolve().parents[3] / "build/reference/root/usr"
+UNPACKED = BUILD / "reference/root/usr"
+
+
+def copy_postgres(directory):
+    """USER may have no access to the source tree. Returns the directory of the copied programs."""
+    copy = directory / "postgresql"
+    shutil.copytree(POSTGRES_ROOT, copy, symlinks=True,
+                    ignore=shutil.ignore_patterns("bitcode", "doc", "locale", "man"))
+    subprocess.run(["chmod", "-R", "a+rX", copy], check=True)
+    return copy / POSTGRES[-1].relative_to(POSTGRES_ROOT)
 
 
 def configuration(directory, name, hosts, rest, port):
     """YAML is also JSON."""
     users = {each: {"username": each, "password": "secret"}
              for each in ("superuser", "replication", "rewind")}
-    users["superuser"]["username"] = USER
+    users["superuser"]["username"] = SUPERUSER
     return json.dumps({
         "scope": "pair", "name": name, "etcd3": {"hosts": hosts},
         "restapi": {"listen": f"127.0.0.1:{rest}", "connect_address": f"127.0.0.1:{rest}"},
@@ -48,7 +60,7 @@ def configuration(directory, name, hosts, rest, port):
         "postgresql": {
             "listen": f"127.0.0.1:{port}", "connect_address": f"127.0.0.1:{port}",
             "data_dir": f"{directory}/{name}/data", "pgpass": f"{directory}/{name}/pgpass",
-            "bin_dir": str(POSTGRES[-1]), "authentication": users,
+            "bin_dir": str(copy_postgres(directory / name)), "authentication": users,
             "pg_hba": ["host all all 127.0.0.1/32 trust", "host replication all 127.0.0.1/32 trust",
                        "local all all trust"],
             "parameters": {"unix_socket_directories": f"{directory}/{name}"}}})
@@ -84,7 +96,7 @@ class Node:
         with open(self.directory / "log", "ab") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
-                 "setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups", "--pdeathsig=KILL",
+                 "setpriv", f"--reuid={USER}", f"--regid={GROUP}", "--clear-groups", "--pdeathsig=KILL",
                  *self.command, str(self.file)],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.directory,
                 preexec_fn=die_with_parent)
@@ -105,7 +117,7 @@ class Node:
             return {}
 
     def query(self, text):
-        done = subprocess.run([POSTGRES[-1] / "psql", "-h", "127.0.0.1", "-p", str(self.port), "-U", USER,
+        done = subprocess.run([POSTGRES[-1] / "psql", "-h", "127.0.0.1", "-p", str(self.port), "-U", SUPERUSER,
                                "-Atqc", text, "postgres"], capture_output=True, text=True, check=False,
                               timeout=PATIENCE_S, env={**os.environ, "PGCONNECT_TIMEOUT": "5"})
         return done.stdout.strip() if done.returncode == 0 else f"error: {done.stderr}"

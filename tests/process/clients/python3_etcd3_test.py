@@ -317,7 +317,6 @@ class MaintenanceTest(ClientTest):
         self.assertEqual(len(list(self.client.get_prefix(self.prefix))), 20)
         self.assertNotEqual(before, 0)
 
-    @unittest.skipIf(IS_STELE, "Maintenance.Snapshot comes later")
     def test_snapshot(self):
         target = io.BytesIO()
         self.client.snapshot(target)
@@ -353,4 +352,4 @@ class FailureTest(ClientTest):
 
 if __name__ == "__main__":
     faulthandler.dump_traceback_later(HANG_S, exit=True)
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[:1], verbosity=2)

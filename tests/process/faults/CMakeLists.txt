@@ -1,10 +1,10 @@
 # Kills, pauses, partitions, power cuts, full disks and corrupt files.
-stele_process_test(stele_kill_leader_test TIMEOUT 300 SERIAL SOURCES kill_leader_test.cc)
-stele_process_test(stele_kill_test TIMEOUT 180 SERIAL SOURCES kill_test.cc)
-stele_process_test(stele_pause_test TIMEOUT 120 SERIAL SOURCES pause_test.cc)
-stele_process_test(stele_damage_test TIMEOUT 600 SOURCES damage.cc damage_test.cc)
-stele_process_test(stele_power_cut_test TIMEOUT 400 SERIAL SOURCES power_cut_test.cc)
-stele_process_test(stele_disk_full_test TIMEOUT 180 SERIAL SOURCES disk_full_test.cc)
+stele_process_test(stele_kill_leader_test TIMEOUT 300 SERIAL SHORT_SCALE 0.25 SOURCES kill_leader_test.cc)
+stele_process_test(stele_kill_test TIMEOUT 180 SERIAL SHORT_SCALE 0.25 SOURCES kill_test.cc)
+stele_process_test(stele_pause_test TIMEOUT 120 SERIAL SHORT_SCALE 0.25 SOURCES pause_test.cc)
+stele_process_test(stele_damage_test TIMEOUT 600 SHORT_SCALE 0.15 SOURCES damage.cc damage_test.cc)
+stele_process_test(stele_power_cut_test TIMEOUT 400 SERIAL SHORT_SCALE 0.25 SOURCES power_cut_test.cc)
+stele_process_test(stele_disk_full_test TIMEOUT 180 SERIAL SHORT_SCALE 0.25 SOURCES disk_full_test.cc)
 stele_process_test(stele_engine_disk_test TIMEOUT 120 SERIAL
   SOURCES engine_disk_test.cc LIBS stele_engine_rocks)
 stele_process_test(stele_state_differs_test TIMEOUT 120
@@ -34,6 +34,3 @@ if(NOT STELE_SANITIZE)
   stele_python_test(stele_host_faults_test host_faults_test.py TIMEOUT 180
     ARGS --preload $<TARGET_FILE:stele_host_faults_preload>)
 endif()
-
-set_tests_properties(stele_damage_test PROPERTIES COST 150)
-set_tests_properties(stele_history_conflict_test stele_set_aside_test PROPERTIES COST 100)

@@ -137,8 +137,12 @@ class Campaigner {
 
 TEST(DamageTest, AnyDamagedFileIsHarmlessOrRepaired) {
   Campaigner campaigner;
-  for (const Damage& damage : Campaign()) {
-    campaigner.Run(damage);
+  const std::vector<Damage> campaign = Campaign();
+  // A scale below 1 takes evenly spaced cases.
+  const int size = static_cast<int>(campaign.size());
+  const int count = std::min(size, Scaled(size));
+  for (int i = 0; i < count; ++i) {
+    campaigner.Run(campaign[static_cast<std::size_t>(i * size / count)]);
     if (testing::Test::HasFailure()) break;
   }
   campaigner.Finish();

@@ -239,4 +239,4 @@ class OfflineBackupTest(MembersTest):
 
 if __name__ == "__main__":
     MembersTest.server = sys.argv[2]
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

@@ -196,5 +196,6 @@ if __name__ == "__main__":
     SERVER = sys.argv[2]
     if not all(subprocess.run(["which", each], capture_output=True, check=False).returncode == 0
                for each in ("openssl", "etcdctl")):
+        print("skipped: needs openssl and etcdctl")
         sys.exit(77)
     unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

@@ -26,14 +26,6 @@ add_test(NAME front_interop.etcdctl
   COMMAND /usr/bin/python3 ${interop}/etcdctl_test.py $<TARGET_FILE:front_test_server>)
 set_tests_properties(front_interop.python_grpc front_interop.etcdctl PROPERTIES
   TIMEOUT 120 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-# Debian's npm pulls in hundreds of packages, so packages-test.txt leaves it out; machines that have npm
-# run this one too.
-find_program(NPM_PROGRAM npm)
-if(NPM_PROGRAM)
-  add_test(NAME front_interop.grpc_js
-    COMMAND ${interop}/grpc_js_test.sh $<TARGET_FILE:front_test_server>
-            ${CMAKE_CURRENT_BINARY_DIR}/grpc_js)
-  set_tests_properties(front_interop.grpc_js PROPERTIES TIMEOUT 240 LABELS npm)
-else()
-  message(STATUS "npm was not found: the interoperability test with grpc-js is left out")
-endif()
+# Debian's npm pulls in hundreds of packages, so only `./dev test --long` installs it.
+stele_add_test(front_interop.grpc_js TIMEOUT 240 LABELS npm
+  COMMAND ${interop}/grpc_js_test.sh $<TARGET_FILE:front_test_server> ${CMAKE_CURRENT_BINARY_DIR}/grpc_js)

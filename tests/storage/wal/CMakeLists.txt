@@ -14,4 +14,5 @@ stele_test(stele_wal_sweep OPTIMIZED
     bit_flip_sweep_test.cc
     crash_sweep_test.cc
   LIBS stele_log stele_sim_file_system
+  LONG_CASES *.ACrashOrErrorInTheRecoveryFromEveryCrash *.InALogThatWasNotClosed*
   TIMEOUT 600)

@@ -5,6 +5,10 @@ set -eu
 server=$1
 directory=$2
 here=$(cd "$(dirname "$0")" && pwd)
+if ! command -v npm >/dev/null; then
+  echo "skipped: node and npm are not installed"
+  exit 77
+fi
 mkdir -p "$directory"
 if [ ! -d "$directory/node_modules/@grpc/grpc-js" ]; then
   if ! timeout 80 npm install --prefix "$directory" --no-audit --no-fund --loglevel=error \
