@@ -103,7 +103,7 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: a:2379 has seen 15 changes of the leader in 15 minutes
+        summary: a:2379 has seen 15 leader changes in 15 minutes
 - name: SteleManyLeaderChanges, without
   interval: 1m
   input_series:
@@ -161,7 +161,7 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: 'a:2379: a sync of the log takes 254.7ms (p99)'
+        summary: 'a:2379: a WAL sync takes 254.7ms (p99)'
 - name: SteleSlowLogSync, without
   interval: 1m
   input_series:
@@ -368,7 +368,7 @@ tests:
         port: peer
         severity: critical
       exp_annotations:
-        summary: 'a:2379: the certificate of its peer port ends in 1d 0h 0m 0s'
+        summary: 'a:2379: the certificate of its peer port expires in 1d 0h 0m 0s'
 - name: SteleCertificateEnds, without
   interval: 1m
   input_series:

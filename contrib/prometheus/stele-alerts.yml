@@ -35,7 +35,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has seen {{ $value | humanize }} changes of the leader in 15 minutes"
+          summary: "{{ $labels.instance }} has seen {{ $value | humanize }} leader changes in 15 minutes"
 
       - alert: SteleFailedProposals
         expr: rate(etcd_server_proposals_failed_total[15m]) > 0.01
@@ -51,7 +51,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a sync of the log takes {{ $value | humanizeDuration }} (p99)"
+          summary: "{{ $labels.instance }}: a WAL sync takes {{ $value | humanizeDuration }} (p99)"
 
       - alert: SteleSlowApply
         expr: histogram_quantile(0.99, rate(etcd_disk_backend_commit_duration_seconds_bucket[5m])) > 0.25
@@ -111,7 +111,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: the certificate of its {{ $labels.port }} port ends in {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: the certificate of its {{ $labels.port }} port expires in {{ $value | humanizeDuration }}"
 
       - alert: SteleQuarantine
         expr: stele_quarantine == 1

@@ -41,11 +41,12 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
     return invalid("has an IPv6 address without brackets");
   }
   if (host.empty()) return invalid("has no host");
-  if (host.find_first_of("[]") != std::string_view::npos) return invalid("has a bracket too many");
+  if (host.find_first_of("[]") != std::string_view::npos)
+    return invalid("has an unexpected bracket");
   for (const char c : host) {
     if (c != ' ' && !absl::ascii_iscntrl(static_cast<unsigned char>(c))) continue;
     return absl::InvalidArgumentError(
-        fmt::format("'{}' has a blank or a control character in its host",
+        fmt::format("'{}' has a space or a control character in its host",
                     absl::CHexEscape(std::string(text))));
   }
   url.host = std::string(host);

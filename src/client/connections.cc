@@ -50,7 +50,7 @@ grpc::ChannelArguments Arguments(const ClientOptions& options) {
 // "... last error: UNKNOWN: ipv4:127.0.0.1:2379: Failed to connect to remote host: Connection
 // refused".
 std::string CauseOf(const std::shared_ptr<grpc::Channel>& channel) {
-  constexpr char kSilent[] = "no answer";
+  constexpr char kSilent[] = "no response";
   if (channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE) return kSilent;
   grpc::ClientContext context;
   context.set_deadline(ToDeadline(TimeLimit(kNoticeTimeout)));

@@ -46,7 +46,7 @@ absl::StatusOr<Endpoint> ParseEndpoint(const std::string& text) {
   }
   address = std::string(absl::StripSuffix(address, "/"));
   if (absl::StrContains(address, "/")) return Unusable(text, "must not have a path");
-  if (std::ranges::any_of(address, absl::ascii_isspace)) return Unusable(text, "has a blank in it");
+  if (std::ranges::any_of(address, absl::ascii_isspace)) return Unusable(text, "contains a space");
   auto [host, port] = SplitPort(address);
   if (host.empty() && port.empty()) return Unusable(text, "has no host");
   if (host.empty()) host = "localhost";  // as etcd's clients take ":2379"

@@ -28,7 +28,7 @@ mvccpb::Event DeleteEvent(const std::string& key, int64_t revision) {
   return event;
 }
 
-absl::Status NoLongerWanted() { return absl::CancelledError("the copy is no longer wanted"); }
+absl::Status NoLongerWanted() { return absl::CancelledError("the local copy was closed"); }
 
 }  // namespace
 

@@ -26,7 +26,7 @@ absl::Status Lock::TryAcquire() {
   held_ = *first;
   if (held_) return absl::OkStatus();
   const absl::Status left = place_.Leave();
-  return left.ok() ? absl::ResourceExhaustedError("somebody else holds the lock") : left;
+  return left.ok() ? absl::ResourceExhaustedError("another session holds the lock") : left;
 }
 
 absl::Status Lock::Release() {

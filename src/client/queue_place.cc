@@ -63,7 +63,8 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
   auto own = session_.client().Get(key_);
   if (absl::IsNotFound(own.status()) || (own.ok() && own->create_revision() != create_revision_)) {
     create_revision_ = 0;
-    return Explained(absl::NotFoundError("the place in the queue is gone"));
+    return Explained(
+        absl::NotFoundError("the key that held this session's place in the queue was deleted"));
   }
   return Explained(own.status());
 }

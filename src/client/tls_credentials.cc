@@ -75,7 +75,7 @@ absl::StatusOr<std::string> ReadPemFile(const std::string& path) {
   std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
   if (file.is_open() && !file.bad() && !text.empty()) return text;
   return absl::InvalidArgumentError(
-      absl::StrCat(path, file.is_open() ? ": holds nothing that can be read"
+      absl::StrCat(path, file.is_open() ? ": contains no valid PEM data"
                                         : absl::StrCat(": ", std::strerror(errno))));
 }
 

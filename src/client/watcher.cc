@@ -100,7 +100,7 @@ class Watcher::Stream {
     void* tag = nullptr;
     bool ok = false;
     if (queue_.AsyncNext(&tag, &ok, ToDeadline(limit)) != grpc::CompletionQueue::GOT_EVENT) {
-      return absl::DeadlineExceededError("nothing new on the watch");
+      return absl::DeadlineExceededError("no new events on the watch");
     }
     Completed(std::exchange(operation_, Operation::kNone), ok);
     return failure_;

@@ -149,9 +149,8 @@ int EndRemoved(const stele::server::Node& node) {
 void EndAtTheLatest(absl::Duration patience, int signal_number) {
   std::thread([patience, signal_number] {
     absl::SleepFor(patience);
-    spdlog::critical(
-        "not stopped after {}: ending all the same, and the next start replays the log",
-        absl::FormatDuration(patience));
+    spdlog::critical("shutdown did not finish in {}: exiting now; the next start replays the WAL",
+                     absl::FormatDuration(patience));
     stele::server::StopLogging();
     DieOf(signal_number);
   }).detach();
@@ -213,7 +212,7 @@ int main(int argc, char** argv) {
   const stele::server::BootTimeClock clock;
   stele::server::StartReport start_report(&clock, stele::server::NotifyServiceManager);
   const auto stop_start = [&start_report] {
-    start_report.Turn("looking after its data", false);
+    start_report.Turn("opening the data directory", false);
     return StopAsked();
   };
   if (absl::Status status = node.Start(stop_start); !status.ok()) {

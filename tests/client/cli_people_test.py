@@ -315,7 +315,7 @@ class CommandLine(unittest.TestCase):
             pipe = os.path.join(directory, "pipe")
             os.mkfifo(pipe)
             done = run("--endpoints", self.destination.endpoint, "snapshot", "save", pipe)
-            self.assertIn(b"is no regular file", done.stderr)
+            self.assertIn(b"is not a regular file", done.stderr)
             self.assertTrue(stat.S_ISFIFO(os.stat(pipe).st_mode))
 
     def test_two_snapshots_to_one_file_stay_apart(self):
@@ -396,6 +396,16 @@ class CommandLine(unittest.TestCase):
         done = subprocess.run(["zsh", "-fc", script], check=True, capture_output=True, text=True,
                               timeout=SECONDS_MAX)
         self.assertIn("lease", done.stdout.split())
+
+    def test_help_groups_the_commands_by_subject(self):
+        listing = run("--help").stdout.decode().split("Commands:")[1].split("Flags")[0]
+        subjects = {}
+        for paragraph in listing.strip().split("\n\n"):
+            title, *lines = paragraph.splitlines()
+            subjects[title.strip()] = {line.split()[0] for line in lines}
+        self.assertEqual(subjects["Keys"], {"get", "put", "del", "txn", "watch"})
+        self.assertEqual(subjects["Authentication"], {"auth", "user", "role"})
+        self.assertEqual(subjects["Other"], {"completion", "version"})
 
     def test_every_command_has_help(self):
         listed = re.findall(r"^  ([a-z][a-z -]*?)  +\S", run("help").stdout.decode()

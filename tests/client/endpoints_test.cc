@@ -38,7 +38,7 @@ TEST(Endpoints, SaysWhatIsWrong) {
   EXPECT_EQ(Authority("ftp://a:1"),
             "endpoint \"ftp://a:1\" has a scheme that is neither http nor https");
   EXPECT_EQ(Authority("http://"), "endpoint \"http://\" has no host");
-  EXPECT_EQ(Authority("http:// a:1"), "endpoint \"http:// a:1\" has a blank in it");
+  EXPECT_EQ(Authority("http:// a:1"), "endpoint \"http:// a:1\" contains a space");
   EXPECT_EQ(Authority("a:0"), "endpoint \"a:0\" has no valid port");
   EXPECT_EQ(Authority("a:65536"), "endpoint \"a:65536\" has no valid port");
   EXPECT_EQ(Authority("a:x"), "endpoint \"a:x\" has no valid port");

@@ -34,10 +34,10 @@ std::string StelePage() {
   page.Paragraph("stele [flags] command [arguments]");
   page.Section("DESCRIPTION");
   page.Paragraph(
-      "stele talks to the members of a cluster of steled, or of etcd. It has the commands, flags "
-      "and output formats of etcdctl.");
+      "stele is a client for a Stele or etcd cluster. It has the commands, flags and output "
+      "formats of etcdctl.");
   page.Section("OPTIONS");
-  page.Paragraph("Every command has these:");
+  page.Paragraph("These flags apply to every command:");
   cli::FlagSet global;
   cli::GlobalFlags global_flags;
   global_flags.Register(global);
@@ -46,16 +46,16 @@ std::string StelePage() {
   for (const cli::Command& command : cli::AllCommands()) AddCommand(command, &page);
   page.Section("ENVIRONMENT");
   page.Paragraph(
-      "Every flag of OPTIONS can be a variable, as STELE_ENDPOINTS or, behind that, "
-      "ETCDCTL_ENDPOINTS.");
+      "Every flag under OPTIONS can be set in the environment, for example as STELE_ENDPOINTS or, "
+      "with lower priority, ETCDCTL_ENDPOINTS.");
   page.Section("EXIT STATUS");
-  page.Item("0", "", "Done; also when a key that was asked for does not exist.");
-  page.Item("1", "", "The command failed; the line behind Error: says why.");
-  page.Item("2", "", "No server could be reached, or it does not take the user.");
-  page.Item("3", "", "What came on the standard input is wrong.");
+  page.Item("0", "", "Success, including a get that finds no key.");
+  page.Item("1", "", "The command failed; the Error: line gives the reason.");
+  page.Item("2", "", "No server could be reached, or authentication failed.");
+  page.Item("3", "", "Invalid data on standard input.");
   page.Item("4", "", "A flag has a value that is not supported.");
   page.Item("5", "", "Interrupted.");
-  page.Item("128", "", "The arguments are wrong.");
+  page.Item("128", "", "Invalid arguments.");
   page.Section("SEE ALSO");
   page.Paragraph("steled(8), stele-bench(1), stele-conformance(1)");
   return page.text();

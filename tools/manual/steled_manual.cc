@@ -79,9 +79,9 @@ void AddOtherFlags(Page* page, FlagFate fate, std::string_view title) {
 void AddSurroundings(Page* page) {
   page->Section("ENVIRONMENT");
   page->Paragraph(
-      "Every flag can be a variable: STELE_NAME_IN_CAPITALS, or ETCD_NAME_IN_CAPITALS, so that the "
-      "environment of an etcd carries over. A flag wins over STELE_*, which wins over ETCD_*; what "
-      "loses is warned of.");
+      "Every flag can be set as an environment variable: STELE_FLAG_NAME, or ETCD_FLAG_NAME as "
+      "with etcd. A flag overrides STELE_*, which overrides ETCD_*; an overridden variable is "
+      "logged as a warning.");
   page->Section("FILES");
   page->Item("/etc/default/stele", "",
              "The environment that the systemd unit stele.service gives steled.");
@@ -90,18 +90,19 @@ void AddSurroundings(Page* page) {
              "Every key of --config-file with its default.");
   page->Section("SIGNALS");
   page->Item("SIGTERM, SIGINT", "",
-             "Hands leadership over, lets running calls finish, makes everything durable, and ends "
-             "by the signal.");
-  page->Item("SIGHUP", "", "Opens the files of the log again.");
+             "Transfers leadership, lets in-flight requests finish, syncs all data, and exits by "
+             "the signal.");
+  page->Item("SIGHUP", "", "Reopens the log files.");
   page->Section("EXIT STATUS");
-  page->Item("1", "", "Something kept it from starting, or a disk failed; one line says what.");
-  page->Item("2", "", "A word of the command line is wrong.");
-  page->Item("3", "", "The cluster has removed this member for ever.");
+  page->Item("1", "",
+             "The member could not start, or a disk failed; the last line gives the reason.");
+  page->Item("2", "", "Invalid command line.");
+  page->Item("3", "", "The member was permanently removed from the cluster.");
 }
 
 void AddExamples(Page* page) {
   page->Section("EXAMPLES");
-  page->Paragraph("A member alone, on this machine only:");
+  page->Paragraph("A single-member cluster on localhost:");
   page->Lines("steled --data-dir /tmp/stele");
   page->Paragraph("The first of three; the others differ in name and addresses:");
   page->Lines(
@@ -120,17 +121,18 @@ std::string SteledPage() {
   page.Paragraph("steled [flags]");
   page.Section("DESCRIPTION");
   page.Paragraph(
-      "steled runs one member of a cluster that keeps a small, consistent store of keys: "
-      "configuration, locks, leader elections, registrations of services. Three or five members "
-      "agree on every write and go on when a minority of them is gone. Clients of etcd can talk to "
-      "it unchanged.");
+      "steled runs one member of a cluster that keeps a consistent key-value store for "
+      "configuration, locks, leader election and service discovery. A cluster of three or five "
+      "members replicates every write and stays available while a minority of them is down. etcd "
+      "clients work with it unchanged.");
   page.Section("OPTIONS");
   page.Paragraph(
-      "Written --name value, --name=value, or with one dash; booleans --name or --name=false; "
-      "durations as 1h2m3.5s. All flags of etcd 3.4 to 3.7 are taken.");
+      "Write flags as --name value, --name=value, or with one dash; booleans as --name or "
+      "--name=false; durations as 1h2m3.5s. All flags of etcd 3.4 to 3.7 are recognized.");
   AddWorkingFlags(&page);
-  AddOtherFlags(&page, FlagFate::kIgnored, "Taken for etcd's sake, and ignored with a warning");
-  AddOtherFlags(&page, FlagFate::kRefused, "Not implemented yet, and refused");
+  AddOtherFlags(&page, FlagFate::kIgnored,
+                "Accepted for compatibility with etcd, and ignored with a warning");
+  AddOtherFlags(&page, FlagFate::kRefused, "Not implemented; the member does not start");
   AddSurroundings(&page);
   AddExamples(&page);
   page.Section("SEE ALSO");
@@ -163,9 +165,9 @@ std::string Comment(std::string_view text) {
 
 std::string SampleConfig() {
   std::string text = Comment(
-      "A configuration file for steled --config-file, with every key there is and its default. "
-      "Flags and the environment are ignored when there is a file, so give at least data-dir. An "
-      "etcd's file does as well.");
+      "A configuration file for steled --config-file, with every key and its default. Flags and "
+      "the environment are ignored when a file is used, so set at least data-dir. An etcd "
+      "configuration file also works.");
   for (const FlagGroup& group : server::FlagGroups()) {
     std::string rows;
     for (const FlagRow& row : group.rows) {

@@ -17,13 +17,13 @@ struct Advice {
 
 constexpr std::array<Advice, 13> kAdvice = {{
     {"database space exceeded",
-     "make space with `stele compaction` and `stele defrag --cluster`, then `stele alarm disarm`"},
-    {"required revision has been compacted",
-     "that history is gone: read without --rev, or from a newer revision"},
+     "free space with `stele compaction` and `stele defrag --cluster`, then run `stele alarm "
+     "disarm`"},
+    {"required revision has been compacted", "read without --rev, or at a newer revision"},
     {"required revision is a future revision",
      "`stele get '' -w fields --prefix --limit 1` shows the newest revision"},
     {"requested lease not found",
-     "it has run out or was revoked; `stele lease list` shows the others"},
+     "it has expired or was revoked; `stele lease list` shows the current leases"},
     {"too large lease TTL", "at most 9000000000 seconds"},
     {"corrupt cluster", "see `stele alarm list` and `stele endpoint hashkv --cluster`"},
     {"request is too large", "at most 1.5 MiB; split it, or raise steled's --max-request-bytes"},
@@ -31,10 +31,10 @@ constexpr std::array<Advice, 13> kAdvice = {{
      "at most 128; split it, or raise steled's --max-txn-ops"},
     {"too many requests", "the cluster is overloaded: try again in a moment"},
     {"no leader", "are enough members running? See `stele endpoint status --cluster`"},
-    {"not leader", "name the leader's endpoint; `stele endpoint status --cluster` shows it"},
+    {"not leader", "use the leader's endpoint; `stele endpoint status --cluster` shows it"},
     {"rpc not supported for learner",
-     "ask a voting member; `stele member list -w table` shows them"},
-    {"unhealthy cluster", "not all members answer; see `stele endpoint health --cluster`"},
+     "use a voting member; `stele member list -w table` shows them"},
+    {"unhealthy cluster", "not all members respond; see `stele endpoint health --cluster`"},
 }};
 
 }  // namespace

@@ -50,7 +50,7 @@ struct CheckFlags {
     set.Add("auto-compact", &auto_compact, "Compact the history afterwards");
     set.Add("auto-defrag", &auto_defrag, "Defragment the endpoints afterwards");
     set.Add("load", &load, "s(mall), m(edium), l(arge) or xl");
-    set.Add("prefix", &prefix, "Of the keys that are written; there must be none before");
+    set.Add("prefix", &prefix, "Prefix of the test keys; no key may have it yet");
   }
 };
 
@@ -159,7 +159,7 @@ absl::StatusOr<double> ServerMemory(const Session& session) {
     if (absl::ConsumePrefix(&line, kName) && absl::SimpleAtod(line, &bytes)) return bytes;
   }
   return Failure(kExitError,
-                 absl::StrCat("the metrics of ", endpoint->text, " do not tell its memory"));
+                 absl::StrCat("the metrics of ", endpoint->text, " do not report its memory use"));
 }
 
 absl::Status DataScale(const CheckFlags& flags, Session& session, const Arguments& /*arguments*/) {
@@ -202,7 +202,7 @@ Runner Prepare(FlagSet& set, const char* prefix, bool has_duration,
   auto flags = std::make_shared<CheckFlags>();
   flags->prefix = prefix;
   flags->Register(set);
-  if (has_duration) set.Add("duration", &flags->duration, "For how long to write");
+  if (has_duration) set.Add("duration", &flags->duration, "Duration of the test");
   return [flags, run](Session& session, const Arguments& arguments) {
     return run(*flags, session, arguments);
   };
@@ -212,15 +212,14 @@ Runner Prepare(FlagSet& set, const char* prefix, bool has_duration,
 
 std::vector<Command> CheckCommands() {
   return {
-      {"check perf", "", "Writes for a minute and says whether the cluster is fast enough",
-       "  stele check perf --load=m           1000 writes a second from 200 clients\n"
-       "  stele check perf --duration=10s     a quick look\n"
-       "\n"
-       "Fails with exit code 1 below 90% of the load's writes (s 150, m 1000, l 8000, xl 15000 a\n"
-       "second), or when a write takes more than 0.5 s or they differ by more than 0.1 s.\n",
+      {"check perf", "", "Runs a write benchmark for a minute and reports pass or fail",
+       "  stele check perf --load=m           1000 writes per second from 200 clients\n"
+       "  stele check perf --duration=10s     a short run\n\n"
+       "Fails with exit code 1 below 90% of the target rate (s 150, m 1000, l 8000, xl 15000 per\n"
+       "second), if a write takes more than 0.5 s, or if the standard deviation exceeds 0.1 s.\n",
        [](FlagSet& set) { return Prepare(set, "/etcdctl-check-perf/", true, Perf); }},
-      {"check datascale", "", "Writes many keys and says how much memory the server took for them",
-       "  stele check datascale --load=m      100,000 keys of 1 KiB; the first endpoint counts\n",
+      {"check datascale", "", "Writes many keys and reports the server's memory use",
+       "  stele check datascale --load=m      100,000 keys of 1 KiB; measures the first endpoint\n",
        [](FlagSet& set) { return Prepare(set, "/etcdctl-check-datascale/", false, DataScale); }},
   };
 }

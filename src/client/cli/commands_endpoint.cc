@@ -127,7 +127,7 @@ absl::Status Hash(bool whole_cluster, int64_t revision, Session& session) {
 Runner PrepareHash(FlagSet& set) {
   auto whole_cluster = std::make_shared<bool>(false);
   auto revision = std::make_shared<int64_t>(0);
-  set.Add("cluster", whole_cluster.get(), "Ask every member of the cluster");
+  set.Add("cluster", whole_cluster.get(), "Query every member of the cluster");
   set.Add("rev", revision.get(), "Hash the history up to this revision; 0 means the newest");
   return [whole_cluster, revision](Session& session, const std::vector<std::string>&) {
     return Hash(*whole_cluster, *revision, session);
@@ -136,7 +136,7 @@ Runner PrepareHash(FlagSet& set) {
 
 Runner Prepare(FlagSet& set, absl::Status (*run)(bool, Session&)) {
   auto whole_cluster = std::make_shared<bool>(false);
-  set.Add("cluster", whole_cluster.get(), "Ask every member of the cluster");
+  set.Add("cluster", whole_cluster.get(), "Query every member of the cluster");
   return [whole_cluster, run](Session& session, const std::vector<std::string>& /*arguments*/) {
     return run(*whole_cluster, session);
   };
@@ -146,15 +146,15 @@ Runner Prepare(FlagSet& set, absl::Status (*run)(bool, Session&)) {
 
 std::vector<Command> EndpointCommands() {
   return {
-      {"endpoint status", "", "Prints who leads, how much data there is and how far each member is",
+      {"endpoint status", "", "Prints each member's role, database size and Raft progress",
        "  stele endpoint status --cluster -w table\n",
        [](FlagSet& set) { return Prepare(set, Status); }},
-      {"endpoint health", "", "Checks that members answer a linearizable read",
-       "  stele endpoint health --cluster      exit code 1 when one of them does not\n",
+      {"endpoint health", "", "Checks that members can serve a linearizable read",
+       "  stele endpoint health --cluster      exit code 1 if a member is unhealthy\n",
        [](FlagSet& set) { return Prepare(set, Health); }},
-      {"endpoint hashkv", "", "Prints the hash of every member's history, equal when the data is",
+      {"endpoint hashkv", "", "Prints a hash of each member's key-value history",
        "  stele endpoint hashkv --cluster -w table\n"
-       "  stele endpoint hashkv --cluster --rev=1200   while there are writes: up to a revision\n",
+       "  stele endpoint hashkv --cluster --rev=1200   compare at a fixed revision during writes\n",
        PrepareHash}};
 }
 

@@ -87,7 +87,7 @@ Runner Prepare(FlagSet& set, absl::Status (*run)(const Flags&, Session&, const A
 
 Runner PrepareCompaction(FlagSet& set) {
   auto physical = std::make_shared<bool>(false);
-  set.Add("physical", physical.get(), "Answer only when the history is gone from the disk");
+  set.Add("physical", physical.get(), "Wait until the old revisions are removed from disk");
   return [physical](Session& session, const Arguments& arguments) {
     return Compact(*physical, session, arguments);
   };
@@ -100,23 +100,22 @@ std::vector<Command> KvCommands() {
       {"get", "<key> [range_end]", "Prints a key or a range of keys",
        "  stele get greeting                  the key and its value\n"
        "  stele get --prefix jobs/            every key that starts with jobs/\n"
-       "  stele get a m                       the keys from a up to, but without, m\n"
+       "  stele get a m                       the keys from a up to, but excluding, m\n"
        "  stele get greeting --rev=7          as it was at revision 7\n"
-       "  stele get --prefix '' --keys-only   all keys there are\n",
+       "  stele get --prefix '' --keys-only   all keys\n",
        [](FlagSet& set) { return Prepare<GetFlags>(set, Get); }},
       {"put", "<key> [value]", "Stores a value under a key",
        "  stele put greeting hello\n"
-       "  stele put config < config.yaml      the value from the standard input\n"
-       "  stele put job running --lease=1a2b  goes away with its lease\n"
+       "  stele put config < config.yaml      the value from standard input\n"
+       "  stele put job running --lease=1a2b  deleted when the lease ends\n"
        "  stele put -- key -1                 a value that starts with a dash\n",
        [](FlagSet& set) { return Prepare<PutFlags>(set, Put); }},
       {"del", "<key> [range_end]", "Deletes a key or a range of keys",
        "  stele del greeting\n"
        "  stele del --prefix jobs/            every key that starts with jobs/\n",
        [](FlagSet& set) { return Prepare<DeleteFlags>(set, Delete); }},
-      {"compaction", "<revision>", "Forgets the history below a revision",
-       "  stele compaction 1200               reads and watches of older revisions fail from now "
-       "on\n",
+      {"compaction", "<revision>", "Compacts the history before a revision",
+       "  stele compaction 1200               reads and watches of older revisions then fail\n",
        PrepareCompaction},
   };
 }

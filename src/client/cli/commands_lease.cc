@@ -135,19 +135,19 @@ std::vector<Command> LeaseCommands() {
       {"lease grant", "<ttl in seconds>", "Makes a lease",
        "  stele lease grant 60                 prints its id, for `stele put --lease=<id>`\n",
        [](FlagSet&) -> Runner { return Grant; }},
-      {"lease revoke", "<lease id>", "Ends a lease and deletes the keys attached to it", "",
+      {"lease revoke", "<lease id>", "Revokes a lease and deletes the keys attached to it", "",
        [](FlagSet&) -> Runner { return Revoke; }},
-      {"lease timetolive", "<lease id>", "Prints how long a lease has left",
+      {"lease timetolive", "<lease id>", "Prints the remaining time of a lease",
        "  stele lease timetolive 1a2b --keys   also the keys attached to it\n",
        [](FlagSet& set) {
          return PrepareWithFlag(set, "keys", "Print the attached keys, too", TimeToLive);
        }},
-      {"lease list", "", "Prints the ids of all leases", "",
+      {"lease list", "", "Prints the IDs of all leases", "",
        [](FlagSet&) -> Runner { return List; }},
-      {"lease keep-alive", "<lease id>", "Renews a lease until it is gone",
+      {"lease keep-alive", "<lease id>", "Keeps a lease alive until it is revoked",
        "  stele lease keep-alive 1a2b --once\n",
        [](FlagSet& set) {
-         return PrepareWithFlag(set, "once", "Renew once and leave", KeepLeaseAlive);
+         return PrepareWithFlag(set, "once", "Renew once and exit", KeepLeaseAlive);
        }},
   };
 }

@@ -177,7 +177,8 @@ absl::Status RunElect(bool listen, Session& session, const Arguments& arguments)
 
 Runner PrepareLock(FlagSet& set) {
   auto ttl_seconds = std::make_shared<int64_t>(10);
-  set.Add("ttl", ttl_seconds.get(), "After so many seconds of silence the lock is somebody else's");
+  set.Add("ttl", ttl_seconds.get(),
+          "TTL of the session in seconds; the lock is released when it expires");
   return [ttl_seconds](Session& session, const Arguments& arguments) {
     constexpr int64_t kDefaultTtlSeconds = 60;
     return RunLock(*ttl_seconds > 0 ? *ttl_seconds : kDefaultTtlSeconds, session, arguments);
@@ -186,7 +187,7 @@ Runner PrepareLock(FlagSet& set) {
 
 Runner PrepareElect(FlagSet& set) {
   auto listen = std::make_shared<bool>(false);
-  set.Add("listen", listen.get(), "Do not stand for election, print who leads");
+  set.Add("listen", listen.get(), "Observe the election instead of campaigning");
   set.Shorthand('l');
   return [listen](Session& session, const Arguments& arguments) {
     return RunElect(*listen, session, arguments);
@@ -206,8 +207,8 @@ std::vector<Command> LockCommands() {
        "the\n"
        "lock is lost and the program is sent SIGTERM.\n",
        PrepareLock},
-      {"elect", "<name> [proposal]", "Stands for election, or prints who leads",
-       "  stele elect scheduler host-1       waits until it leads, prints its key, leads until "
+      {"elect", "<name> [proposal]", "Campaigns in an election, or observes it",
+       "  stele elect scheduler host-1       waits to be elected, prints its key, leads until "
        "Ctrl-C\n"
        "  stele elect scheduler -l           prints every leader\n",
        PrepareElect},

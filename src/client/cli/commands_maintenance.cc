@@ -82,7 +82,7 @@ absl::Status Defragment(bool whole_cluster, Session& session) {
 Runner PrepareDefrag(FlagSet& set) {
   auto whole_cluster = std::make_shared<bool>(false);
   auto data_dir = std::make_shared<std::string>();
-  set.Add("cluster", whole_cluster.get(), "Every member of the cluster, one after the other");
+  set.Add("cluster", whole_cluster.get(), "Defragment every member of the cluster, one at a time");
   set.Add("data-dir", data_dir.get(), "A directory no server uses (not supported: start steled)");
   return [whole_cluster, data_dir](Session& session, const Arguments& /*arguments*/) {
     if (!data_dir->empty()) {
@@ -98,13 +98,14 @@ Runner PrepareDefrag(FlagSet& set) {
 std::vector<Command> MaintenanceCommands() {
   return {
       {"alarm list", "", "Prints the alarms of all members",
-       "  NOSPACE  the store has reached its quota: writes are refused until it is disarmed\n"
-       "  CORRUPT  the members' data differ: every change is refused\n",
+       "  NOSPACE  the store has reached its quota: writes are rejected until the alarm is "
+       "disarmed\n"
+       "  CORRUPT  the members' data differ: all changes are rejected\n",
        [](FlagSet&) -> Runner { return ListAlarms; }},
-      {"alarm disarm", "", "Clears all alarms",
+      {"alarm disarm", "", "Disarms all alarms",
        "  stele compaction 1200 && stele defrag --cluster && stele alarm disarm\n",
        [](FlagSet&) -> Runner { return DisarmAlarms; }},
-      {"defrag", "", "Gives space that compaction has freed back to the disk",
+      {"defrag", "", "Releases the disk space that compaction has freed",
        "  stele defrag --cluster --command-timeout=60s\n", PrepareDefrag},
   };
 }

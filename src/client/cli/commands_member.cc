@@ -187,7 +187,8 @@ std::function<Runner(FlagSet&)> Prepare(FlaggedRun run, Wants wants) {
     if (wants.peer_urls) {
       set.Add("peer-urls", &flags->peer_urls, "The peer URLs, separated by commas");
     }
-    if (wants.learner) set.Add("learner", &flags->learner, "Add it as a learner, without a vote");
+    if (wants.learner)
+      set.Add("learner", &flags->learner, "Add the member as a non-voting learner");
     if (wants.consistency) {
       set.Add("consistency", &flags->consistency, "Linearizable (l) or serializable (s)");
     }
@@ -201,19 +202,19 @@ std::function<Runner(FlagSet&)> Prepare(FlaggedRun run, Wants wants) {
 
 std::vector<Command> MemberCommands() {
   return {
-      {"member add", "<name>", "Adds a member and prints what to start it with",
+      {"member add", "<name>", "Adds a member and prints the settings to start it with",
        "  stele member add m4 --peer-urls=http://10.0.0.4:2380\n",
        Prepare(Add, {.peer_urls = true, .learner = true})},
-      {"member remove", "<member id>", "Removes a member for ever",
+      {"member remove", "<member id>", "Removes a member permanently",
        "  stele member remove 8e9e05c52164694d\n", Prepare(Remove, {})},
-      {"member update", "<member id>", "Gives a member other peer URLs",
+      {"member update", "<member id>", "Updates the peer URLs of a member",
        "  stele member update 8e9e05c52164694d --peer-urls=http://10.0.0.9:2380\n",
        Prepare(Update, {.peer_urls = true})},
-      {"member promote", "<member id>", "Makes a voter of a learner that has caught up", "",
-       Prepare(Promote, {})},
+      {"member promote", "<member id>", "Promotes a learner that has caught up to a voting member",
+       "", Prepare(Promote, {})},
       {"member list", "", "Prints the members of the cluster", "  stele member list -w table\n",
        Prepare(List, {.consistency = true})},
-      {"move-leader", "<member id>", "Hands leadership over to another member",
+      {"move-leader", "<member id>", "Transfers leadership to another member",
        "  The endpoints must include the leader's.\n",
        [](FlagSet&) -> Runner { return MoveLeader; }},
   };

@@ -31,12 +31,14 @@ struct MirrorFlags {
     set.Add("dest-insecure-transport", &dest_insecure_transport, "As --insecure-transport");
     set.Add("dest-key", &dest_key, "As --key");
     set.Add("dest-password", &dest_password, "As --password");
-    set.Add("dest-prefix", &plan.dest_prefix, "Put this in place of --prefix (default: the same)");
+    set.Add("dest-prefix", &plan.dest_prefix,
+            "Replace --prefix with this prefix at the destination");
     set.Add("dest-user", &dest_user, "As --user");
-    set.Add("max-txn-ops", &plan.txn_ops_max, "Changes the destination takes in one transaction");
-    set.Add("no-dest-prefix", &no_dest_prefix, "Take --prefix away");
-    set.Add("prefix", &plan.prefix, "Mirror only keys that start with this");
-    set.Add("rev", &plan.revision, "Do not copy, follow the changes from this revision on");
+    set.Add("max-txn-ops", &plan.txn_ops_max,
+            "Maximum operations per transaction at the destination");
+    set.Add("no-dest-prefix", &no_dest_prefix, "Remove --prefix from the keys at the destination");
+    set.Add("prefix", &plan.prefix, "Mirror only keys with this prefix");
+    set.Add("rev", &plan.revision, "Skip the initial copy and mirror changes from this revision");
   }
 
   absl::Status Check() const {
@@ -122,12 +124,11 @@ Runner PrepareMirror(FlagSet& set) {
 std::vector<Command> MirrorCommands() {
   return {
       {"make-mirror", "<destination endpoints>",
-       "Copies keys to another cluster, and their changes",
+       "Mirrors keys and their changes to another cluster",
        "  stele make-mirror 10.0.1.1:2379                          everything, until Ctrl-C\n"
-       "  stele make-mirror 10.0.1.1:2379 --prefix=app/ --dest-prefix=copy/app/\n"
-       "\n"
-       "Prints every 30 seconds how many keys and changes have arrived. Leases are not mirrored,\n"
-       "and keys that only the destination has stay.\n",
+       "  stele make-mirror 10.0.1.1:2379 --prefix=app/ --dest-prefix=copy/app/\n\n"
+       "Prints the number of mirrored changes every 30 seconds. Leases are not mirrored, and keys\n"
+       "that exist only at the destination are kept.\n",
        PrepareMirror}};
 }
 

@@ -21,8 +21,8 @@ struct RangeFlags {
   bool from_key = false;
 
   void Register(FlagSet& set) {
-    set.Add("prefix", &prefix, "All keys that begin with the key");
-    set.Add("from-key", &from_key, "All keys from the key on");
+    set.Add("prefix", &prefix, "All keys with the given prefix");
+    set.Add("from-key", &from_key, "All keys greater than or equal to the given key");
   }
 };
 
@@ -153,21 +153,21 @@ std::function<Runner(FlagSet&)> WithRange(Act act) {
 
 std::vector<Command> RoleCommands() {
   return {
-      {"role add", "<name>", "Adds a role, which may do nothing yet", "",
+      {"role add", "<name>", "Adds a role without permissions", "",
        [](FlagSet&) -> Runner { return AddRole; }},
-      {"role delete", "<name>", "Removes a role, also from its users", "",
+      {"role delete", "<name>", "Deletes a role and revokes it from its users", "",
        [](FlagSet&) -> Runner { return DeleteRole; }},
       {"role get", "<name>", "Prints the permissions of a role", "",
        [](FlagSet&) -> Runner { return GetRole; }},
       {"role list", "", "Prints the names of all roles", "",
        [](FlagSet&) -> Runner { return ListRoles; }},
       {"role grant-permission", "<role> <read|write|readwrite> <key> [end]",
-       "Lets a role touch keys",
+       "Grants a role a permission on a key or range",
        "  stele role grant-permission web read config/ --prefix\n"
        "  stele role grant-permission web readwrite sessions/ sessions0\n",
        WithRange(Grant)},
       {"role revoke-permission", "<role> <key> [end]",
-       "Takes a permission back, which must be named as it was given", "", WithRange(Revoke)},
+       "Revokes a permission; give the key or range as it was granted", "", WithRange(Revoke)},
   };
 }
 

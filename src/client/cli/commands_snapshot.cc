@@ -35,7 +35,7 @@ absl::Status SaveFromServer(Session& session, const std::string& path) {
 Runner PrepareSave(FlagSet& set) {
   auto data_dir = std::make_shared<std::string>();
   set.Add("data-dir", data_dir.get(),
-          "Save a stopped member, or a directory that was set aside, instead of asking a server");
+          "Back up the data directory of a stopped or quarantined member, without a server");
   return [data_dir, &set, flag = set.flags().size() - 1](Session& session,
                                                          const Arguments& arguments) {
     if (arguments.size() != 1) {
@@ -93,17 +93,18 @@ struct RestoreFlags {
   void Register(FlagSet& set) {
     set.Add("name", &name, "This member's name");
     set.Add("initial-cluster", &initial_cluster, "All members of the new cluster");
-    set.Add("initial-cluster-token", &initial_cluster_token, "As steled will be told");
+    set.Add("initial-cluster-token", &initial_cluster_token,
+            "The cluster token; use the same value for steled");
     set.Add("initial-advertise-peer-urls", &initial_advertise_peer_urls,
             "This member's peer URLs, as in --initial-cluster");
     set.Add("data-dir", &data_dir, "A new or empty directory (default <name>.stele)");
     set.Add("wal-dir", &wal_dir, "Not supported: the log is in <data-dir>/member/wal");
-    set.Add("skip-hash-check", &skip_hash_check, "Take a file without the SHA-256 at its end, too");
+    set.Add("skip-hash-check", &skip_hash_check, "Accept a file that has no trailing SHA-256");
     set.Add("bump-revision", &bump_revision, "How much to add to the revision");
     set.Add("mark-compacted", &mark_compacted,
-            "Take all history up to the new revision for compacted (with --bump-revision)");
+            "Mark all history up to the new revision as compacted (with --bump-revision)");
     set.Add("initial-memory-map-size", &initial_memory_map_size,
-            "Accepted for etcdutl's sake; does nothing");
+            "Accepted for compatibility with etcdutl; ignored");
   }
 
   absl::Status Check() const {
@@ -180,19 +181,20 @@ std::vector<Command> SnapshotCommands() {
   return {
       {"snapshot save", "<file>", "Saves a backup of one member's store to a file",
        "  stele --endpoints=10.0.0.1:2379 snapshot save /backup/monday.snapshot\n"
-       "  The file is complete and checked when it has its name; a stream that breaks off starts\n"
-       "  over. --command-timeout does not count.\n"
+       "  The file gets its name only once it is complete and verified. An interrupted transfer "
+       "is\n"
+       "  retried. --command-timeout does not apply.\n"
        "  stele snapshot save --data-dir /var/lib/stele/default /backup/stopped.snapshot\n"
        "  This needs no server, changes no data, and includes the entries that are only in the "
        "WAL.\n",
        PrepareSave},
-      {"snapshot status", "<file>", "Checks a backup and says what is in it",
+      {"snapshot status", "<file>", "Verifies a backup and prints its revision, keys and size",
        "  stele snapshot status /backup/monday.snapshot -w table\n"
-       "  HASH is what the server answered to Maintenance/Hash at that revision; TOTAL KEYS "
-       "counts\n"
-       "  versions, deletions included.\n",
+       "  HASH is the result of Maintenance/Hash at that revision; TOTAL KEYS counts versions,\n"
+       "  including deletions.\n",
        [](FlagSet&) -> Runner { return Status; }, /*is_local=*/true},
-      {"snapshot restore", "<file>", "Makes the data directory of a member of a new cluster",
+      {"snapshot restore", "<file>",
+       "Restores a backup into the data directory of a new cluster's member",
        "  stele snapshot restore monday.snapshot --name m1 --data-dir /var/lib/stele/m1 \\\n"
        "    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380 \\\n"
        "    --initial-advertise-peer-urls http://10.0.0.1:2380\n"

@@ -26,7 +26,7 @@ absl::Status RunTxn(bool interactive, Session& session, const std::vector<std::s
 
 Runner PrepareTxn(FlagSet& set) {
   auto interactive = std::make_shared<bool>(false);
-  set.Add("interactive", interactive.get(), "Say what is expected next");
+  set.Add("interactive", interactive.get(), "Prompt for each part of the transaction");
   set.Shorthand('i');
   return [interactive](Session& session, const std::vector<std::string>& arguments) {
     return RunTxn(*interactive, session, arguments);
@@ -37,19 +37,14 @@ Runner PrepareTxn(FlagSet& set) {
 
 std::vector<Command> TxnCommands() {
   return {
-      {"txn", "", "Makes several changes at once, if conditions hold",
-       "Reads three parts from the standard input, each ended by an empty line: compares,\n"
-       "requests for when all of them hold, requests for when one does not.\n"
-       "\n"
+      {"txn", "", "Runs requests atomically, depending on comparisons",
+       "Reads three parts from standard input, each ended by an empty line: the compares, the\n"
+       "requests to run if all of them succeed, and the requests to run otherwise.\n\n"
        "  stele txn <<'END'\n"
-       "  mod(\"lock\") = \"0\"\n"
-       "\n"
-       "  put lock \"held by me\"\n"
-       "\n"
-       "  get lock\n"
-       "\n"
-       "  END\n"
-       "\n"
+       "  mod(\"lock\") = \"0\"\n\n"
+       "  put lock \"held by me\"\n\n"
+       "  get lock\n\n"
+       "  END\n\n"
        "A compare is `target(\"key\") op \"value\"` with the targets value, version, create, mod "
        "and\n"
        "lease and the operators =, !=, < and >. Requests are get, put and del with their flags.\n",

@@ -114,10 +114,10 @@ absl::Status AddUser(Session& session, const UserAddFlags& flags, const Argument
 Runner PrepareUserAdd(FlagSet& set) {
   auto flags = std::make_shared<UserAddFlags>();
   set.Add("interactive", &flags->interactive,
-          "Ask for the password; otherwise it is read as it is");
-  set.Add("new-user-password", &flags->password,
-          "The password, for all to see in the process list");
-  set.Add("no-password", &flags->no_password, "A user who comes with a certificate");
+          "Prompt for the password; if false, read it from standard input");
+  set.Add("new-user-password", &flags->password, "The password (visible in the process list)");
+  set.Add("no-password", &flags->no_password,
+          "Create a user that authenticates only with a client certificate");
   return [flags](Session& session, const Arguments& arguments) {
     return AddUser(session, *flags, arguments);
   };
@@ -140,7 +140,8 @@ absl::Status ChangePassword(Session& session, bool interactive, const Arguments&
 
 Runner PreparePasswd(FlagSet& set) {
   auto interactive = std::make_shared<bool>(true);
-  set.Add("interactive", interactive.get(), "Ask for the password; otherwise it is read as it is");
+  set.Add("interactive", interactive.get(),
+          "Prompt for the password; if false, read it from standard input");
   return [interactive](Session& session, const Arguments& arguments) {
     return ChangePassword(session, *interactive, arguments);
   };
@@ -227,13 +228,13 @@ absl::Status RevokeRole(Session& session, const Arguments& arguments) {
 
 std::vector<Command> AuthCommands() {
   return {
-      {"auth enable", "", "From now on only users may do anything, and only what their roles say",
+      {"auth enable", "", "Enables authentication",
        "  stele user add root && stele auth enable\n\n"
        "The user root must exist; it gets the role root if it does not have it.\n",
        [](FlagSet&) -> Runner { return EnableAuth; }},
-      {"auth disable", "", "From now on everybody may do everything",
-       "  stele --user root auth disable\n", [](FlagSet&) -> Runner { return DisableAuth; }},
-      {"auth status", "", "Prints whether users count", "",
+      {"auth disable", "", "Disables authentication", "  stele --user root auth disable\n",
+       [](FlagSet&) -> Runner { return DisableAuth; }},
+      {"auth status", "", "Prints whether authentication is enabled", "",
        [](FlagSet&) -> Runner { return AuthStatus; }},
   };
 }
@@ -241,8 +242,8 @@ std::vector<Command> AuthCommands() {
 std::vector<Command> UserCommands() {
   return {
       {"user add", "<name or name:password>", "Adds a user",
-       "  stele user add anna                    asks for the password\n"
-       "  stele user add web --no-password       comes with a certificate\n",
+       "  stele user add anna                    prompts for the password\n"
+       "  stele user add web --no-password       authenticates with a client certificate\n",
        PrepareUserAdd},
       {"user delete", "<name>", "Removes a user", "",
        [](FlagSet&) -> Runner { return DeleteUser; }},
@@ -251,9 +252,9 @@ std::vector<Command> UserCommands() {
       {"user list", "", "Prints the names of all users", "",
        [](FlagSet&) -> Runner { return ListUsers; }},
       {"user passwd", "<name>", "Changes the password of a user", "", PreparePasswd},
-      {"user grant-role", "<user> <role>", "Gives a role to a user", "",
+      {"user grant-role", "<user> <role>", "Grants a role to a user", "",
        [](FlagSet&) -> Runner { return GrantRole; }},
-      {"user revoke-role", "<user> <role>", "Takes a role from a user", "",
+      {"user revoke-role", "<user> <role>", "Revokes a role from a user", "",
        [](FlagSet&) -> Runner { return RevokeRole; }},
   };
 }

@@ -27,11 +27,11 @@ struct WatchFlags {
   int64_t revision = 0;
 
   void Register(FlagSet& flags) {
-    flags.Add("interactive", &interactive, "Read `watch` lines from the standard input");
+    flags.Add("interactive", &interactive, "Read `watch` commands from standard input");
     flags.Shorthand('i');
-    flags.Add("prefix", &prefix, "All keys that start with the given one");
-    flags.Add("prev-kv", &prev_kv, "Print the pair as it was before the event, too");
-    flags.Add("progress-notify", &progress_notify, "Print from time to time how far the watch is");
+    flags.Add("prefix", &prefix, "All keys with the given prefix");
+    flags.Add("prev-kv", &prev_kv, "Also print the key-value pair before each event");
+    flags.Add("progress-notify", &progress_notify, "Print periodic progress notifications");
     flags.Add("rev", &revision, "Start with the events of this revision; 0 means from now on");
   }
 };
@@ -171,12 +171,11 @@ std::vector<Command> WatchCommands() {
   return {
       {"watch", "<key> [range_end] [-- program arguments...]", "Prints changes as they happen",
        "  stele watch greeting                     from now on\n"
-       "  stele watch --prefix jobs/ --rev=1200    also what has happened since revision 1200\n"
+       "  stele watch --prefix jobs/ --rev=1200    also the events since revision 1200\n"
        "  stele watch config -- ./reload           runs a program for every event, with\n"
        "                                           ETCD_WATCH_KEY and so on in its environment\n"
-       "  stele watch -i                           reads such lines from the standard input\n"
-       "\n"
-       "A watch goes on by itself on another member when its own goes away.\n",
+       "  stele watch -i                           reads watch commands from standard input\n\n"
+       "If its member fails, a watch resumes on another member.\n",
        PrepareWatch}};
 }
 

@@ -1,8 +1,12 @@
 #include "src/client/cli/help.h"
 
+#include <algorithm>
+#include <array>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 
 namespace stele::cli {
 namespace {
@@ -20,6 +24,46 @@ std::string FlagLines(const FlagSet& flags) {
   return text;
 }
 
+struct HelpSubject {
+  const char* title;
+  const char* first_words;  // of its commands, separated by spaces
+};
+
+// The last subject takes every command that no other one names.
+constexpr std::array<HelpSubject, 7> kHelpSubjects = {{
+    {"Keys", "get put del txn watch"},
+    {"Leases, locks and elections", "lease lock elect"},
+    {"Cluster", "member move-leader endpoint"},
+    {"Maintenance", "compaction defrag alarm downgrade hashkv check"},
+    {"Backup and mirroring", "snapshot make-mirror"},
+    {"Authentication", "auth user role"},
+    {"Other", ""},
+}};
+
+const HelpSubject& SubjectOf(const Command& command) {
+  const std::string first = command.path.substr(0, command.path.find(' '));
+  for (const HelpSubject& subject : kHelpSubjects) {
+    const std::vector<std::string> words = absl::StrSplit(subject.first_words, ' ');
+    if (std::ranges::find(words, first) != words.end()) return subject;
+  }
+  return kHelpSubjects.back();
+}
+
+std::string SummaryLine(const Command& command) {
+  return absl::StrFormat("  %-23s %s\n", command.path, command.summary);
+}
+
+std::string CommandsBySubject(const std::vector<Command>& commands) {
+  std::string text;
+  for (const HelpSubject& subject : kHelpSubjects) {
+    absl::StrAppend(&text, "\n ", subject.title, "\n");
+    for (const Command& command : commands) {
+      if (&SubjectOf(command) == &subject) text += SummaryLine(command);
+    }
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string HelpOfGroup(const std::string& group, const std::vector<Command>& commands,
@@ -29,9 +73,9 @@ std::string HelpOfGroup(const std::string& group, const std::vector<Command>& co
                       "  stele [flags] <command> [arguments]\n\nCommands:\n"
                     : absl::StrCat("Usage:\n  stele ", group,
                                    " <command> [flags] [arguments]\n\nCommands:\n");
+  if (group.empty()) text += CommandsBySubject(commands);
   for (const Command& command : commands) {
-    if (!group.empty() && !absl::StartsWith(command.path, absl::StrCat(group, " "))) continue;
-    absl::StrAppendFormat(&text, "  %-18s %s\n", command.path, command.summary);
+    if (absl::StartsWith(command.path, absl::StrCat(group, " "))) text += SummaryLine(command);
   }
   absl::StrAppend(&text, "\nFlags of every command (also STELE_ENDPOINTS and so on in the ",
                   "environment):\n", FlagLines(global),

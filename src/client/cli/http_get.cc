@@ -119,7 +119,8 @@ absl::StatusOr<std::string> HttpGet(const client::Endpoint& endpoint,
   SslPtr ssl(nullptr, SSL_free);
   if (uses_tls) {
     ssl = ConnectTls(context.get(), options, HostOf(authority), fd);
-    if (ssl == nullptr) return absl::UnavailableError(absl::StrCat("no TLS with ", url));
+    if (ssl == nullptr)
+      return absl::UnavailableError(absl::StrCat("TLS handshake failed with ", url));
   }
   const Wire wire{fd, ssl.get()};
   // Version 1.0: the body ends with the connection and comes in one piece.
@@ -130,7 +131,7 @@ absl::StatusOr<std::string> HttpGet(const client::Endpoint& endpoint,
   const size_t head_end = answer ? answer->find("\r\n\r\n") : std::string::npos;
   if (head_end == std::string::npos ||
       !(absl::StartsWith(*answer, "HTTP/1.1 200") || absl::StartsWith(*answer, "HTTP/1.0 200"))) {
-    return absl::UnavailableError(absl::StrCat("no good answer from ", url));
+    return absl::UnavailableError(absl::StrCat("invalid response from ", url));
   }
   return answer->substr(head_end + 4);
 }

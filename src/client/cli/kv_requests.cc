@@ -42,15 +42,15 @@ absl::StatusOr<RangeRequest::SortTarget> ParseTarget(const std::string& text) {
 void GetFlags::Register(FlagSet& flags) {
   flags.Add("consistency", &consistency, "Linearizable (l) or serializable (s) read");
   flags.Add("count-only", &count_only, "Only count the keys; for `-w fields` and `-w json`");
-  flags.Add("from-key", &from_key, "All keys from the given one on");
+  flags.Add("from-key", &from_key, "All keys greater than or equal to the given key");
   flags.Add("keys-only", &keys_only, "Only the keys, no values");
-  flags.Add("limit", &limit, "At most so many keys; 0 means all");
-  flags.Add("max-create-rev", &max_create_revision, "Only keys made at this revision or before");
-  flags.Add("max-mod-rev", &max_mod_revision, "Only keys last changed at this revision or before");
-  flags.Add("min-create-rev", &min_create_revision, "Only keys made at this revision or later");
-  flags.Add("min-mod-rev", &min_mod_revision, "Only keys last changed at this revision or later");
+  flags.Add("limit", &limit, "Maximum number of keys; 0 means no limit");
+  flags.Add("max-create-rev", &max_create_revision, "Only keys created at or before this revision");
+  flags.Add("max-mod-rev", &max_mod_revision, "Only keys last modified at or before this revision");
+  flags.Add("min-create-rev", &min_create_revision, "Only keys created at or after this revision");
+  flags.Add("min-mod-rev", &min_mod_revision, "Only keys last modified at or after this revision");
   flags.Add("order", &order, "ASCEND or DESCEND");
-  flags.Add("prefix", &prefix, "All keys that start with the given one");
+  flags.Add("prefix", &prefix, "All keys with the given prefix");
   flags.Add("print-value-only", &values_only, "Only the values, in the simple format");
   flags.Add("rev", &revision, "Read as of this revision; 0 means the newest");
   flags.Add("sort-by", &sort_by, "CREATE, KEY, MODIFY, VALUE or VERSION");
@@ -64,10 +64,10 @@ void PutFlags::Register(FlagSet& flags) {
 }
 
 void DeleteFlags::Register(FlagSet& flags) {
-  flags.Add("from-key", &from_key, "All keys from the given one on");
-  flags.Add("prefix", &prefix, "All keys that start with the given one");
+  flags.Add("from-key", &from_key, "All keys greater than or equal to the given key");
+  flags.Add("prefix", &prefix, "All keys with the given prefix");
   flags.Add("prev-kv", &prev_kv, "Print the deleted pairs");
-  flags.Add("range", &range, "Accepted for etcdctl's sake; does nothing");
+  flags.Add("range", &range, "Accepted for compatibility with etcdctl; ignored");
 }
 
 absl::StatusOr<int64_t> ParseLeaseId(const std::string& text, const std::string& what) {

@@ -43,7 +43,7 @@ absl::StatusOr<std::string> AskPassword(const std::string& prompt) {
   silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
   for (const int signal_number : {SIGINT, SIGTERM}) std::signal(signal_number, RestoreAndEnd);
   if (tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent) != 0) {
-    return Failure(kExitInterrupted, "the terminal would show the password");
+    return Failure(kExitInterrupted, "cannot turn off the terminal's echo for the password");
   }
   const absl::Cleanup restore = [] {
     tcsetattr(STDIN_FILENO, TCSAFLUSH, &usual_terminal);

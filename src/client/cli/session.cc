@@ -43,30 +43,32 @@ bool MayUseTls(const GlobalFlags& flags) {
 }  // namespace
 
 void GlobalFlags::Register(FlagSet& flags) {
-  flags.Add("cacert", &cacert, "Believe servers with a certificate of these authorities (PEM)");
-  flags.Add("cert", &cert, "Certificate to show to servers that ask for one (PEM)");
-  flags.Add("command-timeout", &command_timeout, "Limit of one short command");
-  flags.Add("debug", &debug, "Accepted for etcdctl's sake; does nothing");
-  flags.Add("dial-timeout", &dial_timeout, "How long to look for an endpoint that answers");
+  flags.Add("cacert", &cacert, "Verify server certificates against this CA bundle (PEM)");
+  flags.Add("cert", &cert, "Client certificate (PEM)");
+  flags.Add("command-timeout", &command_timeout, "Timeout for short-running commands");
+  flags.Add("debug", &debug, "Accepted for compatibility with etcdctl; ignored");
+  flags.Add("dial-timeout", &dial_timeout, "Timeout for connecting to an endpoint");
   flags.Add("discovery-srv", &discovery_srv, "Domain to look endpoints up in (not supported yet)");
   flags.Shorthand('d');
   flags.Add("discovery-srv-name", &discovery_srv_name, "Service name for --discovery-srv");
   flags.Add("endpoints", &endpoints,
-            "Members to talk to, host:port, http:// or https://host:port, by commas");
+            "Comma-separated endpoints: host:port, http://host:port or https://host:port");
   flags.Add("hex", &hex, "Print keys and values as hexadecimal escapes");
-  flags.Add("insecure-discovery", &insecure_discovery, "Accepted for etcdctl's sake");
+  flags.Add("insecure-discovery", &insecure_discovery, "Accepted for compatibility with etcdctl");
   flags.Add("insecure-skip-tls-verify", &insecure_skip_tls_verify,
-            "Believe any server: for trying out");
+            "Do not verify server certificates (insecure)");
   flags.Add("insecure-transport", &insecure_transport,
-            "Connect without TLS where neither the endpoint nor a certificate asks for it");
-  flags.Add("keepalive-time", &keepalive_time, "Ping a connection after this silence");
-  flags.Add("keepalive-timeout", &keepalive_timeout, "Drop it when the answer takes longer");
+            "Connect without TLS unless the endpoint or a certificate flag requires it");
+  flags.Add("keepalive-time", &keepalive_time, "Send a keepalive ping after this idle time");
+  flags.Add("keepalive-timeout", &keepalive_timeout,
+            "Close the connection if a keepalive ping is not acknowledged in this time");
   flags.Add("key", &key, "Key of --cert (PEM)");
-  flags.Add("max-recv-bytes", &max_recv_bytes, "Accepted for etcdctl's sake: there is no limit");
+  flags.Add("max-recv-bytes", &max_recv_bytes,
+            "Accepted for compatibility with etcdctl; there is no limit");
   flags.Add("max-request-bytes", &max_request_bytes,
-            "Accepted for etcdctl's sake: the server's limit counts");
-  flags.Add("password", &password, "Password of --user, which then is the name alone");
-  flags.Add("user", &user, "name[:password] of the user; the password is asked for if missing");
+            "Accepted for compatibility with etcdctl; the server's limit applies");
+  flags.Add("password", &password, "Password of --user, which then holds only the name");
+  flags.Add("user", &user, "name[:password] of the user; prompts for a missing password");
   flags.Add("write-out", &write_out, "Output format: fields, json, protobuf, simple or table");
   flags.Shorthand('w');
 }
@@ -207,16 +209,17 @@ absl::Status CallFailure(const Session& session, const absl::Status& status) {
     return Failure(
         kExitError,
         absl::StrCat(
-            "context deadline exceeded: no answer from ",
+            "context deadline exceeded: no response from ",
             answered ? client::EndpointOf(status) : absl::StrJoin(session.flags().endpoints, ","),
             "; the cluster may have no leader (try `stele endpoint status`), or "
             "allow more time with --command-timeout"));
   }
   if (absl::IsUnavailable(status) && !answered) {
-    return Failure(kExitError,
-                   absl::StrCat(message, "; is steled running there",
-                                MayUseTls(session.flags()) ? ", and do the certificates fit" : "",
-                                "? Name other members with --endpoints"));
+    return Failure(
+        kExitError,
+        absl::StrCat(message, "; is steled running there",
+                     MayUseTls(session.flags()) ? ", and are the certificates valid for it" : "",
+                     "? Name other members with --endpoints"));
   }
   // Who cannot log in is as if there was no server.
   const bool login_failed = message == kLoginFailed;

@@ -38,7 +38,7 @@ class Download {
     sent_hash_.append(blob, of_content);
     progress_->Advance(static_cast<int64_t>(of_content));
     if (sent_hash_.size() > storage::kSha256Bytes) {
-      return Failure(kExitError, "the server sends more than it said it would");
+      return Failure(kExitError, "the server sent more bytes than it announced");
     }
     return file_->Append(blob);
   }
@@ -52,7 +52,7 @@ class Download {
     if (hash_.Finish() != sent_hash_) {
       return Failure(
           kExitError,
-          "the snapshot was damaged on its way: its SHA-256 is not what the server says");
+          "the snapshot was corrupted in transit: its SHA-256 does not match the server's");
     }
     return file_->Finish();
   }
@@ -78,7 +78,7 @@ absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std:
   const std::string reason = streamed.ok() ? "it ended early" : std::string(streamed.message());
   const bool broke_off = streamed.ok() || client::MayReopenStream(streamed);
   if (!broke_off || download.received() == 0) return streamed;
-  return absl::AbortedError(absl::StrCat("the stream broke off after ",
+  return absl::AbortedError(absl::StrCat("the stream was interrupted after ",
                                          FormatByteSize(download.received()), ": ", reason));
 }
 

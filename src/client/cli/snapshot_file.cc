@@ -27,7 +27,8 @@ absl::Status WriteSnapshotFile(
   std::error_code unknown;
   const std::filesystem::file_status target = std::filesystem::status(path, unknown);
   if (std::filesystem::exists(target) && !std::filesystem::is_regular_file(target)) {
-    return Failure(kExitBadArguments, absl::StrCat(path, " is no regular file: name another"));
+    return Failure(kExitBadArguments,
+                   absl::StrCat(path, " is not a regular file: choose another path"));
   }
   const std::string part = path + ".part";
   // Two at a time would write into each other's file, and one would give the other's its name.

@@ -160,7 +160,7 @@ class KeepAliveStream final : public CallHandler {
         if (waiting_.size() >= kWaitingMax) {
           waiting_.clear();
           api_->hits->Note(Limit::kLeases);
-          return call->Finish(absl::ResourceExhaustedError("too many renewals wait for an answer"));
+          return call->Finish(absl::ResourceExhaustedError("too many pending lease renewals"));
         }
         waiting_.push_back(id);
       }

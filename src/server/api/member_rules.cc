@@ -139,7 +139,7 @@ absl::StatusOr<raft::ConfState> Towards(const raft::ConfState& current, const No
   if (voters.empty()) return MemberNotEnoughStartedError();
   const raft::ConfState simple{voters, {}, learners, {}, false};
   if (!raft::IsValid(simple)) {
-    return absl::FailedPreconditionError("stele: the cluster has as many members as it can have");
+    return absl::FailedPreconditionError("stele: the cluster has the maximum number of members");
   }
   if (raft::IsValidSuccessor(current, simple)) return simple;
   return raft::EnterJoint(current, voters, learners, /*auto_leave=*/true);

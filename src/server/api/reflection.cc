@@ -101,7 +101,7 @@ Response Answer(const Public& known, const Request& request) {
       break;
     }
     case Request::MESSAGE_REQUEST_NOT_SET:
-      SetError(absl::StatusCode::kInvalidArgument, "nothing is asked", &response);
+      SetError(absl::StatusCode::kInvalidArgument, "empty reflection request", &response);
       break;
   }
   return response;
@@ -118,7 +118,7 @@ class ReflectionStream final : public CallHandler {
     const absl::Status fault = ParseStreamMessage(message, &request);
     if (!fault.ok()) return call_->Finish(fault);
     if (call_->queued_bytes() > kQueuedBytesMax) {
-      return call_->Finish(absl::ResourceExhaustedError("answers are not read"));
+      return call_->Finish(absl::ResourceExhaustedError("the client does not read the responses"));
     }
     call_->Write(Answer<Request, Response>(*known_, request).SerializeAsString());
   }

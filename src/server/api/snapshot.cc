@@ -123,7 +123,7 @@ void AddSnapshotMethod(const SnapshotLimits& limits, const ClientPorts& ports, M
           --*taken;
           ports.hits->Note(Limit::kSnapshots);
           return call->Finish(
-              absl::ResourceExhaustedError("stele: other snapshots are being taken"));
+              absl::ResourceExhaustedError("stele: too many snapshots in progress"));
         }
         ports.make_backup(
             [limits, ports, call, place = std::move(place)](

@@ -91,7 +91,8 @@ void AuditLog::FollowName() {
   if (same) return;
   absl::StatusOr<int> fd = OpenToAppend(path_);
   if (!fd.ok()) {
-    spdlog::error("the audit log goes on as before: {}", std::string(fd.status().message()));
+    spdlog::error("cannot reopen the audit log; still writing to the old file: {}",
+                  std::string(fd.status().message()));
     return;
   }
   ::close(std::exchange(fd_, *fd));
@@ -99,7 +100,7 @@ void AuditLog::FollowName() {
 
 void AuditLog::Lose(std::size_t lines, const std::string& why) {
   lost_.AddFromAny(lines);
-  if (!std::exchange(losing_, true)) spdlog::error("the audit log loses lines: {}", why);
+  if (!std::exchange(losing_, true)) spdlog::error("the audit log is dropping lines: {}", why);
 }
 
 }  // namespace stele::server

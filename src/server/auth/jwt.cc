@@ -100,7 +100,8 @@ absl::StatusOr<std::optional<JwtOptions>> ParseAuthToken(std::string_view text) 
   if (options.algorithm.empty()) return absl::InvalidArgumentError("sign-method is missing");
   if (const std::string& ttl = values["ttl"]; !ttl.empty()) {
     if (!absl::ParseDuration(ttl, &options.ttl) || options.ttl <= absl::ZeroDuration()) {
-      return absl::InvalidArgumentError(absl::StrCat("ttl '", ttl, "' is no time, as in 10m"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("ttl '", ttl, "' is not a duration such as 10m"));
     }
   }
   return std::optional<JwtOptions>(std::move(options));

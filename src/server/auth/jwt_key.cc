@@ -222,7 +222,7 @@ absl::StatusOr<std::unique_ptr<JwtKey>> JwtKey::Make(const std::string& algorith
     }
     KeyPtr public_key = public_pem.empty() ? nullptr : PublicKeyOf(public_pem);
     KeyPtr private_key = private_pem.empty() ? nullptr : PrivateKeyOf(private_pem);
-    const std::string kind = absl::StrCat(" is no key for ", algorithm);
+    const std::string kind = absl::StrCat(" is not a key for ", algorithm);
     if (!public_pem.empty() && (public_key == nullptr || !Fits(known, *public_key))) {
       return absl::InvalidArgumentError("pub-key" + kind);
     }

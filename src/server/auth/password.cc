@@ -41,7 +41,7 @@ absl::StatusOr<std::string> NewSetting(int cost) {
   const char* made =
       crypt_gensalt_rn("$2b$", static_cast<unsigned long>(cost), salt.data(),
                        static_cast<int>(salt.size()), setting.data(), setting.size());
-  if (made == nullptr) return absl::InternalError("libcrypt knows no bcrypt");
+  if (made == nullptr) return absl::InternalError("libcrypt does not support bcrypt");
   return std::string(made);
 }
 

@@ -29,7 +29,7 @@ bool NeedsNoValue(FlagKind kind) { return kind == FlagKind::kBool || kind == Fla
 absl::Status Stray(const std::string& word, const GivenFlag* before) {
   std::string advice;
   if (before != nullptr && NeedsNoValue(before->row->kind)) {
-    advice = fmt::format(" ({} takes a value only behind '=')", before->origin);
+    advice = fmt::format(" ({} takes a value only after '=')", before->origin);
   }
   return WrongOptions(fmt::format("'{}' is not a valid flag{}", word, advice));
 }

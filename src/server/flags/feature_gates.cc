@@ -19,8 +19,8 @@ struct Gate {
 };
 
 constexpr std::string_view kDigests =
-    "members compare digests of their state once a second while something is written";
-constexpr std::string_view kLeases = "a new leader gives every lease its whole time again";
+    "members compare state digests once per second while there are writes";
+constexpr std::string_view kLeases = "a new leader resets every lease to its full TTL";
 
 constexpr Gate kGates[] = {
     {"CompactHashCheck", false, kDigests},
@@ -28,10 +28,10 @@ constexpr Gate kGates[] = {
     {"InitialCorruptCheck", false, kDigests},
     {"LeaseCheckpoint", false, kLeases},
     {"LeaseCheckpointPersist", false, kLeases},
-    {"NonBlockingDefrag", true, "defragmentation stops nobody"},
+    {"NonBlockingDefrag", true, "defragmentation does not block requests"},
     {"PriorityRequest", false, "all requests wait in one queue"},
-    {"SetMemberLocalAddr", false, "the system chooses the address from which others are called"},
-    {"StopGRPCServiceOnDefrag", false, "defragmentation stops nobody"},
+    {"SetMemberLocalAddr", false, "the kernel chooses the source address of peer connections"},
+    {"StopGRPCServiceOnDefrag", false, "defragmentation does not block requests"},
     {"TxnModeWriteWithSharedBuffer", true, "the store has no such buffer"},
 };
 

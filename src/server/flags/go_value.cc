@@ -67,7 +67,7 @@ absl::StatusOr<std::int64_t> ParseGoInt(std::string_view text) {
   std::string_view rest = text;
   const bool negative = rest.starts_with('-');
   if (negative || rest.starts_with('+')) rest.remove_prefix(1);
-  absl::StatusOr<std::uint64_t> magnitude = Magnitude(rest, text, "a whole number");
+  absl::StatusOr<std::uint64_t> magnitude = Magnitude(rest, text, "an integer");
   if (!magnitude.ok()) return magnitude.status();
   constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
   if (*magnitude > kMax + (negative ? 1 : 0)) return NotA(text, "in range");
@@ -75,7 +75,7 @@ absl::StatusOr<std::int64_t> ParseGoInt(std::string_view text) {
 }
 
 absl::StatusOr<std::uint64_t> ParseGoUint(std::string_view text) {
-  return Magnitude(text, text, "a whole number from 0 on");
+  return Magnitude(text, text, "a non-negative integer");
 }
 
 absl::StatusOr<absl::Duration> ParseGoDuration(std::string_view text) {

@@ -22,16 +22,16 @@ Usage:
   steled --version
   steled --help
 
-Every flag can also be a variable, STELE_NAME_IN_CAPITALS or ETCD_NAME_IN_CAPITALS, or a key of the
-file that --config-file names. Flags win over STELE_*, which wins over ETCD_*; the file wins over
-all of them.
+Every flag can also be set as an environment variable, STELE_FLAG_NAME or ETCD_FLAG_NAME, or as a
+key in the file that --config-file names. Flags override STELE_*, which overrides ETCD_*. If a file
+is used, flags and variables are ignored.
 )";
 
 constexpr std::string_view kPageHead = R"(# Flags of steled
 
-Every flag of etcd 3.4 to 3.7, and Stele's own. `tests/server/flags` holds this page to the flag table
-(`src/server/flags/flag_table.h`); [configuration.md](configuration.md) says how flags, environment and file
-go together. Older names work as well.
+Every flag of etcd 3.4 to 3.7, and Stele's own. This page is generated from the flag table
+(`src/server/flags/flag_table.h`). [configuration.md](configuration.md) explains how flags, environment
+and file combine. Older names also work.
 )";
 
 // Lines of at most kColumns columns, each indented.
@@ -108,9 +108,12 @@ void AppendOthers(FlagFate fate, std::string_view title, std::string* text) {
 std::string HelpText() {
   std::string text(kUsage);
   for (const FlagGroup& group : FlagGroups()) AppendWorking(group, &text);
-  AppendOthers(FlagFate::kIgnored, "Taken for etcd's sake, and ignored with a warning", &text);
-  AppendOthers(FlagFate::kRefused, "Not implemented yet, and refused", &text);
-  text += "\nOlder names of flags and the keys of the file: docs/flags.md\n";
+  AppendOthers(FlagFate::kIgnored,
+               "Accepted for compatibility with etcd, and ignored with a warning", &text);
+  AppendOthers(FlagFate::kRefused, "Not implemented; the member does not start", &text);
+  text +=
+      "\n"
+      "See docs/flags.md for older flag names and configuration file keys.\n";
   return text;
 }
 
@@ -119,7 +122,7 @@ std::string FlagsPage() {
   for (const FlagGroup& group : FlagGroups()) {
     page += fmt::format("\n## {}\n\n| flag | default | |\n|---|---|---|\n", group.title);
     for (const FlagRow& row : group.rows) {
-      std::string explanation = IsFileKey(row.name) ? "A key of the file only. " : "";
+      std::string explanation = IsFileKey(row.name) ? "Configuration file only. " : "";
       explanation += Explanation(row);
       const std::vector<std::string> older = FormerFlagNames(row);
       if (!older.empty()) explanation += fmt::format(" Older: `{}`.", absl::StrJoin(older, "`, `"));

@@ -10,15 +10,15 @@ FlagGroup MemberFlags() {
           Works("name", FlagKind::kText, "default", &Options::name, "This member's name."),
           Works("data-dir", FlagKind::kText, "", &Options::data_dir,
                 "The data directory. Empty: <name>.stele in the working directory, or <name>.etcd "
-                "if only that is there."),
+                "if only that exists."),
           Works("listen-peer-urls", FlagKind::kUrls, "http://localhost:2380",
-                &Options::listen_peer_urls, "Where other members connect to."),
+                &Options::listen_peer_urls, "URLs to listen on for peer traffic."),
           Works("listen-client-urls", FlagKind::kUrls, "http://localhost:2379",
                 &Options::listen_client_urls,
-                "Where clients connect to, with gRPC and HTTP on the same port."),
+                "URLs to listen on for client traffic, with gRPC and HTTP on the same port."),
           Works("listen-client-http-urls", FlagKind::kUrls, "", &Options::listen_client_http_urls,
-                "Where HTTP is served; --listen-client-urls then serve gRPC only."),
-          Ignored("wal-dir", FlagKind::kText, "", "the log is in <data-dir>/member/wal"),
+                "URLs to listen on for HTTP clients; --listen-client-urls then serve only gRPC."),
+          Ignored("wal-dir", FlagKind::kText, "", "the WAL is in <data-dir>/member/wal"),
       },
   };
 }
@@ -29,30 +29,31 @@ FlagGroup ClusterFlags() {
       {
           Works("initial-advertise-peer-urls", FlagKind::kUrls, "http://localhost:2380",
                 &Options::initial_advertise_peer_urls,
-                "This member's peer URLs, as the others are told."),
+                "This member's peer URLs, as advertised to the other members."),
           Works("advertise-client-urls", FlagKind::kUrls, "http://localhost:2379",
                 &Options::advertise_client_urls,
-                "This member's client URLs, as clients are told. Must be given when "
-                "--listen-client-urls is."),
+                "This member's client URLs, as advertised to clients. Required with "
+                "--listen-client-urls."),
           Works("initial-cluster", FlagKind::kText, "", &Options::initial_cluster,
-                "All members, for the first start: name=peerURL,... Empty: this member alone."),
-          Works("initial-cluster-state", FlagKind::kText, "new", &Options::initial_cluster_state,
-                "'new' to found a cluster, 'existing' to join one. Without meaning later.")
+                "The initial members: name=peerURL,... Empty: a single-member cluster."),
+          Works(
+              "initial-cluster-state", FlagKind::kText, "new", &Options::initial_cluster_state,
+              "'new' to bootstrap a cluster, 'existing' to join one. Used only at the first start.")
               .Choices("new|existing"),
           Works("initial-cluster-token", FlagKind::kText, "etcd-cluster",
                 &Options::initial_cluster_token,
-                "Sets clusters with the same members apart. For the first start."),
+                "Distinguishes clusters that have the same members. Used only at the first start."),
           Works("strict-reconfig-check", FlagKind::kBool, "true", &Options::strict_reconfig_check,
-                "Refuse changes of the members that would endanger the quorum."),
+                "Reject membership changes that would endanger the quorum."),
           Works("max-learners", FlagKind::kInt, "1", &Options::max_learners,
-                "The most members that may be learners.")
+                "Maximum number of learners.")
               .Former("experimental-max-learners"),
           Works("config-file", FlagKind::kText, "", std::monostate(),
-                "A YAML file with all of this: other flags and the environment are ignored then."),
+                "A YAML configuration file. Other flags and the environment are then ignored."),
           Works("version", FlagKind::kBool, "false", std::monostate(),
                 "Print the version and exit."),
           Works("enable-grpc-gateway", FlagKind::kBool, "true", &Options::enable_grpc_gateway,
-                "Serve the API as JSON over HTTP, too, below /v3/."),
+                "Serve the API as JSON over HTTP under /v3/."),
       },
   };
 }
@@ -64,29 +65,28 @@ FlagGroup TimingFlags() {
           Works("heartbeat-interval", FlagKind::kUint, "100", &Options::heartbeat_interval_ms,
                 "Milliseconds between heartbeats of the leader."),
           Works("election-timeout", FlagKind::kUint, "1000", &Options::election_timeout_ms,
-                "Milliseconds without a heartbeat before an election: five heartbeats or more, "
-                "50000 at most."),
+                "Milliseconds without a heartbeat before an election: at least five heartbeat "
+                "intervals, at most 50000."),
           Works("snapshot-count", FlagKind::kUint, "10000", &Options::snapshot_count,
-                "Entries after which the log is let go behind what the store has flushed; it is "
-                "flushed after five times as many at the latest."),
+                "Applied entries between WAL truncations. Only entries that the store has flushed "
+                "are removed; a flush is forced after five times as many."),
           Works("snapshot-catchup-entries", FlagKind::kUint, "5000",
                 &Options::snapshot_catchup_entries,
-                "Entries the log keeps for slow followers (32 MiB at most).")
+                "Entries kept in the Raft log for slow followers (at most 32 MiB).")
               .Former("experimental-snapshot-catchup-entries,"
                       "experimental-snapshot-catch-up-entries"),
           Works("snapshot-bandwidth", FlagKind::kUint, "67108864", &Options::snapshot_bandwidth,
-                "Bytes a second at which a snapshot is sent to a member. 0: no bound."),
-          Ignored("pre-vote", FlagKind::kBool, "true",
-                  "members always ask for votes before they raise the term"),
+                "Bytes per second at which a snapshot is sent to a member. 0: no limit."),
+          Ignored("pre-vote", FlagKind::kBool, "true", "pre-vote is always enabled"),
           Ignored("initial-election-tick-advance", FlagKind::kBool, "true",
-                  "the member with the longest log campaigns at once after a start"),
+                  "the member with the longest log campaigns immediately after a start"),
           Ignored("raft-read-timeout", FlagKind::kDuration, "5s",
-                  "a silent connection between members is given up by its keepalive"),
+                  "keepalive pings detect dead peer connections"),
           Ignored("raft-write-timeout", FlagKind::kDuration, "5s",
-                  "a silent connection between members is given up by its keepalive"),
+                  "keepalive pings detect dead peer connections"),
           Ignored("max-snapshots", FlagKind::kUint, "5", "no snapshot files are kept"),
           Ignored("max-wals", FlagKind::kUint, "5",
-                  "segments of the log are removed as soon as nobody needs them"),
+                  "WAL segments are removed as soon as they are no longer needed"),
       },
   };
 }
@@ -96,29 +96,29 @@ FlagGroup LimitFlags() {
       "Limits",
       {
           Works("max-txn-ops", FlagKind::kUint, "128", &Options::max_txn_ops,
-                "The most operations in a transaction."),
+                "Maximum operations in a transaction."),
           Works("max-request-bytes", FlagKind::kUint, "1572864", &Options::max_request_bytes,
-                "The largest request, 1 KiB to 1 GiB."),
+                "Maximum request size, from 1 KiB to 1 GiB."),
           Works("max-concurrent-streams", FlagKind::kUint32, "1000",
                 &Options::max_concurrent_streams,
-                "The most calls at a time on one connection. (etcd: no limit)"),
+                "Maximum concurrent streams on one connection. (etcd: no limit)"),
           Works("grpc-keepalive-min-time", FlagKind::kDuration, "5s",
                 &Options::grpc_keepalive_min_time,
-                "Clients without TLS that ping more often are disconnected."),
+                "Minimum interval between client pings. Clients without TLS that ping more often "
+                "are disconnected."),
           Works("grpc-keepalive-interval", FlagKind::kDuration, "2h",
                 &Options::grpc_keepalive_interval,
-                "How long a connection may be silent before it is asked for a sign of life. "
-                "0: for ever."),
+                "Idle time after which the server sends a keepalive ping. 0: never."),
           Works("grpc-keepalive-timeout", FlagKind::kDuration, "20s",
                 &Options::grpc_keepalive_timeout,
-                "How long the sign of life may take. 0: for ever."),
+                "Timeout for the response to a keepalive ping. 0: no timeout."),
           Works("warning-apply-duration", FlagKind::kDuration, "100ms",
                 &Options::warning_apply_duration,
-                "Applying that takes so long is warned of in the log.")
+                "Log a warning when applying a batch takes this long.")
               .Former("experimental-warning-apply-duration"),
           Works("warning-unary-request-duration", FlagKind::kDuration, "300ms",
                 &Options::warning_unary_request_duration,
-                "Requests that take so long are warned of in the log, with their steps. 0: never.")
+                "Log a warning, with a breakdown, when a request takes this long. 0: never.")
               .Former("experimental-warning-unary-request-duration"),
           Ignored("socket-reuse-port", FlagKind::kBool, "false", "no port is shared")
               .Former("socket-options.reuse-port"),

@@ -4,9 +4,9 @@
 namespace stele::server {
 namespace {
 
-constexpr std::string_view kNoTracing = "there is no tracing yet";
+constexpr std::string_view kNoTracing = "tracing is not implemented";
 constexpr std::string_view kNoProxy = "there is no proxy";
-constexpr std::string_view kGone = "it means nothing in etcd either";
+constexpr std::string_view kGone = "etcd ignores it too";
 
 }  // namespace
 
@@ -17,25 +17,26 @@ FlagGroup LoggingFlags() {
           Works("log-level", FlagKind::kText, "info", &Options::log_level,
                 "debug, info, warn, error, panic or fatal."),
           Works("log-outputs", FlagKind::kTexts, "default", &Options::log_outputs,
-                "Where the log goes: default or stderr, stdout, files. SIGHUP reopens files.")
+                "Log destinations: default or stderr, stdout, or file paths. SIGHUP reopens files.")
               .Former("log-output"),
           Works("log-format", FlagKind::kText, "json", &Options::log_format,
-                "json or console (plain text); on a terminal, stderr is plain text unless json is "
-                "asked for."),
+                "json or console (plain text). On a terminal, stderr is plain text unless json is "
+                "set explicitly."),
           Works("debug", FlagKind::kBool, "false", &Options::debug,
                 "The same as --log-level=debug."),
           Works("stele-audit-log", FlagKind::kText, "", &Options::audit_log,
-                "A file for JSON lines of who asked for what and how it ended. Empty: none."),
-          Ignored("logger", FlagKind::kText, "zap", "the log is JSON lines, or see --log-format")
+                "File for the audit log: one JSON line per request, with its user and result. "
+                "Empty: none."),
+          Ignored("logger", FlagKind::kText, "zap", "the log format is set with --log-format")
               .Choices("zap|capnslog"),
           Ignored("log-package-levels", FlagKind::kText, "",
-                  "there is one level, --log-level, for all"),
+                  "--log-level applies to all components"),
           Ignored("enable-log-rotation", FlagKind::kBool, "false",
-                  "log files are rotated from outside: rename them and send SIGHUP"),
+                  "rotate log files externally: rename them and send SIGHUP"),
           Ignored("log-rotation-config-json", FlagKind::kText,
                   R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, )"
                   R"("compress": false})",
-                  "log files are rotated from outside: rename them and send SIGHUP"),
+                  "rotate log files externally: rename them and send SIGHUP"),
       },
   };
 }
@@ -45,11 +46,10 @@ FlagGroup MonitoringFlags() {
       "Monitoring",
       {
           Works("listen-metrics-urls", FlagKind::kUrls, "", &Options::listen_metrics_urls,
-                "More addresses that serve /metrics, /health, /livez and /readyz, as soon as the "
-                "member "
-                "runs."),
+                "Additional URLs that serve /metrics, /health, /livez and /readyz, even before the "
+                "member is ready."),
           Works("metrics", FlagKind::kText, "basic", &Options::metrics,
-                "extensive: /metrics also tells how long calls took, by method.")
+                "'extensive' adds request latency histograms per method to /metrics.")
               .Choices("basic|extensive"),
           Ignored("enable-pprof", FlagKind::kBool, "false",
                   "there are no profiles over HTTP; use perf"),
@@ -69,14 +69,14 @@ FlagGroup MonitoringFlags() {
 
 FlagGroup FormerFlags() {
   return {
-      "Of older etcds",
+      "Flags of older etcd releases",
       {
           Ignored("enable-v2", FlagKind::kBool, "false", "there is no v2 API"),
           Ignored("experimental-enable-v2v3", FlagKind::kText, "", "there is no v2 API"),
           Ignored("v2-deprecation", FlagKind::kText, "write-only", "there is no v2 store")
               .Choices("not-yet|write-only|write-only-skip-check|write-only-drop-data|gone"),
           // A member that ignored this would found a cluster of its own.
-          Refused("proxy", FlagKind::kText, "off", "there is no proxy, only members")
+          Refused("proxy", FlagKind::kText, "off", "proxy mode is not implemented")
               .Choices("off|readonly|on"),
           Ignored("proxy-failure-wait", FlagKind::kUint, "5000", kNoProxy),
           Ignored("proxy-refresh-interval", FlagKind::kUint, "30000", kNoProxy),

@@ -18,88 +18,87 @@ FlagGroup SecurityFlags() {
   return {
       "Security",
       {
-          Works(
-              "cert-file", FlagKind::kText, "", &Options::cert_file,
-              "The certificate of the client port, with its chain, for https URLs. Read again when "
-              "it changes, as every file of this group.")
+          Works("cert-file", FlagKind::kText, "", &Options::cert_file,
+                "Server certificate and chain for https client URLs. All files of this group are "
+                "reloaded when they change.")
               .Former("client-transport-security.cert-file"),
           Works("key-file", FlagKind::kText, "", &Options::key_file, "The key of --cert-file.")
               .Former("client-transport-security.key-file"),
           Works("trusted-ca-file", FlagKind::kText, "", &Options::trusted_ca_file,
-                "Clients must show a certificate of one of these authorities.")
+                "Require client certificates signed by a CA in this file.")
               .Former("client-transport-security.trusted-ca-file"),
           Works("client-cert-auth", FlagKind::kBool, "false", &Options::client_cert_auth,
-                "Clients must show a certificate; needs --trusted-ca-file.")
+                "Require client certificates; needs --trusted-ca-file.")
               .Former("client-transport-security.client-cert-auth"),
           Ignored("client-cert-file", FlagKind::kText, "", kNoOwnClient)
               .Former("client-transport-security.client-cert-file"),
           Ignored("client-key-file", FlagKind::kText, "", kNoOwnClient)
               .Former("client-transport-security.client-key-file"),
           Works("client-crl-file", FlagKind::kText, "", &Options::client_crl_file,
-                "Certificates of clients that their authorities have taken back."),
+                "Certificate revocation list for client certificates."),
           Works("client-cert-allowed-hostname", FlagKind::kTexts, "",
                 &Options::client_cert_allowed_hostnames,
-                "Certificates of clients must be for one of these host names.")
+                "Client certificates must be valid for one of these host names.")
               .Former("client-transport-security.allowed-hostname"),
           Works("client-transport-security.allowed-cn", FlagKind::kTexts, "",
                 &Options::client_cert_allowed_cns,
-                "Certificates of clients must have one of these common names."),
+                "Client certificates must have one of these common names."),
           Works("auto-tls", FlagKind::kBool, "false", &Options::auto_tls,
-                "Without --cert-file: a certificate that the member signs for itself.")
+                "Generate a self-signed certificate for client URLs if --cert-file is not set.")
               .Former("client-transport-security.auto-tls"),
           Works("peer-cert-file", FlagKind::kText, "", &Options::peer_cert_file,
-                "The certificate of the peer port, with its chain, for https URLs.")
+                "Server certificate and chain for https peer URLs.")
               .Former("peer-transport-security.cert-file"),
           Works("peer-key-file", FlagKind::kText, "", &Options::peer_key_file,
                 "The key of --peer-cert-file.")
               .Former("peer-transport-security.key-file"),
           Works("peer-trusted-ca-file", FlagKind::kText, "", &Options::peer_trusted_ca_file,
-                "Members, both those that connect and those that are connected to, must show a "
-                "certificate of one of these authorities.")
+                "Require peer certificates signed by a CA in this file, on incoming and outgoing "
+                "connections.")
               .Former("peer-transport-security.trusted-ca-file"),
           Works("peer-client-cert-auth", FlagKind::kBool, "false", &Options::peer_client_cert_auth,
-                "Members that connect must show a certificate; needs --peer-trusted-ca-file.")
+                "Require client certificates from peers; needs --peer-trusted-ca-file.")
               .Former("peer-transport-security.client-cert-auth"),
           Works("peer-client-cert-file", FlagKind::kText, "", &Options::peer_client_cert_file,
-                "What this member shows where it connects to. Empty: --peer-cert-file.")
+                "Certificate for outgoing peer connections. Empty: --peer-cert-file.")
               .Former("peer-transport-security.client-cert-file"),
           Works("peer-client-key-file", FlagKind::kText, "", &Options::peer_client_key_file,
                 "The key of --peer-client-cert-file.")
               .Former("peer-transport-security.client-key-file"),
           Works("peer-crl-file", FlagKind::kText, "", &Options::peer_crl_file,
-                "Certificates of members that their authorities have taken back."),
+                "Certificate revocation list for peer certificates."),
           Works("peer-cert-allowed-cn", FlagKind::kTexts, "", &Options::peer_cert_allowed_cns,
-                "Certificates of members must have one of these common names.")
+                "Peer certificates must have one of these common names.")
               .Former("peer-transport-security.allowed-cn"),
           Works("peer-cert-allowed-hostname", FlagKind::kTexts, "",
                 &Options::peer_cert_allowed_hostnames,
-                "Certificates of members must be for one of these host names.")
+                "Peer certificates must be valid for one of these host names.")
               .Former("peer-transport-security.allowed-hostname"),
           Works("peer-auto-tls", FlagKind::kBool, "false", &Options::peer_auto_tls,
-                "Without --peer-cert-file: a certificate that the member signs for itself; members "
-                "then believe each other unseen.")
+                "Generate a self-signed certificate for peer URLs if --peer-cert-file is not set. "
+                "This encrypts peer traffic but does not authenticate peers.")
               .Former("peer-transport-security.auto-tls"),
           Works("peer-skip-client-san-verification", FlagKind::kBool, "false",
                 &Options::peer_skip_client_san_verification,
-                "Take certificates for IP addresses from other addresses, too.")
+                "Do not compare the IP addresses in a peer's certificate with its source address.")
               .Former("experimental-peer-skip-client-san-verification,"
                       "client-transport-security.skip-client-san-verification,"
                       "peer-transport-security.skip-client-san-verification"),
           Works("self-signed-cert-validity", FlagKind::kUint, "1",
                 &Options::self_signed_cert_validity_years,
-                "Years that the certificates of --auto-tls and --peer-auto-tls are valid."),
+                "Validity in years of the certificates of --auto-tls and --peer-auto-tls."),
           Works("cipher-suites", FlagKind::kTexts, "", &Options::cipher_suites,
-                "The only cipher suites, by IANA's names. Empty: the safe ones."),
+                "Allowed cipher suites, by their IANA names. Empty: a secure default list."),
           Works("tls-min-version", FlagKind::kText, "TLS1.2", &Options::tls_min_version,
-                "The oldest version of TLS. Empty: TLS1.2.")
+                "Minimum TLS version. Empty: TLS1.2.")
               .Choices("TLS1.2|TLS1.3|"),
           Works("tls-max-version", FlagKind::kText, "", &Options::tls_max_version,
-                "The newest version of TLS. Empty: any.")
+                "Maximum TLS version. Empty: no limit.")
               .Choices("TLS1.2|TLS1.3|"),
           Works("cors", FlagKind::kTexts, "*", &Options::cors,
-                "Origins whose pages may call over HTTP, or * for all."),
+                "Allowed CORS origins, or * for all."),
           Works("host-whitelist", FlagKind::kTexts, "*", &Options::host_whitelist,
-                "Host names that HTTP requests without TLS may call this server by, or * for all."),
+                "Allowed Host headers of HTTP requests without TLS, or * for all."),
       },
   };
 }
@@ -108,14 +107,13 @@ FlagGroup AuthFlags() {
   return {
       "Auth",
       {
-          Works(
-              "auth-token", FlagKind::kText, "simple", &Options::auth_token,
-              "What clients show after they logged in: 'simple', or 'jwt' with its options, as in "
-              "'jwt,pub-key=app.pub,priv-key=app.key,sign-method=RS512,ttl=10m'."),
+          Works("auth-token", FlagKind::kText, "simple", &Options::auth_token,
+                "Type of authentication token: 'simple', or 'jwt' with its options, as in "
+                "'jwt,pub-key=app.pub,priv-key=app.key,sign-method=RS512,ttl=10m'."),
           Works("auth-token-ttl", FlagKind::kUint, "300", &Options::auth_token_ttl_s,
-                "Seconds a simple token lives after its last use."),
+                "Seconds after its last use at which a simple token expires."),
           Works("bcrypt-cost", FlagKind::kUint, "10", &Options::bcrypt_cost,
-                "How much work it is to hash a password: each step doubles it, from 4 to 31."),
+                "bcrypt cost for password hashes, from 4 to 31. Each step doubles the work."),
       },
   };
 }

@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::string_view kRocks = "the store is RocksDB, whose batches need no such limit";
 constexpr std::string_view kDigests =
-    "members compare digests of their state once a second while something is written";
+    "members compare state digests once per second while there are writes";
 constexpr std::string_view kCompaction = "old revisions are removed in small steps between writes";
 
 }  // namespace
@@ -17,26 +17,27 @@ FlagGroup StorageFlags() {
       "Storage",
       {
           Works("quota-backend-bytes", FlagKind::kInt, "0", &Options::quota_backend_bytes,
-                "Size of the store at which writes are refused. 0: 2 GiB; negative: no quota."),
+                "Store size at which writes are rejected. 0: 2 GiB; negative: no quota."),
           Works("auto-compaction-mode", FlagKind::kText, "periodic", &Options::auto_compaction_mode,
-                "What --auto-compaction-retention counts: 'periodic' or 'revision'."),
+                "Unit of --auto-compaction-retention: 'periodic' or 'revision'."),
           Works("auto-compaction-retention", FlagKind::kText, "0",
                 &Options::auto_compaction_retention,
                 "How much history is kept: hours, a duration such as 90m, or revisions. 0: all."),
           Works("watch-progress-notify-interval", FlagKind::kDuration, "10m",
                 &Options::watch_progress_interval,
-                "How long a watch that asked for progress is left without news, at least 100ms.")
+                "Interval of progress notifications for idle watches that request them, at least "
+                "100ms.")
               .Former("experimental-watch-progress-notify-interval"),
           Works("disk-reserve-bytes", FlagKind::kUint, "67108864", &Options::disk_reserve_bytes,
-                "Size of the file kept for the day the disk is full, at most 1/8 of the disk. "
-                "0: none."),
+                "Size of the reserve file that is released when the disk is full, at most 1/8 of "
+                "the disk. 0: none."),
           Works("stele-cache-bytes", FlagKind::kUint, "0", &Options::cache_bytes,
                 "Memory for the store's caches and memtables, at least 16 MiB. 0: a quarter of the "
                 "cgroup's memory limit, at most 216 MiB."),
           Works("backup-bandwidth", FlagKind::kUint, "268435456", &Options::backup_bandwidth,
-                "Bytes a second at which a backup is sent to a client. 0: no bound."),
+                "Bytes per second at which a backup is sent to a client. 0: no limit."),
           Works("scrub-interval", FlagKind::kUint, "86400", &Options::scrub_interval_s,
-                "Seconds between rounds of comparing all files with their checksums. 0: none."),
+                "Seconds between scrubs, which verify the checksums of all files. 0: never."),
           Ignored("backend-batch-interval", FlagKind::kDuration, "0s", kRocks),
           Ignored("backend-batch-limit", FlagKind::kInt, "0", kRocks),
           Ignored("backend-bbolt-freelist-type", FlagKind::kText, "map",
@@ -46,7 +47,7 @@ FlagGroup StorageFlags() {
           Ignored("memory-mlock", FlagKind::kBool, "false", "no memory is locked")
               .Former("experimental-memory-mlock"),
           Ignored("bootstrap-defrag-threshold-megabytes", FlagKind::kUint, "0",
-                  "RocksDB gives space back by itself")
+                  "RocksDB reclaims space automatically")
               .Former("experimental-bootstrap-defrag-threshold-megabytes"),
           Ignored("compaction-batch-limit", FlagKind::kInt, "1000", kCompaction)
               .Former("experimental-compaction-batch-limit"),
@@ -61,7 +62,8 @@ FlagGroup IntegrityFlags() {
       "Integrity and features",
       {
           Works("feature-gates", FlagKind::kText, "", std::monostate(),
-                "etcd's switches, Name=true|false,...; a warning says what each stands for here.")
+                "etcd's feature gates: Name=true|false,... A warning explains each gate that has "
+                "no effect.")
               .Check(CheckFeatureGates),
           Ignored("experimental-initial-corrupt-check", FlagKind::kBool, "false", kDigests),
           Ignored("corrupt-check-time", FlagKind::kDuration, "0s", kDigests)
@@ -72,11 +74,11 @@ FlagGroup IntegrityFlags() {
           Ignored("downgrade-check-time", FlagKind::kDuration, "5s", "there are no downgrades")
               .Former("experimental-downgrade-check-time"),
           Ignored("experimental-enable-lease-checkpoint", FlagKind::kBool, "false",
-                  "a new leader gives every lease its whole time again"),
+                  "a new leader resets every lease to its full TTL"),
           Ignored("experimental-enable-lease-checkpoint-persist", FlagKind::kBool, "false",
-                  "a new leader gives every lease its whole time again"),
+                  "a new leader resets every lease to its full TTL"),
           Ignored("experimental-stop-grpc-service-on-defrag", FlagKind::kBool, "false",
-                  "defragmentation stops nobody"),
+                  "defragmentation does not block requests"),
           Ignored("experimental-txn-mode-write-with-shared-buffer", FlagKind::kBool, "true",
                   "the store has no such buffer"),
       },
@@ -88,10 +90,10 @@ FlagGroup UnsafeFlags() {
       "Unsafe",
       {
           Works("force-new-cluster", FlagKind::kBool, "false", &Options::force_new_cluster,
-                "Makes this member's data a new cluster of one, when the others are lost for good; "
-                "once, until it was started without."),
+                "Create a single-member cluster from this member's data after the quorum is "
+                "permanently lost. Acts once, until the member has been started without it."),
           Ignored("unsafe-no-fsync", FlagKind::kBool, "false",
-                  "every acknowledged write is synced all the same"),
+                  "every acknowledged write is still synced"),
       },
   };
 }

@@ -90,8 +90,7 @@ absl::Status CheckProtection(const Side& side) {
       {side.host_names_flag, !side.host_names.empty()}};
   for (const auto& [flag, given] : need_authorities) {
     if (given && side.authorities.empty()) {
-      return Invalid(fmt::format("{}: needs {}, to know whose certificates are meant", flag,
-                                 authorities_flag));
+      return Invalid(fmt::format("{}: needs {} to verify certificates", flag, authorities_flag));
     }
   }
   if (!side.common_names.empty() && !side.host_names.empty()) {
@@ -213,7 +212,7 @@ TlsPolicy PeerPortPolicy(const Options& options) {
 }
 
 TlsPolicy PeerLinkPolicy(const Options& options) {
-  TlsPolicy policy = PolicyOf(options, PeerSide(options), "links to peers");
+  TlsPolicy policy = PolicyOf(options, PeerSide(options), "outgoing peer connections");
   policy.trusts_anybody = SignsForPeers(options) && options.peer_trusted_ca_file.empty();
   if (options.peer_client_cert_file.empty()) return policy;
   policy.certificate = {"--peer-client-cert-file", options.peer_client_cert_file};

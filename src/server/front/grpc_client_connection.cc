@@ -96,7 +96,7 @@ void GrpcClientConnection::TryAddress() {
   if (fd < 0) return GiveUpAddress(absl::ErrnoToStatus(errno, "opening a socket"));
   stream_ = std::make_unique<SocketStream>(fd);
   if (options_.tls != nullptr) stream_ = options_.tls->Wrap(std::move(stream_), options_.address);
-  if (stream_ == nullptr) return Lose(absl::ResourceExhaustedError("cannot begin TLS"));
+  if (stream_ == nullptr) return Lose(absl::ResourceExhaustedError("cannot start TLS"));
   TuneTcpSocket(fd, options_.unacknowledged_timeout);
   const int result = ::connect(fd, address.address(), address.length);
   if (result != 0 && errno != EINPROGRESS) return GiveUpAddress(CannotConnect(errno));
@@ -326,8 +326,8 @@ void GrpcClientConnection::CheckKeepalive() {
   const std::int64_t now_ns = loop_->now_ns();
   if (ping_sent_ns_ != 0 &&
       absl::Nanoseconds(now_ns - ping_sent_ns_) > options_.keepalive_timeout) {
-    return Lose(absl::UnavailableError(
-        absl::StrCat("connection to ", options_.address, " lost: no answer to a ping")));
+    return Lose(absl::UnavailableError(absl::StrCat("connection to ", options_.address,
+                                                    " lost: no response to a keepalive ping")));
   }
   MeasureRoundTrip();
   if (ping_sent_ns_ == 0 && !streams_.empty() &&

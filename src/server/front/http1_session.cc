@@ -96,7 +96,7 @@ bool Http1Session::CheckTimeouts(std::int64_t now_ns, std::int64_t output_stalle
     const bool owes_body = exchange_ != nullptr && !body_.done();
     if (owes_body && !patient && passed(last_input_ns_, options.receive_stall_timeout)) {
       options.hits->Note(Limit::kStalledRequest);
-      exchange_->Abort(absl::DeadlineExceededError("the request does not arrive"));
+      exchange_->Abort(absl::DeadlineExceededError("timed out waiting for the request"));
     }
     return true;
   }

@@ -458,12 +458,12 @@ absl::Status ServerStream::CheckStall(std::int64_t now_ns) const {
   if (!output_.empty() &&
       absl::Nanoseconds(now_ns - last_output_ns_) > options.write_stall_timeout) {
     options.hits->Note(Limit::kStalledAnswer);
-    return absl::DeadlineExceededError("the client does not take the response");
+    return absl::DeadlineExceededError("the client does not read the response");
   }
   if (!request_ended_ &&
       absl::Nanoseconds(now_ns - last_input_ns_) > options.receive_stall_timeout) {
     options.hits->Note(Limit::kStalledRequest);
-    return absl::DeadlineExceededError("the request does not arrive");
+    return absl::DeadlineExceededError("timed out waiting for the request");
   }
   return absl::OkStatus();
 }

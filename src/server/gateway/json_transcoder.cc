@@ -135,7 +135,7 @@ absl::StatusOr<std::string> JsonTranscoder::ToJson(const google::protobuf::Descr
                               std::string(message), &text, options);
   if (status.ok()) return text;
   return absl::InternalError(
-      absl::StrCat("the answer cannot be written as JSON: ", std::string(status.message())));
+      absl::StrCat("the response cannot be encoded as JSON: ", std::string(status.message())));
 }
 
 }  // namespace stele::server

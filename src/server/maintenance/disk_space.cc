@@ -33,11 +33,12 @@ std::uint64_t EnoughAgain(std::uint64_t reserve) { return reserve / 4 * 3; }
 const char* NameOf(DiskSpace::Level level) {
   switch (level) {
     case DiskSpace::Level::kEnough:
-      return "there is enough space on the disk again: writes are taken";
+      return "there is enough disk space again: accepting writes";
     case DiskSpace::Level::kShort:
-      return "the disk is nearly full: writes that need space are refused until there is more";
+      return "the disk is nearly full: rejecting writes that need space until space is freed";
     case DiskSpace::Level::kExhausted:
-      return "the disk is full and the reserve used up: no write is taken until there is space";
+      return "the disk is full and the reserve is used up: rejecting all writes until space is "
+             "freed";
   }
   return "";
 }
@@ -149,10 +150,10 @@ void DiskSpace::GiveUpReserve() {
   const absl::Status removed = fs_->Remove(options_.reserve_path);
   held_ = false;
   if (removed.ok()) {
-    spdlog::warn("the disk is full: giving up the reserve of {} bytes in {}", reserve_bytes_,
+    spdlog::warn("the disk is full: releasing the reserve of {} bytes in {}", reserve_bytes_,
                  options_.reserve_path);
   } else {
-    spdlog::error("the reserve cannot be given up: {}", std::string(removed.message()));
+    spdlog::error("cannot release the reserve: {}", std::string(removed.message()));
   }
 }
 

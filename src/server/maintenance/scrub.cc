@@ -68,7 +68,7 @@ void Scrub::BeginRound() {
 }
 
 void Scrub::EndRound() {
-  spdlog::info("scrub: {} files, {} bytes: all are what was written", files_read_, bytes_read_);
+  spdlog::info("scrub: {} files, {} bytes: all checksums match", files_read_, bytes_read_);
   LeaveRound();
 }
 
@@ -113,7 +113,7 @@ void Scrub::Finish() {
   const storage::StoredFile file = std::exchange(file_, {});
   ++files_read_;
   if (FitsItsChecksums(file) || !IsInUse(file)) return;
-  Damaged(absl::StrCat(file.path, ": is not what was written"));
+  Damaged(absl::StrCat(file.path, ": checksum mismatch"));
 }
 
 // The round is given up: whoever is told has the files replaced.

@@ -74,8 +74,8 @@ void StateWatch::Note(raft::Index index, raft::NodeId member, const storage::Sta
   }
   if (!tally_.IsSplit(index, voters) || std::exchange(split_told_, true)) return;
   spdlog::error(
-      "the members differ behind entry {}, and no majority agrees: stop writing, compare them with "
-      "'stele endpoint hashkv --cluster', keep the right one and replace the others",
+      "the members' states differ after entry {}, and no majority agrees: stop writing, compare "
+      "them with 'stele endpoint hashkv --cluster', keep the correct member and replace the others",
       index.value);
 }
 
@@ -98,7 +98,7 @@ void StateWatch::Tell(const std::vector<StateTally::Verdict>& verdicts) {
 void StateWatch::OnVerdict(raft::Index index, bool agrees) {
   if (agrees) return agreed_.Add();
   around_.differs(absl::DataLossError(fmt::format(
-      "the state behind entry {} is not that of the majority of members", index.value)));
+      "the state after entry {} differs from that of the majority of members", index.value)));
 }
 
 void StateWatch::Forget() {

@@ -171,7 +171,7 @@ ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::
     facts.raft = node.GetStatus();
     const bool is_current = applied.Next() >= facts.raft.first_index &&
                             node.ConfStateAt(applied) == facts.raft.conf_state;
-    if (!is_current) return absl::AbortedError("the members have changed meanwhile");
+    if (!is_current) return absl::AbortedError("the membership changed concurrently");
     absl::StatusOr<raft::ConfState> next =
         PlanConfChange(rules, facts, request->change, request->by_itself);
     if (!next.ok() || request->handed_over) return next;
@@ -179,7 +179,7 @@ ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::
     if (std::binary_search(voters.begin(), voters.end(), self)) return next;
     verdict->successor = BestSuccessor(facts.raft);
     if (verdict->successor == raft::kNoNode) return UnhealthyError();
-    return absl::AbortedError("leadership is handed over first");
+    return absl::AbortedError("leadership is being transferred first");
   };
   return input;
 }
@@ -214,7 +214,7 @@ void Membership::LeaveLead() {
 
 // The core gives up after an election timeout by itself.
 void Membership::HandOver(raft::NodeId target, std::function<void(bool)> done) {
-  spdlog::info("handing leadership over to member {:x}", target.value);
+  spdlog::info("transferring leadership to member {:x}", target.value);
   around_.post(TransferInput{target});
   AwaitLeader(std::make_shared<Transfer>(
       Transfer{target, around_.clock->Now() + 2 * options_.election_timeout, std::move(done)}));
@@ -264,7 +264,7 @@ void Membership::PromoteTheReady() {
     stelepb::Command promote;
     promote.mutable_member_promote()->set_member_id(id);
     auto request = std::make_shared<Request>(std::move(promote), [id](const auto& members) {
-      if (members.ok()) spdlog::info("member {:x} has caught up and is a voter now", id);
+      if (members.ok()) spdlog::info("member {:x} has caught up and is now a voter", id);
     });
     request->by_itself = true;
     request->doubted_since = -absl::InfiniteDuration();  // it is asked again anyway

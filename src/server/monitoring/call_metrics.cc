@@ -57,7 +57,7 @@ void AddCounts(const MethodRows& methods, const Fronts& fronts, const char* name
 }
 
 void AddHandled(const MethodRows& methods, const Fronts& fronts, Families* families) {
-  families->Begin(MetricType::Counter, "grpc_server_handled_total", "Calls that ended.");
+  families->Begin(MetricType::Counter, "grpc_server_handled_total", "RPCs completed.");
   for (const Method* method : methods.Rows()) {
     for (std::size_t code = 0; code < kStatusCodes; ++code) {
       const std::uint64_t count = Sum(fronts, [&](const FrontMeters& front) {
@@ -73,7 +73,7 @@ void AddHandled(const MethodRows& methods, const Fronts& fronts, Families* famil
 // As with etcd, a method has times only once it was called.
 void AddTimes(const MethodRows& methods, const Fronts& fronts, Families* families) {
   families->Begin(MetricType::Histogram, "grpc_server_handling_seconds",
-                  "From the head of a request to the end of its answer.");
+                  "Time from the request headers to the end of the response.");
   for (const Method* method : methods.Rows()) {
     HistogramReading sum;
     for (const FrontMeters* front : fronts) sum.Add(front->methods[method->number].seconds.Read());
@@ -93,7 +93,7 @@ void AddVersions(const Fronts& fronts, Families* families) {
     }
   }
   families->Begin(MetricType::Counter, "etcd_server_client_requests_total",
-                  "Calls by what the client says of its version.");
+                  "RPCs by the API version that the client reports.");
   for (const auto& [version, sum] : readings) {
     const auto add = [families, version = version](const char* type, std::uint64_t count) {
       if (count == 0) return;
@@ -121,8 +121,8 @@ void AddCallMetrics(const MethodRows& methods, const Fronts& fronts, bool extens
             &MethodMeter::received, families);
   AddCounts(methods, fronts, "grpc_server_msg_sent_total", "Messages to clients.",
             &MethodMeter::sent, families);
-  AddCounts(methods, fronts, "grpc_server_started_total", "Calls that began.",
-            &MethodMeter::started, families);
+  AddCounts(methods, fronts, "grpc_server_started_total", "RPCs started.", &MethodMeter::started,
+            families);
 }
 
 }  // namespace stele::server

@@ -16,7 +16,8 @@ std::string Hex(std::uint64_t id) { return fmt::format("{:x}", id); }
 void AddServer(const MetricValues& values, Families* families) {
   families->Gauge("etcd_server_has_leader", "Whether a leader is known.",
                   values.node.leader_id != 0 ? 1 : 0);
-  families->Gauge("etcd_server_is_leader", "Whether this member leads.", values.is_leader ? 1 : 0);
+  families->Gauge("etcd_server_is_leader", "Whether this member is the leader.",
+                  values.is_leader ? 1 : 0);
   families->Gauge("etcd_server_is_learner", "Whether this member is a learner.",
                   values.node.is_learner ? 1 : 0);
   families->Counter("etcd_server_leader_changes_seen_total", "Leaders seen.",
@@ -25,10 +26,9 @@ void AddServer(const MetricValues& values, Families* families) {
                   values.commit_index);
   families->Gauge("etcd_server_proposals_applied_total", "The applied index.",
                   values.node.applied_index);
-  families->Gauge("etcd_server_proposals_pending", "Proposals waiting for their result.",
-                  values.proposals_pending);
-  families->Counter("etcd_server_proposals_failed_total", "Proposals refused or timed out.",
-                    values.proposals_failed);
+  families->Gauge("etcd_server_proposals_pending", "Pending proposals.", values.proposals_pending);
+  families->Counter("etcd_server_proposals_failed_total",
+                    "Proposals that were rejected or timed out.", values.proposals_failed);
   families->Gauge("etcd_server_quota_backend_bytes", "The quota.", values.quota_bytes);
   families->Gauge("etcd_server_version", "The etcd release whose API is served.", 1,
                   {{"server_version", kApiVersion}});
@@ -49,7 +49,8 @@ void AddHealthChecks(const HealthMeters& meters, Families* families) {
                                   {"name", std::string(kHealthChecks[i].name)}});
     }
   };
-  family(MetricType::Gauge, "etcd_server_healthcheck", "Whether a health check went well last.",
+  family(MetricType::Gauge, "etcd_server_healthcheck",
+         "Whether the last run of a health check succeeded.",
          [&](const HealthMeters::Check& check, Families::Labels labels) {
            families->Sample(check.well ? 1 : 0, std::move(labels));
          });
@@ -65,24 +66,24 @@ void AddHealthChecks(const HealthMeters& meters, Families* families) {
 }
 
 void AddProposals(const MetricValues& values, Families* families) {
-  families->Counter("etcd_server_health_success", "Health questions answered with yes.",
+  families->Counter("etcd_server_health_success", "Successful health checks.",
                     values.health->succeeded.value());
-  families->Counter("etcd_server_health_failures", "Health questions answered with no.",
+  families->Counter("etcd_server_health_failures", "Failed health checks.",
                     values.health->failed.value());
   AddHealthChecks(*values.health, families);
   families->Counter("etcd_server_heartbeat_send_failures_total",
-                    "Heartbeats of a leader that were late by more than their interval.",
+                    "Leader heartbeats that were late by more than the heartbeat interval.",
                     values.raft->late_ticks.value());
   families->Counter("etcd_server_read_indexes_failed_total", "Linearizable reads that timed out.",
                     values.reads_failed);
   families->Counter("etcd_server_slow_read_indexes_total",
-                    "Rounds for linearizable reads that had to be asked again.",
-                    values.slow_read_rounds);
+                    "Read index requests that had to be retried.", values.slow_read_rounds);
   families->Counter("etcd_server_slow_apply_total",
-                    "Batches whose applying took --warning-apply-duration or longer.",
+                    "Batches that took --warning-apply-duration or longer to apply.",
                     values.apply->slow_batches.value());
   families->Gauge("etcd_server_snapshot_apply_in_progress_total",
-                  "Whether a snapshot becomes the store.", values.apply->installing.load() ? 1 : 0);
+                  "Whether a snapshot is being installed.",
+                  values.apply->installing.load() ? 1 : 0);
 }
 
 void AddStore(const MetricValues& values, Families* families) {
@@ -110,25 +111,26 @@ void AddStore(const MetricValues& values, Families* families) {
         values.apply->txns.value() + values.api->read_only_txns.value());
   families->Gauge("etcd_debugging_mvcc_total_put_size_in_bytes", "Bytes of keys and values put.",
                   values.apply->put_bytes.value());
-  families->Histogram("etcd_mvcc_hash_duration_seconds", "Time of Hash.",
+  families->Histogram("etcd_mvcc_hash_duration_seconds", "Duration of Hash.",
                       values.api->hash_seconds.Read());
-  families->Histogram("etcd_mvcc_hash_rev_duration_seconds", "Time of HashKV.",
+  families->Histogram("etcd_mvcc_hash_rev_duration_seconds", "Duration of HashKV.",
                       values.api->hash_kv_seconds.Read());
   families->Histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-                      "Time of one step of a compaction.",
+                      "Duration of one compaction step.",
                       values.apply->compaction_step_milliseconds.Read());
   families->Histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-                      "Time of a whole compaction.", values.apply->compaction_milliseconds.Read());
+                      "Total duration of a compaction.",
+                      values.apply->compaction_milliseconds.Read());
 }
 
 void AddWatches(const MetricValues& values, Families* families) {
   const WatchCounters& watch = *values.watch;
   families->Gauge("etcd_debugging_mvcc_watcher_total", "Watchers.", watch.watchers.load());
-  families->Gauge("etcd_debugging_mvcc_slow_watcher_total", "Watchers that read history.",
-                  watch.slow_watchers.load());
+  families->Gauge("etcd_debugging_mvcc_slow_watcher_total",
+                  "Watchers that are catching up from history.", watch.slow_watchers.load());
   families->Gauge("etcd_debugging_mvcc_watch_stream_total", "Watch streams.", watch.streams.load());
   families->Gauge("etcd_debugging_mvcc_pending_events_total",
-                  "Events that were applied and not yet offered to watchers.",
+                  "Events that were applied and not yet sent to watchers.",
                   watch.pending_events.load());
   families->Counter("etcd_debugging_mvcc_events_total", "Events sent.", watch.events_sent.load());
 }
@@ -136,31 +138,32 @@ void AddWatches(const MetricValues& values, Families* families) {
 void AddLeases(const MetricValues& values, Families* families) {
   families->Counter("etcd_debugging_lease_granted_total", "Leases granted.",
                     values.apply->leases_granted.value());
-  families->Counter("etcd_debugging_lease_renewed_total", "Renewals answered as the leader.",
+  families->Counter("etcd_debugging_lease_renewed_total", "Lease renewals served as the leader.",
                     values.lease_renewals);
   families->Counter("etcd_debugging_lease_revoked_total", "Leases revoked.",
                     values.apply->leases_revoked.value());
-  families->Counter("etcd_debugging_server_lease_expired_total", "Leases that ran out.",
+  families->Counter("etcd_debugging_server_lease_expired_total", "Leases that expired.",
                     values.apply->leases_expired.value());
-  families->Histogram("etcd_debugging_lease_ttl_total", "Times to live of granted leases, seconds.",
+  families->Histogram("etcd_debugging_lease_ttl_total", "TTLs of granted leases in seconds.",
                       values.apply->ttl_seconds.Read());
 }
 
 void AddDisk(const MetricValues& values, Families* families) {
-  families->Histogram("etcd_disk_wal_write_duration_seconds", "Time of one write to the log.",
+  families->Histogram("etcd_disk_wal_write_duration_seconds", "Duration of a WAL write.",
                       values.raft->write_seconds.Read());
-  families->Histogram("etcd_disk_wal_fsync_duration_seconds", "Time of one sync of the log.",
+  families->Histogram("etcd_disk_wal_fsync_duration_seconds", "Duration of a WAL sync.",
                       values.raft->sync_seconds.Read());
-  families->Gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the log.",
+  families->Gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the WAL.",
                   values.raft->log_bytes.value());
   families->Histogram("etcd_disk_backend_commit_duration_seconds",
-                      "Time of applying one batch of entries to the store.",
+                      "Duration of applying one batch of entries to the store.",
                       values.apply->apply_seconds.Read());
-  families->Histogram("etcd_disk_backend_defrag_duration_seconds", "Time of Defragment.",
+  families->Histogram("etcd_disk_backend_defrag_duration_seconds", "Duration of Defragment.",
                       values.api->defragment_seconds.Read());
   families->Histogram("etcd_disk_backend_snapshot_duration_seconds",
-                      "Time of copying the store for a backup.", values.api->backup_seconds.Read());
-  families->Gauge("etcd_disk_defrag_inflight", "Defragments under way.",
+                      "Duration of creating the checkpoint for a backup.",
+                      values.api->backup_seconds.Read());
+  families->Gauge("etcd_disk_defrag_inflight", "Defragmentations in flight.",
                   values.api->defragments_begun.value() - values.api->defragments_ended.value());
 }
 
@@ -173,13 +176,13 @@ void AddSnapshots(const MetricValues& values, const std::string& verb, const cha
       families->Sample(value(peer.*direction), {{label, Hex(peer.member_id)}});
     }
   };
-  family(MetricType::Gauge, "inflights_total", "Snapshots under way.",
+  family(MetricType::Gauge, "inflights_total", "Snapshot transfers in flight.",
          [](const TransferValues& of) { return static_cast<double>(of.under_way); });
-  family(MetricType::Counter, "success", "Snapshots that arrived.",
+  family(MetricType::Counter, "success", "Successful snapshot transfers.",
          [](const TransferValues& of) { return static_cast<double>(of.succeeded); });
-  family(MetricType::Counter, "failures", "Snapshots that did not arrive.",
+  family(MetricType::Counter, "failures", "Failed snapshot transfers.",
          [](const TransferValues& of) { return static_cast<double>(of.failed); });
-  family(MetricType::Histogram, "total_duration_seconds", "Time of a snapshot's transfer.",
+  family(MetricType::Histogram, "total_duration_seconds", "Duration of a snapshot transfer.",
          [](const TransferValues& of) { return of.seconds; });
 }
 
@@ -189,18 +192,18 @@ void AddPeers(const MetricValues& values, Families* families) {
     families->Begin(type, name, help);
     for (const PeerValues& peer : values.peers) add(peer, Hex(peer.member_id));
   };
-  family(MetricType::Gauge, "etcd_network_known_peers", "Members that this one knows of.",
+  family(MetricType::Gauge, "etcd_network_known_peers", "Known peers.",
          [&](const PeerValues&, const std::string& id) {
            families->Sample(1, {{"Local", self}, {"Remote", id}});
          });
   families->Sample(1, {{"Local", self}, {"Remote", self}});
-  family(MetricType::Gauge, "etcd_network_active_peers", "Members that this one has a link to.",
+  family(MetricType::Gauge, "etcd_network_active_peers", "Peers with an active connection.",
          [&](const PeerValues& peer, const std::string& id) {
            families->Sample(peer.connected ? 1 : 0, {{"Local", self}, {"Remote", id}});
          });
   family(
-      MetricType::Counter, "etcd_network_disconnected_peers_total", "Links that broke.",
-      [&](const PeerValues& peer, const std::string& id) {
+      MetricType::Counter, "etcd_network_disconnected_peers_total",
+      "Peer connections that were lost.", [&](const PeerValues& peer, const std::string& id) {
         families->Sample(static_cast<double>(peer.disconnects), {{"Local", self}, {"Remote", id}});
       });
   family(MetricType::Counter, "etcd_network_peer_sent_bytes_total", "Bytes sent to members.",
@@ -217,8 +220,7 @@ void AddPeers(const MetricValues& values, Families* families) {
            families->Sample(static_cast<double>(peer.received_bytes), {{"From", id}});
          });
   family(MetricType::Histogram, "etcd_network_peer_round_trip_time_seconds",
-         "Time of a ping to a member and back.",
-         [&](const PeerValues& peer, const std::string& id) {
+         "Round-trip time to a peer.", [&](const PeerValues& peer, const std::string& id) {
            families->Sample(peer.round_trip_seconds, {{"To", id}});
          });
   AddSnapshots(values, "send", "To", &PeerValues::snapshots_sent, families);
@@ -230,20 +232,21 @@ void AddOwn(const MetricValues& values, Families* families) {
   families->Gauge("stele_client_connections", "Open client connections.",
                   values.client_connections);
   families->Gauge("stele_large_answer_bytes",
-                  "Large answers and history for watches that clients have not taken.",
+                  "Bytes of large responses and watch history that clients have not read.",
                   values.answer_bytes);
   families->Begin(MetricType::Counter, "stele_limit_hits_total",
-                  "How often clients met a limit; see docs/limits.md.");
+                  "Times that clients reached a limit; see docs/limits.md.");
   for (std::size_t i = 0; i < kLimits; ++i) {
     const auto limit = static_cast<Limit>(i);
     families->Sample(static_cast<double>(values.limit_hits->value(limit)),
                      {{"limit", std::string(NameOf(limit))}});
   }
-  families->Gauge("stele_raft_inbox_inputs", "Inputs that wait for the Raft room.",
+  families->Gauge("stele_raft_inbox_inputs", "Inputs queued for the Raft thread.",
                   values.raft_inbox);
-  families->Gauge("stele_apply_inbox_inputs", "Inputs that wait for the apply room.",
+  families->Gauge("stele_apply_inbox_inputs", "Inputs queued for the apply thread.",
                   values.apply_inbox);
-  families->Histogram("stele_raft_inputs_per_pass", "Inputs taken together by the Raft room.",
+  families->Histogram("stele_raft_inputs_per_pass",
+                      "Inputs processed in one iteration of the Raft loop.",
                       values.raft->inputs_per_pass.Read());
   families->Histogram("stele_log_entries_per_sync", "Entries made durable by one sync.",
                       values.raft->entries_per_sync.Read());
@@ -254,25 +257,25 @@ void AddOwn(const MetricValues& values, Families* families) {
                       ? values.commit_index - values.node.applied_index
                       : 0);
   families->Gauge("stele_watch_lag_revisions",
-                  "How far the slowest watcher is behind, among those that read history.",
+                  "Lag of the slowest watcher that is catching up from history.",
                   values.watch->lag.load());
   families->Gauge("stele_compaction_running", "Whether superseded versions are being removed.",
                   values.apply->compacting.load() ? 1 : 0);
   families->Gauge("stele_disk_space_level", "0: enough, 1: short, 2: exhausted.",
                   values.disk_level);
-  families->Gauge("stele_alarms", "Alarms that are raised in the cluster.", values.space_alarms,
+  families->Gauge("stele_alarms", "Active alarms in the cluster.", values.space_alarms,
                   {{"alarm", "NOSPACE"}});
   families->Sample(static_cast<double>(values.corrupt_alarms), {{"alarm", "CORRUPT"}});
-  families->Gauge("stele_quarantine", "Whether this member repairs itself.",
+  families->Gauge("stele_quarantine", "Whether this member is being repaired.",
                   values.in_repair ? 1 : 0);
   families->Gauge("stele_history_conflicts",
-                  "Members that were refused because they have another history.",
+                  "Members that were rejected because of a conflicting history.",
                   static_cast<double>(values.history_conflicts));
   families->Gauge("stele_set_aside_directories",
                   "Directories of replaced data that are kept until the operator removes them.",
                   static_cast<double>(values.set_aside_directories));
   families->Counter("stele_state_checks_agreed_total",
-                    "Checks in which this member's state was the majority's.",
+                    "State checks in which this member agreed with the majority.",
                     values.state_checks_agreed);
   families->Counter("stele_audit_lines_lost_total", "Lines of the audit log that were not written.",
                     values.audit_lost);
@@ -280,13 +283,12 @@ void AddOwn(const MetricValues& values, Families* families) {
     return absl::ToDoubleSeconds(time - absl::UnixEpoch());
   };
   families->Gauge("stele_certificate_expiry_timestamp_seconds",
-                  "When the certificate of the port ends, in Unix time; +Inf without one.",
+                  "Expiry of the port's certificate in Unix time; +Inf without a certificate.",
                   seconds(values.client_certificate_end), {{"port", "client"}});
   families->Sample(seconds(values.peer_certificate_end), {{"port", "peer"}});
-  families->Counter("stele_scrub_rounds_total", "Rounds in which all files were read again.",
+  families->Counter("stele_scrub_rounds_total", "Completed scrubs of all files.",
                     values.scrub_rounds);
-  families->Counter("stele_scrub_read_bytes_total", "Bytes read to look for damage.",
-                    values.scrub_bytes);
+  families->Counter("stele_scrub_read_bytes_total", "Bytes read by scrubs.", values.scrub_bytes);
 }
 
 }  // namespace

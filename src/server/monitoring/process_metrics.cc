@@ -71,14 +71,14 @@ void AddProcessMetrics(Families* families) {
   const std::int64_t open = OpenDescriptors();
   const double open_max = Limit(RLIMIT_NOFILE);
   families->Gauge("os_fd_used", "Open file descriptors.", open);
-  families->Gauge("os_fd_limit", "How many may be open.", open_max);
+  families->Gauge("os_fd_limit", "Maximum number of open file descriptors.", open_max);
   families->Counter("process_cpu_seconds_total", "User and system CPU time.", CpuSeconds());
-  families->Gauge("process_max_fds", "How many file descriptors may be open.", open_max);
+  families->Gauge("process_max_fds", "Maximum number of open file descriptors.", open_max);
   families->Gauge("process_open_fds", "Open file descriptors.", open);
   families->Gauge("process_resident_memory_bytes", "Resident memory.", memory.resident);
-  families->Gauge("process_start_time_seconds", "When the process began, Unix time.", started);
+  families->Gauge("process_start_time_seconds", "Start time of the process in Unix time.", started);
   families->Gauge("process_virtual_memory_bytes", "Virtual memory.", memory.total);
-  families->Gauge("process_virtual_memory_max_bytes", "How much of it there may be.",
+  families->Gauge("process_virtual_memory_max_bytes", "Maximum virtual memory in bytes.",
                   Limit(RLIMIT_AS));
 }
 

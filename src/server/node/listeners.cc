@@ -154,8 +154,8 @@ absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   status = Prefix("--listen-client-urls: ", client_front_->Bind(services_.methods(), routes));
   // Only now: who cannot start says in one line why.
   if (status.ok() && shares.clients < options_.max_connections) {
-    spdlog::info("--stele-max-connections: {}, because {} files may be open", shares.clients,
-                 OpenFileLimit());
+    spdlog::info("--stele-max-connections: lowered to {} because the open file limit is {}",
+                 shares.clients, OpenFileLimit());
   }
   return status;
 }

@@ -116,7 +116,7 @@ void Security::OnAuthOutput(const storage::ApplyOutput& output) {
   const bool was_open = gate_keeper_->open();
   gate_keeper_->OnAuthState(replica_->View()->auth());
   if (gate_keeper_->open() != was_open) {
-    spdlog::info("authentication is {}", was_open ? "on: only users may do anything" : "off");
+    spdlog::info("authentication is {}", was_open ? "on: requests need a user" : "off");
   }
   replica_->watch_hub().OnAuthChanged();
 }

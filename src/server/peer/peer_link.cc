@@ -132,7 +132,7 @@ void PeerLink::RetryLater(const absl::Status& reason) {
   around_->unreachable(address_.id);
   const std::string text(reason.message());
   if (told_reasons_.size() < kReasonsMax && told_reasons_.insert(text).second) {
-    spdlog::warn("cannot reach member {:x} at {}: {}; trying on", address_.id.value,
+    spdlog::warn("cannot reach member {:x} at {}: {}; retrying", address_.id.value,
                  fmt::join(address_.urls, ","), text);
   }
   retry_timer_ = loop_->SetTimer(kRetryInterval, [this] {

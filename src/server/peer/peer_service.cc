@@ -57,7 +57,7 @@ absl::Status Admit(const PeerIdentity& identity, const PeerServiceOutputs& outpu
   absl::Status cluster = CheckCluster(identity, *call);
   const std::optional<raft::NodeId> sender = Sender(*call);
   if (!sender) {
-    return cluster.ok() ? absl::InvalidArgumentError("the caller does not say who it is") : cluster;
+    return cluster.ok() ? absl::InvalidArgumentError("the caller sent no member ID") : cluster;
   }
   std::vector<std::string> urls = AnnouncedUrls(*call);
   // Before the gate: a removal in this history says nothing about the data of another one.
@@ -129,7 +129,7 @@ bool TakeQuestion(const PeerIdentity& identity, std::string_view bytes, Call* ca
       question->cluster_id() == identity.cluster_id) {
     return true;
   }
-  call->Finish(absl::InvalidArgumentError("a question that is not for this cluster"));
+  call->Finish(absl::InvalidArgumentError("a request for another cluster"));
   return false;
 }
 
@@ -246,7 +246,7 @@ void AddPeerMethods(const PeerIdentity& identity, PeerServiceOutputs outputs, Pe
                      make_handler](std::shared_ptr<Call> call) -> std::unique_ptr<CallHandler> {
       if (absl::Status refused = Admit(identity, *shared, gate, call); !refused.ok()) {
         if (const auto left_out = pace->Admit(MonotonicNow())) {
-          if (*left_out > 0) spdlog::warn("refused {} more calls of members", *left_out);
+          if (*left_out > 0) spdlog::warn("rejected {} more peer RPCs", *left_out);
           spdlog::warn("refusing {}: {}", call->peer(), std::string(refused.message()));
         }
         call->Finish(refused);

@@ -200,7 +200,8 @@ void PeerTransport::Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
   auto shared = std::make_shared<LeaseClock::Done>(std::move(done));
   const bool posted = loop_->Post([this, leader, lease_id, renew, shared] {
     PeerLink* link = Link(leader);
-    if (link == nullptr) return (*shared)(absl::UnavailableError("the leader is not known here"));
+    if (link == nullptr)
+      return (*shared)(absl::UnavailableError("this member does not know the leader"));
     stelepb::LeaseQuestion question;
     question.set_cluster_id(identity_.cluster_id);
     question.set_lease_id(lease_id);
@@ -211,7 +212,7 @@ void PeerTransport::Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
           if (!bytes.ok()) return (*shared)(bytes.status());
           stelepb::LeaseReply reply;
           if (!reply.ParseFromString(*bytes)) {
-            return (*shared)(absl::UnavailableError("malformed answer of the leader"));
+            return (*shared)(absl::UnavailableError("malformed response from the leader"));
           }
           (*shared)(LeaseAnswer{reply.found(), reply.remaining_seconds(), reply.granted_seconds()});
         });
@@ -251,7 +252,7 @@ void PeerTransport::AskChange(
         if (!bytes.ok()) return answer(bytes.status());
         stelepb::MemberList list;
         if (!list.ParseFromString(*bytes)) {
-          return answer(absl::UnavailableError("malformed answer of the leader"));
+          return answer(absl::UnavailableError("malformed response from the leader"));
         }
         answer(std::vector<stelepb::MemberRecord>(list.members().begin(), list.members().end()));
       });
@@ -270,7 +271,7 @@ void PeerTransport::AskAdmission(
                 stelepb::AdmissionAnswer reply;
                 if (!bytes.ok()) return answer(bytes.status());
                 if (!reply.ParseFromString(*bytes)) {
-                  return answer(absl::UnavailableError("malformed answer"));
+                  return answer(absl::UnavailableError("malformed response"));
                 }
                 const std::vector<stelepb::MemberRecord> members(reply.members().begin(),
                                                                  reply.members().end());
@@ -305,7 +306,7 @@ void PeerTransport::ReportState(raft::NodeId leader, const stelepb::StateReport&
               stelepb::StateVerdict verdict;
               if (!bytes.ok()) return done(bytes.status());
               if (!verdict.ParseFromString(*bytes)) {
-                return done(absl::UnavailableError("malformed answer"));
+                return done(absl::UnavailableError("malformed response"));
               }
               done(verdict);
             });

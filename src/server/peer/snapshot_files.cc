@@ -16,7 +16,7 @@ absl::Status CheckNames(const stelepb::SnapshotHeader& header) {
   for (const stelepb::SnapshotFile& file : header.files()) {
     if (file.name().empty() || file.name()[0] == '.' ||
         file.name().find('/') != std::string::npos || !names.insert(file.name()).second) {
-      return absl::InvalidArgumentError("a snapshot file with a senseless name");
+      return absl::InvalidArgumentError("a snapshot file with an invalid name");
     }
   }
   return absl::OkStatus();
@@ -53,7 +53,7 @@ absl::Status SnapshotFiles::Add(const stelepb::SnapshotChunk& chunk) {
     return absl::InvalidArgumentError("a chunk out of order");
   }
   if (storage::wal::Crc32c(chunk.data()) != chunk.crc32c()) {
-    return absl::DataLossError("a chunk was damaged on the way");
+    return absl::DataLossError("a chunk was corrupted in transit");
   }
   absl::Status status = file_->Append(chunk.data());
   if (status.ok() && file_->size() == size) status = FinishFile();

@@ -47,7 +47,7 @@ struct Reception {
     if (Reception* other = *current; other != nullptr && other != this) {
       // Whoever led before may hang, with its connection open.
       if (other->files->header().term() >= header.term()) {
-        return absl::UnavailableError("another snapshot is on its way");
+        return absl::UnavailableError("another snapshot is in flight");
       }
       other->Fail(absl::AbortedError("a newer leader sends a snapshot"));
       other->files.reset();
@@ -104,7 +104,8 @@ class IncomingSnapshot final : public CallHandler {
       return reception_->Fail(absl::InvalidArgumentError("malformed snapshot chunk"));
     }
     if (++reception_->waiting > kChunksWaitingMax) {
-      return reception_->Fail(absl::ResourceExhaustedError("chunks come without waiting"));
+      return reception_->Fail(
+          absl::ResourceExhaustedError("a chunk arrived before the previous one was acknowledged"));
     }
     work_->Post([reception = reception_, chunk] {
       --reception->waiting;

@@ -165,7 +165,7 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
 
   absl::Status Write(std::string chunk) {
     if (stream_ != nullptr && stream_->Write(std::move(chunk))) return absl::OkStatus();
-    return absl::UnavailableError("the connection broke");
+    return absl::UnavailableError("the connection was lost");
   }
 
   void EndIfFailed(const absl::Status& status) {
@@ -256,7 +256,7 @@ void SnapshotSender::End(raft::NodeId peer, std::uint64_t number, const absl::St
     spdlog::info("member {:x} has the snapshot", peer.value);
     return surroundings_.report(peer, true);
   }
-  spdlog::warn("the snapshot for member {:x} did not arrive: {}", peer.value,
+  spdlog::warn("failed to send the snapshot to member {:x}: {}", peer.value,
                std::string(status.message()));
   // The core asks for another as soon as it hears this, and each costs a copy of the store.
   loop_->RunAfter(kPauseAfterFailure, [this, peer] {

@@ -169,7 +169,7 @@ bool Reads::RunOnce() {
 SlowRequest Reads::Describe(const Read& read, absl::Duration now) {
   return {"a linearizable read",
           now - read.since,
-          {{"until its round began", read.asked - read.since},
+          {{"until its read index request started", read.asked - read.since},
            {"until the index was confirmed", read.confirmed - read.asked},
            {"until that was applied", now - read.confirmed}}};
 }

@@ -114,9 +114,11 @@ absl::Status StartLogging(const LogOptions& options) {
 void ReopenLogs() {
   for (const std::shared_ptr<LogFile>& file : Files()) {
     const absl::Status status = file->Reopen();
-    if (!status.ok()) spdlog::error("the log goes on as before: {}", std::string(status.message()));
+    if (!status.ok())
+      spdlog::error("cannot reopen the server log; still writing to the old file: {}",
+                    std::string(status.message()));
   }
-  spdlog::info("log files are open anew");
+  spdlog::info("reopened the log files");
 }
 
 void StopLogging() {

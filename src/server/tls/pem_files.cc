@@ -26,7 +26,7 @@ bool AtEnd() {
 }
 
 absl::Status Broken(const char* what) {
-  return absl::InvalidArgumentError(std::string("holds a broken ") + what + ": " +
+  return absl::InvalidArgumentError(std::string("contains an invalid ") + what + ": " +
                                     TakeOpensslError());
 }
 
@@ -40,7 +40,7 @@ absl::StatusOr<std::vector<CertificatePtr>> ParseCertificates(const std::string&
   }
   if (!AtEnd()) return Broken("certificate");
   ERR_clear_error();
-  if (certificates.empty()) return absl::InvalidArgumentError("holds no certificate in PEM");
+  if (certificates.empty()) return absl::InvalidArgumentError("contains no PEM certificate");
   return certificates;
 }
 
@@ -50,11 +50,11 @@ absl::StatusOr<KeyPtr> ParseKey(const std::string& pem) {
   if (key != nullptr) return key;
   if (pem.find("ENCRYPTED") != std::string::npos) {
     ERR_clear_error();
-    return absl::InvalidArgumentError("holds a key that is encrypted; decrypt it first");
+    return absl::InvalidArgumentError("contains an encrypted key; decrypt it first");
   }
   if (pem.find("PRIVATE KEY-----") != std::string::npos) return Broken("key");
   ERR_clear_error();
-  return absl::InvalidArgumentError("holds no key in PEM");
+  return absl::InvalidArgumentError("contains no PEM key");
 }
 
 absl::StatusOr<std::vector<RevocationListPtr>> ParseRevocationLists(const std::string& bytes) {
@@ -69,7 +69,7 @@ absl::StatusOr<std::vector<RevocationListPtr>> ParseRevocationLists(const std::s
     const auto* position = reinterpret_cast<const unsigned char*>(bytes.data());
     X509_CRL* list = d2i_X509_CRL(nullptr, &position, static_cast<long>(bytes.size()));
     ERR_clear_error();
-    if (list == nullptr) return absl::InvalidArgumentError("holds no revocation list");
+    if (list == nullptr) return absl::InvalidArgumentError("contains no revocation list");
     lists.emplace_back(list);
   }
   return lists;

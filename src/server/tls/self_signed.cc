@@ -137,7 +137,7 @@ absl::StatusOr<SelfSignedFiles> ProvideSelfSigned(const std::string& directory,
   if (absl::Status status = WriteFiles(files, certificate.get(), key.get()); !status.ok()) {
     return status;
   }
-  spdlog::info("made the self-signed certificate {}; it proves nothing to anybody",
+  spdlog::info("generated the self-signed certificate {}; it does not authenticate this member",
                files.certificate);
   return files;
 }

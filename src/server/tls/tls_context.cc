@@ -75,7 +75,7 @@ absl::Status ShowCertificate(const TlsPolicy& policy, const TlsFileBytes& files,
   if (X509_check_private_key(own, key->get()) != 1) {
     ERR_clear_error();
     return Wrong(policy.key,
-                 fmt::format("does not fit the certificate {}", policy.certificate.path));
+                 fmt::format("does not match the certificate {}", policy.certificate.path));
   }
   if (SSL_CTX_use_certificate(ssl, own) != 1) return Wrong(policy.certificate, TakeOpensslError());
   if (SSL_CTX_use_PrivateKey(ssl, key->get()) != 1) return Wrong(policy.key, TakeOpensslError());

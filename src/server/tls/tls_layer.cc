@@ -74,9 +74,9 @@ std::shared_ptr<const TlsContext> TlsLayer::Current() {
   if (current_ == nullptr) STELE_CHECK(Load().ok());
   if (!files_.Look()) return current_;
   if (absl::Status status = Load(); status.ok()) {
-    spdlog::info("TLS of the {}: its files have changed; new connections use them", policy_.name);
+    spdlog::info("TLS of the {}: reloaded the changed files for new connections", policy_.name);
   } else {
-    spdlog::error("TLS of the {}: its files have changed and cannot be used, the former stay: {}",
+    spdlog::error("TLS of the {}: cannot use the changed files, keeping the previous ones: {}",
                   policy_.name, std::string(status.message()));
   }
   return current_;

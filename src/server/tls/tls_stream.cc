@@ -162,20 +162,20 @@ ByteStream::Outcome TlsStream::StoppedAt(int result) {
       return Outcome::kWouldBlock;
     case SSL_ERROR_ZERO_RETURN:
       if (phase_ == Phase::kOpen) return Outcome::kEnd;
-      Fail("closed by the other side in the middle of the handshake");
+      Fail("closed by the other side during the handshake");
       return Outcome::kEnd;
     default:
       break;
   }
   const bool in_handshake = phase_ == Phase::kHandshake;
   if (bio_state_.broken) {
-    Fail(in_handshake ? "connection reset in the middle of the handshake" : "connection reset");
+    Fail(in_handshake ? "connection reset during the handshake" : "connection reset");
     return Outcome::kError;
   }
   if (bio_state_.ended) {
     // HTTP knows by itself what is incomplete.
     if (!in_handshake) return Outcome::kEnd;
-    Fail("connection closed in the middle of the handshake");
+    Fail("connection closed during the handshake");
     return Outcome::kEnd;
   }
   return Fail(CauseOfFailure());

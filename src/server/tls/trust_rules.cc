@@ -66,16 +66,16 @@ std::string Complain(const TrustRules& rules, const TrustQuestion& question,
   const std::string name = CommonNameOf(certificate);
   if (!rules.common_names.empty() && std::find(rules.common_names.begin(), rules.common_names.end(),
                                                name) == rules.common_names.end()) {
-    return fmt::format("the common name '{}' of the certificate is not an allowed one", name);
+    return fmt::format("the certificate's common name '{}' is not allowed", name);
   }
   if (!rules.host_names.empty() && std::none_of(rules.host_names.begin(), rules.host_names.end(),
                                                 [certificate](const std::string& host) {
                                                   return IsCertificateFor(certificate, host);
                                                 })) {
-    return fmt::format("the certificate of '{}' is for no allowed host name", name);
+    return fmt::format("the certificate of '{}' is not valid for any allowed host name", name);
   }
   if (rules.checks_address && ComesFromElsewhere(certificate, question.address)) {
-    return fmt::format("the certificate of '{}' is for other IP addresses than {}", name,
+    return fmt::format("the certificate of '{}' is not valid for the IP address {}", name,
                        AddressHost(question.address));
   }
   return "";

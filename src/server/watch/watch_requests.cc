@@ -21,7 +21,7 @@ void WatchRequests::Take(std::unique_ptr<etcdserverpb::WatchRequest> request) {
     const std::lock_guard lock(mutex_);
     waiting_bytes_ += request->SpaceUsedLong();
     if (waiting_bytes_ > kWaitingBytesMax) {
-      return call_->Finish(absl::ResourceExhaustedError("too many watch requests at once"));
+      return call_->Finish(absl::ResourceExhaustedError("too many pending watch requests"));
     }
     waiting_.push_back(std::move(request));
     if (std::exchange(working_, true)) return;

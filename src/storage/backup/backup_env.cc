@@ -91,7 +91,7 @@ class BackupFileSystem final : public rocksdb::FileSystemWrapper {
   IOStatus NewWritableFile(const std::string& path, const FileOptions& /*options*/,
                            std::unique_ptr<rocksdb::FSWritableFile>* /*file*/,
                            IODebugContext* /*debug*/) override {
-    return IOStatus::NotSupported("a backup does not change", path);
+    return IOStatus::NotSupported("a backup is read-only", path);
   }
   IOStatus FileExists(const std::string& path, const IOOptions& /*options*/,
                       IODebugContext* /*debug*/) override {

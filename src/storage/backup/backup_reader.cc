@@ -11,7 +11,7 @@ namespace stele::storage {
 namespace {
 
 absl::Status Damaged(std::string_view what) {
-  return absl::DataLossError(absl::StrCat("the snapshot is damaged: ", std::string(what)));
+  return absl::DataLossError(absl::StrCat("the snapshot is corrupt: ", std::string(what)));
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ absl::Status BackupReader::Take(std::string_view* bytes) {
     case Part::kEnd:
       break;
   }
-  return Damaged("it goes on behind its end");
+  return Damaged("it has data after its end");
 }
 
 bool BackupReader::Gather(std::string_view* bytes, std::size_t size) {
@@ -70,10 +70,10 @@ absl::Status BackupReader::CheckPrefix() const {
   const std::string_view line = std::string_view(gathered_).substr(0, kBackupMagic.size());
   if (kBackupMagic.starts_with(line)) return absl::OkStatus();
   if (!line.starts_with(kBackupName)) {
-    return absl::InvalidArgumentError("this is not a snapshot of Stele");
+    return absl::InvalidArgumentError("this is not a Stele snapshot");
   }
   return absl::UnimplementedError(
-      "the snapshot was made by a newer version of Stele, or it is damaged");
+      "the snapshot was made by a newer version of Stele, or it is corrupt");
 }
 
 absl::Status BackupReader::ParseHead() {
@@ -124,13 +124,13 @@ absl::Status BackupReader::TakePadding(std::string_view* bytes) {
 }
 
 absl::Status BackupReader::Finish() {
-  if (part_ != Part::kHash && part_ != Part::kEnd) return Damaged("its end is missing");
+  if (part_ != Part::kHash && part_ != Part::kEnd) return Damaged("it is truncated");
   computed_ = hash_.Finish();
   if (!check_hash_) return absl::OkStatus();
   if (part_ == Part::kHash) {
     return gathered_.empty()
                ? absl::DataLossError("snapshot missing hash but --skip-hash-check=false")
-               : Damaged("its end is missing");
+               : Damaged("it is truncated");
   }
   return gathered_ == computed_ ? absl::OkStatus()
                                 : Damaged("its SHA-256 is not that of its bytes");

@@ -63,7 +63,7 @@ absl::Status BackupSource::ReadSome(std::size_t size, std::string* out) {
     const absl::StatusOr<std::string> bytes =
         fs_->ReadAt(absl::StrCat(dir_, "/", file.name()), offset_, wanted);
     if (!bytes.ok()) return bytes.status();
-    if (bytes->size() != wanted) return absl::DataLossError("a file of the copy changed");
+    if (bytes->size() != wanted) return absl::DataLossError("a file of the checkpoint changed");
     crc32c_ = wal::ExtendCrc32c(crc32c_, *bytes);
     offset_ += wanted;
     out->append(*bytes);

@@ -45,7 +45,7 @@ bool IsNoSpaceForTable(const rocksdb::Status& status) {
   // RocksDB's texts have the form "ACTION: PATH: ERROR". The other one is from table_files.cc.
   const std::string text = status.ToString();
   return absl::StrContains(text, ".sst: ") ||
-         absl::StrContains(text, "too little room for a compaction");
+         absl::StrContains(text, "not enough free space for a compaction");
 }
 
 }  // namespace stele::storage

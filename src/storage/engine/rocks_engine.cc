@@ -332,7 +332,7 @@ class RocksEngine : public Engine {
     // What was just removed is in memory, and its tombstones must be in files to be worked off. A
     // flush that finds the disk full would be the end of this engine.
     if (!reclaimer.AwaitRoomToFlush()) {
-      return absl::ResourceExhaustedError("too little room on the disk to make more");
+      return absl::ResourceExhaustedError("not enough free disk space to defragment");
     }
     absl::Status flushed = Flush();
     return flushed.ok() ? ToStatus(reclaimer.Run(*given_up), "compact") : flushed;

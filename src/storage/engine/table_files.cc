@@ -81,7 +81,7 @@ class TableFile final : public rocksdb::FSWritableFileOwnerWrapper {
     if (may_go_on_ && taken_ >= look_at_) {
       look_at_ = taken_ + kLookInterval;
       if (!may_go_on_(AvailableBytes(directory_))) {
-        full_ = IOStatus::NoSpace("too little room for a compaction", directory_);
+        full_ = IOStatus::NoSpace("not enough free space for a compaction", directory_);
       }
     }
     if (!full_.ok()) return IOStatus::OK();

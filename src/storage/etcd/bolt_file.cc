@@ -70,19 +70,21 @@ class BoltFile::Walk {
 
   absl::Status Page(std::uint64_t number, int depth) {
     // A damaged page may lead back to where the walk came from.
-    if (depth > kDepthMax || pages_left_-- == 0) return file_.Damaged("its pages go in a circle");
+    if (depth > kDepthMax || pages_left_-- == 0) return file_.Damaged("its pages form a cycle");
     const absl::StatusOr<std::string> page = file_.ReadPage(number);
     return page.ok() ? Elements(*page, depth) : page.status();
   }
 
   // `page` with its head.
   absl::Status Elements(std::string_view page, int depth) {
-    if (page.size() < kPageHeadBytes) return file_.Damaged("a page is cut");
+    if (page.size() < kPageHeadBytes) return file_.Damaged("a page is truncated");
     FixedReader head(page.substr(sizeof(std::uint64_t)));
     const auto kind = head.Take<std::uint16_t>();
     const auto count = head.Take<std::uint16_t>();
-    if (kind != kLeafPage && kind != kBranchPage) return file_.Damaged("a page is of another kind");
-    if (kPageHeadBytes + count * kElementBytes > page.size()) return file_.Damaged("a page is cut");
+    if (kind != kLeafPage && kind != kBranchPage)
+      return file_.Damaged("a page has an unexpected type");
+    if (kPageHeadBytes + count * kElementBytes > page.size())
+      return file_.Damaged("a page is truncated");
     for (std::size_t i = 0; i < count; ++i) {
       const std::string_view element = page.substr(kPageHeadBytes + i * kElementBytes);
       absl::Status status = kind == kLeafPage
@@ -101,7 +103,7 @@ class BoltFile::Walk {
     const std::uint64_t at = reader.Take<std::uint32_t>();
     const std::uint64_t key_size = reader.Take<std::uint32_t>();
     const std::uint64_t value_size = reader.Take<std::uint32_t>();
-    if (at + key_size + value_size > element.size()) return file_.Damaged("a record is cut");
+    if (at + key_size + value_size > element.size()) return file_.Damaged("a record is truncated");
     return visit_(flags, element.substr(at, key_size), element.substr(at + key_size, value_size));
   }
 
@@ -138,7 +140,7 @@ absl::Status BoltFile::ReadHeads() {
     if (is_here && (!newest || head->transaction > newest->transaction)) newest = head;
     offset = std::max(kPageBytesMin, 2 * offset);
   }
-  if (!newest) return Damaged("neither of its heads is whole");
+  if (!newest) return Damaged("neither meta page is intact");
   const absl::StatusOr<std::uint64_t> size = fs_->FileSize(path_);
   if (!size.ok()) return size.status();
   page_size_ = newest->page_size;
@@ -146,7 +148,7 @@ absl::Status BoltFile::ReadHeads() {
   root_page_ = newest->root_page;
   if (page_size_ < kPageBytesMin || page_size_ > kPageBytesMax ||
       page_count_ > *size / page_size_) {
-    return Damaged("it is cut");
+    return Damaged("it is truncated");
   }
   return absl::OkStatus();
 }
@@ -154,7 +156,7 @@ absl::Status BoltFile::ReadHeads() {
 absl::Status BoltFile::ReadBuckets() {
   const auto add = [this](std::uint32_t flags, std::string_view name, std::string_view record) {
     if ((flags & kBucketElement) == 0 || record.size() < kBucketBytes) {
-      return Damaged("something at the top is no bucket");
+      return Damaged("a top-level entry is not a bucket");
     }
     buckets_.emplace(name, record);
     return absl::OkStatus();
@@ -175,15 +177,15 @@ absl::Status BoltFile::ForEach(std::string_view bucket, Visit visit) const {
 }
 
 absl::StatusOr<std::string> BoltFile::ReadPage(std::uint64_t number) const {
-  if (number >= page_count_) return Damaged("a page is outside");
+  if (number >= page_count_) return Damaged("a page is outside the file");
   absl::StatusOr<std::string> page = fs_->ReadAt(path_, number * page_size_, page_size_);
   if (!page.ok()) return page;
-  if (page->size() < page_size_) return Damaged("a page is cut");
+  if (page->size() < page_size_) return Damaged("a page is truncated");
   FixedReader head(*page);
   const bool is_it = head.Take<std::uint64_t>() == number;
   head.Take<std::uint32_t>();  // kind and count
   const std::uint64_t more = head.Take<std::uint32_t>();
-  if (!is_it || more >= page_count_ - number) return Damaged("a page is another one");
+  if (!is_it || more >= page_count_ - number) return Damaged("a page has the wrong ID");
   if (more == 0) return page;
   absl::StatusOr<std::string> rest =
       fs_->ReadAt(path_, (number + 1) * page_size_, more * page_size_);
@@ -192,7 +194,7 @@ absl::StatusOr<std::string> BoltFile::ReadPage(std::uint64_t number) const {
 }
 
 absl::Status BoltFile::Damaged(const char* what) const {
-  return absl::DataLossError(absl::StrCat(path_, ": the database is damaged: ", what));
+  return absl::DataLossError(absl::StrCat(path_, ": the database is corrupt: ", what));
 }
 
 }  // namespace stele::storage

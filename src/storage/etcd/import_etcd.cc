@@ -28,7 +28,7 @@ namespace {
 constexpr std::size_t kBatchBytes = std::size_t{1} << 20U;
 
 absl::Status Undecodable(const char* what) {
-  return absl::DataLossError(absl::StrCat("the etcd data is damaged: ", what));
+  return absl::DataLossError(absl::StrCat("the etcd data is corrupt: ", what));
 }
 
 bool IsTombstone(std::string_view key) { return key.back() == 't' && key.size() == 18; }

@@ -20,7 +20,8 @@ absl::StatusOr<EtcdSnapshotHash> HashEtcdSnapshot(FileSystem* fs, const std::str
   while (offset < end) {
     const auto piece = fs->ReadAt(path, offset, std::min(kPieceBytes, end - offset));
     if (!piece.ok()) return piece.status();
-    if (piece->empty()) return absl::DataLossError(absl::StrCat(path, ": was cut meanwhile"));
+    if (piece->empty())
+      return absl::DataLossError(absl::StrCat(path, ": was truncated while it was read"));
     hash.Add(*piece);
     offset += piece->size();
     moved(piece->size());

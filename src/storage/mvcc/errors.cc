@@ -39,7 +39,7 @@ absl::Status NoSpaceError() {
   return absl::ResourceExhaustedError("etcdserver: mvcc: database space exceeded");
 }
 absl::Status TxnAnswerTooLargeError() {
-  return absl::OutOfRangeError("stele: the answer of a transaction that writes is too large");
+  return absl::OutOfRangeError("stele: the response of a writing transaction is too large");
 }
 absl::Status CorruptError() { return absl::DataLossError("etcdserver: corrupt cluster"); }
 

@@ -331,7 +331,7 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
     case stelepb::Command::kMemberRemove:
     case stelepb::Command::kMemberPromote:
     case stelepb::Command::kMemberReplace:
-      return absl::InvalidArgumentError("a change of the members without its config");
+      return absl::InvalidArgumentError("a membership change without its configuration");
     case stelepb::Command::kAlarm:
       ApplyAlarm(pass, command->alarm(), &result->response.emplace<etcdserverpb::AlarmResponse>());
       return absl::OkStatus();

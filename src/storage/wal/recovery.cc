@@ -39,7 +39,7 @@ class Replay {
   absl::Status Corrupt(std::uint32_t sequence, std::uint64_t offset,
                        const std::string& what) const {
     return absl::DataLossError(absl::StrCat(dir_, "/", SegmentName(sequence),
-                                            " is damaged at offset ", offset, ": ", what));
+                                            " is corrupt at offset ", offset, ": ", what));
   }
 
   const std::string& dir_;
@@ -68,7 +68,7 @@ absl::StatusOr<Replay::Head> Replay::ReadHead(std::uint32_t sequence, SegmentByt
     value = DecodeSegmentHead(batch.front().payload);
   }
   if (!value) {
-    head.complete = Corrupt(sequence, 0, "no intact segment head");
+    head.complete = Corrupt(sequence, 0, "no intact segment header");
     return head;
   }
   // Even a segment that is still being made follows what was synced before.
@@ -103,7 +103,8 @@ absl::Status Replay::CheckSeam(const SegmentHead& head, const RecordHeader& head
       return absl::FailedPreconditionError(
           absl::StrCat(dir_, "/", SegmentName(tail_.sequence + 1), " belongs to another member"));
     }
-    return Corrupt(tail_.sequence + 1, kPreambleBytes, "its head contradicts the segment before");
+    return Corrupt(tail_.sequence + 1, kPreambleBytes,
+                   "its header contradicts the previous segment");
   }
   return absl::OkStatus();
 }
@@ -202,7 +203,7 @@ absl::Status Replay::Apply(std::uint32_t sequence, const Record& record) {
 }
 
 absl::StatusOr<RecoveredLog> Replay::Finish() {
-  if (!contents_) return absl::DataLossError(absl::StrCat(dir_, " holds no segment of a log"));
+  if (!contents_) return absl::DataLossError(absl::StrCat(dir_, " contains no WAL segment"));
   if (rolled_) {
     return absl::DataLossError(absl::StrCat(
         dir_, "/", SegmentName(tail_.sequence + 1), " is missing: ", SegmentName(tail_.sequence),
@@ -216,7 +217,7 @@ absl::StatusOr<RecoveredLog> Replay::Finish() {
   const LogSummary& summary = contents_->summary();
   if (summary.hard_state.commit > summary.last.index) {
     return Corrupt(tail_.sequence, tail_.position.offset,
-                   absl::StrCat("the log ends with index ", summary.last.index.value,
+                   absl::StrCat("the WAL ends with index ", summary.last.index.value,
                                 " before its commit index ", summary.hard_state.commit.value));
   }
   return RecoveredLog{.contents = *std::move(contents_),

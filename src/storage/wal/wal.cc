@@ -261,7 +261,7 @@ std::uint64_t Wal::room() const {
 
 absl::StatusOr<Wal::Opened> Wal::Open(FileSystem* fs, const std::string& dir,
                                       const LogStoreOptions& options) {
-  if (!fs->Exists(dir)) return absl::NotFoundError(absl::StrCat("there is no log in ", dir));
+  if (!fs->Exists(dir)) return absl::NotFoundError(absl::StrCat("there is no WAL in ", dir));
   absl::StatusOr<std::vector<std::string>> names = fs->List(dir);
   if (!names.ok()) return names.status();
   std::vector<std::uint32_t> sequences;

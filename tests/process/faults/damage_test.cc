@@ -107,7 +107,7 @@ class Campaigner {
     EXPECT_TRUE(WaitFor(kPatience, [&] {
       const std::string output = cluster_.process(member).Output();
       const auto last = output.rfind("quarantine: starting over");
-      return output.find("all are what was written", last == std::string::npos ? 0 : last) !=
+      return output.find("all checksums match", last == std::string::npos ? 0 : last) !=
              std::string::npos;
     })) << "the scrub did not end";
     cluster_.WaitUntilServing(member);
@@ -180,7 +180,7 @@ TEST(DamageTest, AFlippedBitThatNobodyReadsIsFoundWhileServing) {
   const int member = (cluster.Leader() + 1) % cluster.size();
   std::mt19937_64 random(20261122);
   const auto is_found = [&] {
-    return absl::StrContains(cluster.process(member).Output(), "is not what was written");
+    return absl::StrContains(cluster.process(member).Output(), "checksum mismatch");
   };
   // A compaction may take the table away before the scrub comes to it.
   EXPECT_TRUE(WaitFor(kPatience, [&] {

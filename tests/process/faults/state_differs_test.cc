@@ -73,7 +73,7 @@ TEST(StateDiffersTest, TheMemberNoticesAndIsReplaced) {
   EXPECT_EQ(VersionOn(cluster, differing), 4) << "this is what must be noticed";
   const auto is_noticed = [&] {
     return absl::StrContains(cluster.process(differing).Output(),
-                             "is not that of the majority of members");
+                             "differs from that of the majority of members");
   };
   Put(cluster, "another key");
   EXPECT_FALSE(is_noticed());

@@ -214,7 +214,7 @@ client-transport-security:
         cases = [
             (2, "flag provided but not defined: --data-dirr (did you mean --data-dir?)",
              ["--data-dirr=x"], {}),
-            (2, "invalid value for flag --snapshot-count: '-1' is not a whole number from 0 on",
+            (2, "invalid value for flag --snapshot-count: '-1' is not a non-negative integer",
              ["--snapshot-count", "-1"], {}),
             (1, "ETCD_HEARTBEAT_INTERVAL: 'soon' is not", [], {"ETCD_HEARTBEAT_INTERVAL": "soon"}),
             (1, "--election-timeout: 60000 ms is more than 50000 ms",
@@ -328,7 +328,7 @@ client-transport-security:
         self.assertNotIn(b'{"level"', log.read_bytes())
         log.rename(moved)
         member.process.send_signal(signal.SIGHUP)
-        self.eventually(lambda: log.exists() and b"log files are open anew" in log.read_bytes(),
+        self.eventually(lambda: log.exists() and b"reopened the log files" in log.read_bytes(),
                         member)
         size = moved.stat().st_size
         member.process.send_signal(signal.SIGTERM)
@@ -401,7 +401,7 @@ client-transport-security:
                 rb"slow request: /etcdserverpb.KV/Put of 127.0.0.1:\d+, which ended with OK, took ",
                 rb"slow request: put of \d+ bytes \(entry \d+\) took \S+: \S+ until committed, "
                 rb"\S+ until applying began, \S+ to apply its batch",
-                rb"slow request: a linearizable read took \S+: \S+ until its round began, "
+                rb"slow request: a linearizable read took \S+: \S+ until its read index request started, "
                 rb"\S+ until the index was confirmed, \S+ until that was applied",
                 rb"apply request took too long: "):
             self.eventually(lambda p=pattern: re.search(p, member.stderr()), member)

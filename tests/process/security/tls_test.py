@@ -262,10 +262,10 @@ class TlsTest(unittest.TestCase):
             ("--cert-file=/no/such", f"--key-file={self.server.key}", *peer):
                 "--cert-file: /no/such: No such file or directory",
             (f"--cert-file={self.server.certificate}", f"--key-file={self.clients['bob'].key}", *peer):
-                f"--key-file: {self.clients['bob'].key}: does not fit the certificate "
+                f"--key-file: {self.clients['bob'].key}: does not match the certificate "
                 f"{self.server.certificate}",
             (*self.shown(), "--client-cert-auth"):
-                "--client-cert-auth: needs --trusted-ca-file, to know whose certificates are meant",
+                "--client-cert-auth: needs --trusted-ca-file to verify certificates",
             ("--peer-auto-tls",): "needs --cert-file and --key-file, or --auto-tls",
         }
         for flags, cause in wrong.items():

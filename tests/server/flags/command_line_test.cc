@@ -99,15 +99,15 @@ TEST(CommandLineTest, ErrorsNameTheFlagAndTheCause) {
             "--listen-client-urls?)");
   EXPECT_EQ(ErrorOf({"--name"}), "flag needs an argument: --name");
   EXPECT_EQ(ErrorOf({"--strict-reconfig-check", "false"}),
-            "'false' is not a valid flag (--strict-reconfig-check takes a value only behind '=')");
+            "'false' is not a valid flag (--strict-reconfig-check takes a value only after '=')");
   EXPECT_EQ(ErrorOf({"--heartbeat-interval=soon"}),
-            "invalid value for flag --heartbeat-interval: 'soon' is not a whole number from 0 on");
+            "invalid value for flag --heartbeat-interval: 'soon' is not a non-negative integer");
   EXPECT_EQ(ErrorOf({"--listen-client-urls=localhost:2379"}),
             "invalid value for flag --listen-client-urls: 'localhost:2379' is not of the form "
             "http://host:port or https://host:port");
   EXPECT_THAT(ErrorOf({"--listen-peer-urls=http://h"}), HasSubstr("'http://h' has no port"));
   EXPECT_THAT(ErrorOf({"--listen-peer-urls=http://h\n:1"}),
-              HasSubstr("'http://h\\n:1' has a blank or a control character in its host"));
+              HasSubstr("'http://h\\n:1' has a space or a control character in its host"));
   EXPECT_EQ(ErrorOf({"--initial-cluster-state=maybe"}),
             "invalid value for flag --initial-cluster-state: 'maybe' is none of: new, existing");
   EXPECT_EQ(ErrorOf({"--name=m\xfc"}), "--name: 'm\\xfc' is not UTF-8");
@@ -177,8 +177,7 @@ TEST(CommandLineTest, TlsThatWouldNotProtectIsRefusedByName) {
   for (const char* word :
        {"--client-cert-auth", "--client-crl-file=f", "--client-cert-allowed-hostname=h"}) {
     const std::string flag = std::string(word).substr(0, std::string(word).find('='));
-    EXPECT_EQ(error_of(secure, {word}),
-              flag + ": needs --trusted-ca-file, to know whose certificates are meant");
+    EXPECT_EQ(error_of(secure, {word}), flag + ": needs --trusted-ca-file to verify certificates");
   }
   EXPECT_EQ(error_of({"--peer-cert-allowed-cn=n", "--peer-cert-allowed-hostname=h"},
                      {"--peer-trusted-ca-file=t"}),
@@ -213,9 +212,9 @@ TEST(CommandLineTest, WhatWouldFoundAnotherClusterIsRefused) {
 TEST(CommandLineTest, WhatMeansNothingHereIsOneWarning) {
   EXPECT_THAT(
       WarningsOf({"--max-wals=7", "--max-wals=8"}),
-      ElementsAre("--max-wals is ignored: segments of the log are removed as soon as nobody "
-                  "needs them"));
-  EXPECT_THAT(WarningsOf({"--unsafe-no-fsync"}), ElementsAre(HasSubstr("synced all the same")));
+      ElementsAre(
+          "--max-wals is ignored: WAL segments are removed as soon as they are no longer needed"));
+  EXPECT_THAT(WarningsOf({"--unsafe-no-fsync"}), ElementsAre(HasSubstr("is still synced")));
   EXPECT_THAT(WarningsOf({"--snapshot"}), ElementsAre(HasSubstr("--snapshot is ignored")));
   EXPECT_THAT(WarningsOf({"--max-wals=5", "--logger=zap", "--proxy=off", "--enable-v2=false"}),
               IsEmpty());

@@ -131,7 +131,7 @@ TEST_F(ConfigFileTest, AMistypedKeyIsNamedWithItsLineAndTheRightOne) {
 
 TEST_F(ConfigFileTest, AWrongValueIsNamedWithItsLine) {
   EXPECT_EQ(ErrorIn("name: a\nheartbeat-interval: soon\n"),
-            ":2: heartbeat-interval: 'soon' is not a whole number from 0 on");
+            ":2: heartbeat-interval: 'soon' is not a non-negative integer");
   EXPECT_EQ(ErrorIn("election-timeout: 10\n"),
             ":1: election-timeout: 10 ms is less than five times --heartbeat-interval (100 ms)");
   EXPECT_EQ(ErrorIn("name: [a, b]\n"), ":1: name: must be a plain value");

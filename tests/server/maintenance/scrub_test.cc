@@ -87,13 +87,13 @@ TEST_F(ScrubTest, ReadsEverythingAtItsRateOnceInAnInterval) {
 TEST_F(ScrubTest, FindsAnyFlippedBitOfAStoreFile) {
   fs_.FlipBit("/a.sst", kFileBytes * 8 - 1);
   Round();
-  EXPECT_THAT(found_, ElementsAre("/a.sst: is not what was written"));
+  EXPECT_THAT(found_, ElementsAre("/a.sst: checksum mismatch"));
 }
 
 TEST_F(ScrubTest, FindsAShorterFileAndAMissingOne) {
   fs_.Shorten("/b.sst", kFileBytes - 1);
   Round();
-  EXPECT_THAT(found_, ElementsAre("/b.sst: is not what was written"));
+  EXPECT_THAT(found_, ElementsAre("/b.sst: checksum mismatch"));
   found_.clear();
   files_.pop_back();  // replaced
   ASSERT_TRUE(fs_.Remove("/a.sst").ok());
@@ -118,7 +118,7 @@ TEST_F(ScrubTest, FindsDamageInTheMiddleOfTheLogAndLeavesItsEndAlone) {
   fs_.FlipBit(std::string(kLogDir) + "/00000005.wal", 8 * 8000);
   fs_.FlipBit(std::string(kLogDir) + "/00000002.wal", 8 * 8000);
   Round();
-  EXPECT_THAT(found_, ElementsAre("/wal/00000002.wal: is not what was written"));
+  EXPECT_THAT(found_, ElementsAre("/wal/00000002.wal: checksum mismatch"));
 }
 
 TEST_F(ScrubTest, ZeroMeansNever) {

@@ -240,12 +240,12 @@ TEST_F(TlsLayerTest, WhatKeepsItFromStartingIsOneLine) {
   TlsPolicy crossed = Showing("server");
   crossed.key.path = directory_.Path("alice.key");
   EXPECT_EQ(OpenError(crossed), "--key-file: " + directory_.Path("alice.key") +
-                                    ": does not fit the certificate " +
+                                    ": does not match the certificate " +
                                     directory_.Path("server.crt"));
   TlsPolicy no_list = Trusting(Showing("server"));
   no_list.revocations = {"--client-crl-file", directory_.Path("ca")};
   EXPECT_EQ(OpenError(no_list),
-            "--client-crl-file: " + directory_.Path("ca") + ": holds no revocation list");
+            "--client-crl-file: " + directory_.Path("ca") + ": contains no revocation list");
 }
 
 TEST_F(TlsLayerTest, SlowAndBrokenClientsAreSentAway) {

@@ -32,10 +32,10 @@ TEST(PemFiles, SayWhatIsWrong) {
   EXPECT_EQ(ParseCertificates(pair.certificate + authority.certificate())->size(), 2U);
   EXPECT_TRUE(ParseKey(pair.key).ok());
   EXPECT_EQ(ParseRevocationLists(authority.Revoke({pair.certificate}))->size(), 1U);
-  EXPECT_EQ(Message(ParseCertificates("").status()), "holds no certificate in PEM");
-  EXPECT_EQ(Message(ParseCertificates(pair.key).status()), "holds no certificate in PEM");
-  EXPECT_EQ(Message(ParseKey(pair.certificate).status()), "holds no key in PEM");
-  EXPECT_EQ(Message(ParseRevocationLists("x").status()), "holds no revocation list");
+  EXPECT_EQ(Message(ParseCertificates("").status()), "contains no PEM certificate");
+  EXPECT_EQ(Message(ParseCertificates(pair.key).status()), "contains no PEM certificate");
+  EXPECT_EQ(Message(ParseKey(pair.certificate).status()), "contains no PEM key");
+  EXPECT_EQ(Message(ParseRevocationLists("x").status()), "contains no revocation list");
   std::string cut = pair.certificate;
   cut.resize(cut.size() / 2);
   EXPECT_THAT(Message(ParseCertificates(cut).status()), HasSubstr("certificate"));

@@ -201,7 +201,7 @@ TEST_F(TlsStreamTest, ACutHandshakeIsToldOnceAndAProbeNotAtAll) {
   ReadSome(server_.get(), &outcome);
   EXPECT_EQ(outcome, ByteStream::Outcome::kEnd);
   ReadSome(server_.get(), &outcome);
-  EXPECT_EQ(server_failure_, "connection closed in the middle of the handshake");
+  EXPECT_EQ(server_failure_, "connection closed during the handshake");
 
   server_failure_.clear();
   Connect(64 * 1024, 64 * 1024);

@@ -148,7 +148,7 @@ TEST(BackupFormat, EveryFlippedBitShows) {
 
 TEST(BackupFormat, SaysWhatIsWrong) {
   EXPECT_EQ(Check("a bbolt database or something else"),
-            absl::InvalidArgumentError("this is not a snapshot of Stele"));
+            absl::InvalidArgumentError("this is not a Stele snapshot"));
   EXPECT_TRUE(absl::IsUnimplemented(Check("stele snapshot 2\nwith what is not known yet")));
   const std::string backup = ReadBytes(GoldenBackup());
   EXPECT_EQ(Check(backup.substr(0, backup.size() - kSha256Bytes)).message(),
