@@ -123,17 +123,16 @@ absl::Status BeginLog(const stele::server::CommandLine& command_line) {
   return absl::OkStatus();
 }
 
-constexpr int kExitRemoved = 3;
 constexpr absl::Duration kStopPatience = absl::Seconds(20);
 
-int EndRemoved(const stele::server::Node& node) {
+int EndRemoved(const stele::server::Node& node, const stele::server::Options& options) {
   stele::server::StopLogging();
   std::fprintf(stderr,
                "steled: member %" PRIx64
                ": the member has been permanently removed from the cluster; its data directory is "
                "of no further use\n",
                node.member_id());
-  return kExitRemoved;
+  return options.removed_exit_code;
 }
 
 // Ends the process by the signal itself, as its parent expects.
@@ -187,8 +186,9 @@ class Replacement {
 }  // namespace
 
 int main(int argc, char** argv) {
-  absl::StatusOr<stele::server::CommandLine> command_line = stele::server::ParseCommandLine(
-      std::vector<std::string>(argv + 1, argv + argc), ReadEnvironment());
+  absl::StatusOr<stele::server::CommandLine> command_line =
+      stele::server::ParseCommandLine(std::vector<std::string>(argv + 1, argv + argc),
+                                      ReadEnvironment(), stele::server::BehaviorOf(argv[0]));
   if (!command_line.ok()) return RefuseOptions(command_line.status());
   if (command_line->outcome == stele::server::CommandLineOutcome::kPrintAndExit) {
     std::fputs(command_line->text.c_str(), stdout);
@@ -218,7 +218,8 @@ int main(int argc, char** argv) {
   if (absl::Status status = node.Start(stop_start); !status.ok()) {
     if (node.lifecycle().starts_over()) replacement.Ask();
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
-    return node.lifecycle().removed() ? EndRemoved(node) : FailToStart(Describe(options, status));
+    return node.lifecycle().removed() ? EndRemoved(node, options)
+                                      : FailToStart(Describe(options, status));
   }
   const auto stop_joining = [&start_report, &node] {
     const bool led = node.replica().has_leader();
@@ -248,7 +249,7 @@ int main(int argc, char** argv) {
   EndAtTheLatest(kStopPatience, signal_number);
   node.Stop();
   spdlog::info("stopped");
-  if (node.lifecycle().removed()) return EndRemoved(node);
+  if (node.lifecycle().removed()) return EndRemoved(node, options);
   stele::server::StopLogging();
   DieOf(signal_number);
 }

@@ -4,17 +4,18 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/api_version.h"
 #include "src/client/cli/completion.h"
 
 namespace stele::cli {
 namespace {
 
-// The level of etcd's API that is spoken.
-constexpr char kApiVersion[] = "3.6";
-
-absl::Status PrintVersion(Session& /*session*/, const std::vector<std::string>& /*arguments*/) {
-  Session::Write(
-      absl::StrCat("stele version: ", STELE_VERSION, "\nAPI version: ", kApiVersion, "\n"));
+absl::Status PrintVersion(Session& session, const std::vector<std::string>& /*arguments*/) {
+  const std::string first =
+      session.behavior().reports_etcd_version
+          ? absl::StrCat(session.program_name(), " version: ", server::kApiVersion)
+          : absl::StrCat("stele version: ", STELE_VERSION);
+  Session::Write(absl::StrCat(first, "\nAPI version: ", server::kApiMinorVersion, "\n"));
   return absl::OkStatus();
 }
 

@@ -128,7 +128,7 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   if (absl::Status checked = flags.Check(); !checked.ok()) return checked;
   server::RestoreRequest request;
   request.backup = Resolved(path);
-  request.data_dir = flags.data_dir.empty() ? flags.name + ".stele" : flags.data_dir;
+  request.data_dir = flags.data_dir;
   auto members = server::ParseInitialCluster(flags.initial_cluster);
   if (!members.ok()) return members.status();
   request.members = *std::move(members);
@@ -170,7 +170,10 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
 Runner PrepareRestore(FlagSet& set) {
   auto flags = std::make_shared<RestoreFlags>();
   flags->Register(set);
-  return [flags](Session& /*session*/, const Arguments& arguments) {
+  return [flags](Session& session, const Arguments& arguments) {
+    if (flags->data_dir.empty()) {
+      flags->data_dir = flags->name + std::string(session.behavior().data_dir_suffix);
+    }
     return Restore(*flags, arguments);
   };
 }

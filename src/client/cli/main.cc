@@ -26,8 +26,8 @@ absl::Status UsageError(const std::string& message, const std::string& help_of) 
 
 class Program {
  public:
-  explicit Program(std::vector<std::string> words)
-      : words_(std::move(words)), commands_(AllCommands()) {}
+  Program(std::string argv0, std::vector<std::string> words)
+      : argv0_(std::move(argv0)), words_(std::move(words)), commands_(AllCommands()) {}
 
   absl::Status Run() {
     FlagSet global;
@@ -63,7 +63,7 @@ class Program {
     if (!command->is_local) {
       if (ready = global_flags.PrepareForServers(); !ready.ok()) return ready;
     }
-    Session session(global_flags);
+    Session session(global_flags, argv0_);
     return runner(session, *arguments);
   }
 
@@ -117,6 +117,7 @@ class Program {
     words_.erase(words_.begin() + static_cast<std::ptrdiff_t>(position));
   }
 
+  const std::string argv0_;
   std::vector<std::string> words_;
   const std::vector<Command> commands_;
   std::string group_;
@@ -130,7 +131,7 @@ int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
   // What it writes of its own accord is for those who develop it; what went wrong we say.
   setenv("GRPC_VERBOSITY", "NONE", 0);  // NOLINT(concurrency-mt-unsafe): there is one thread yet
-  stele::cli::Program program({argv + 1, argv + argc});
+  stele::cli::Program program(argv[0], {argv + 1, argv + argc});
   absl::Status status = program.Run();
   const bool lost = std::fflush(stdout) != 0 || std::ferror(stdout) != 0;
   if (lost && status.ok()) {

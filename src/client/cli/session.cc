@@ -124,8 +124,10 @@ absl::Status GlobalFlags::TakeUserOf(std::string* name, std::string* secret) {
   return absl::OkStatus();
 }
 
-Session::Session(const GlobalFlags& flags)
-    : flags_(flags), format_(FormatNamed(flags.write_out).value_or(Format::kSimple)) {}
+Session::Session(const GlobalFlags& flags, std::string_view argv0)
+    : flags_(flags),
+      program_name_(server::ProgramNameOf(argv0)),
+      format_(FormatNamed(flags.write_out).value_or(Format::kSimple)) {}
 
 absl::Status Session::Refuse(Format format) const {
   if (format_ != format) return absl::OkStatus();

@@ -3,11 +3,13 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/base/program_name.h"
 #include "src/client/cli/flags.h"
 #include "src/client/cli/printer.h"
 #include "src/client/client.h"
@@ -57,7 +59,11 @@ struct GlobalFlags {
 class Session {
  public:
   // `flags` must outlive the session and be checked.
-  explicit Session(const GlobalFlags& flags);
+  explicit Session(const GlobalFlags& flags, std::string_view argv0 = "stele");
+
+  // The name under which the program was started, and what follows from it.
+  const std::string& program_name() const { return program_name_; }
+  const server::NameBehavior& behavior() const { return server::BehaviorOf(program_name_); }
 
   const GlobalFlags& flags() const { return flags_; }
   Format format() const { return format_; }
@@ -87,6 +93,7 @@ class Session {
   client::ClientOptions Options(std::vector<std::string> endpoints) const;
 
   const GlobalFlags& flags_;
+  const std::string program_name_;
   Format format_;
   std::unique_ptr<client::Client> client_;
 };

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_join.h"
 #include "fmt/format.h"
-#include "src/server/api/maintenance.h"
+#include "src/base/api_version.h"
 #include "src/server/flags/command_words.h"
 #include "src/server/flags/config_file.h"
 #include "src/server/flags/flag_table.h"
@@ -12,9 +12,11 @@
 namespace stele::server {
 namespace {
 
-std::string VersionText() {
-  return fmt::format("steled Version: {}\netcd Version: {}\nCompiler: GCC {}\nOS/Arch: linux/{}\n",
-                     STELE_VERSION, kApiVersion, __VERSION__,
+std::string VersionText(const NameBehavior& behavior) {
+  const std::string own = fmt::format("steled Version: {}\n", STELE_VERSION);
+  const std::string etcd = fmt::format("etcd Version: {}\n", kApiVersion);
+  return fmt::format("{}Compiler: GCC {}\nOS/Arch: linux/{}\n",
+                     behavior.reports_etcd_version ? etcd + own : own + etcd, __VERSION__,
 #if defined(__x86_64__)
                      "amd64"
 #elif defined(__aarch64__)
@@ -105,7 +107,8 @@ Options StandardOptions() {
 }
 
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments,
-                                             const Environment& environment) {
+                                             const Environment& environment,
+                                             const NameBehavior& behavior) {
   absl::StatusOr<CommandWords> words = ParseWords(arguments);
   if (!words.ok()) return words.status();
   CommandLine result;
@@ -113,10 +116,13 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
   if (words->help ||
       (version != nullptr && *CanonicalValue(*version->row, version->value) == "true")) {
     result.outcome = CommandLineOutcome::kPrintAndExit;
-    result.text = words->help ? HelpText() : VersionText();
+    result.text = words->help ? HelpText() : VersionText(behavior);
     return result;
   }
   result.options = StandardOptions();
+  result.options.removed_exit_code = behavior.removed_exit_code;
+  result.options.force_new_cluster_at_every_start = behavior.force_new_cluster_at_every_start;
+  result.options.data_dir_suffix = behavior.data_dir_suffix;
   absl::StatusOr<std::vector<GivenFlag>> given = Collect(words->flags, environment, &result);
   if (!given.ok()) return given.status();
   for (const GivenFlag& flag : *given) {

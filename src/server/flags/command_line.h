@@ -24,7 +24,8 @@ struct CommandLine {
 // The error is one line that names the flag, the variable, or file and line, and the cause; its
 // code is as in given_flag.h.
 absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arguments,
-                                             const Environment& environment);
+                                             const Environment& environment,
+                                             const NameBehavior& behavior = kUnderOwnName);
 
 // The options of a member that is told nothing, not yet validated.
 Options StandardOptions();

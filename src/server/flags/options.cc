@@ -183,11 +183,14 @@ absl::Status CheckCompaction(Options* options) {
 
 // Where etcd would have its data, there may be the volume that is meant for it, or that data
 // itself, which must not be passed over.
-std::string DefaultDataDir(const std::string& name) {
-  std::error_code ignored;
-  const bool has_etcds = !std::filesystem::exists(name + ".stele", ignored) &&
-                         std::filesystem::exists(name + ".etcd", ignored);
-  return name + (has_etcds ? ".etcd" : ".stele");
+std::string DefaultDataDir(const Options& options) {
+  for (const std::string_view suffix :
+       {options.data_dir_suffix, kUnderOwnName.data_dir_suffix, kUnderEtcdName.data_dir_suffix}) {
+    std::string path = options.name + std::string(suffix);
+    std::error_code ignored;
+    if (std::filesystem::exists(path, ignored)) return path;
+  }
+  return options.name + std::string(options.data_dir_suffix);
 }
 
 // Who joins says its URLs among those of all members, as with etcd, and need not do so twice.
@@ -202,7 +205,7 @@ void TakePeerUrls(Options* options) {
 
 absl::Status Check(Options* options) {
   if (options->name.empty()) return Invalid("--name: is empty");
-  if (options->data_dir.empty()) options->data_dir = DefaultDataDir(options->name);
+  if (options->data_dir.empty()) options->data_dir = DefaultDataDir(*options);
   options->initial_cluster_given = !options->initial_cluster.empty();
   if (!options->initial_cluster_given) {
     for (const std::string& url : options->initial_advertise_peer_urls) {

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/base/program_name.h"
 #include "src/base/url.h"
 #include "src/member/founding.h"
 #include "src/server/maintenance/auto_compaction.h"
@@ -116,6 +117,11 @@ struct Options {
   std::string log_level;
   std::string log_format;
   std::vector<std::string> log_outputs;
+
+  // Set by the name under which the program was started (base/program_name.h).
+  int removed_exit_code = kUnderOwnName.removed_exit_code;
+  bool force_new_cluster_at_every_start = kUnderOwnName.force_new_cluster_at_every_start;
+  std::string_view data_dir_suffix = kUnderOwnName.data_dir_suffix;
 
   // Where values came from that are no defaults: "--name", "ETCD_NAME", "/etc/x.yml:3: name", by
   // the flag's name.
