@@ -3,6 +3,7 @@
 #include "absl/strings/str_join.h"
 #include "fmt/format.h"
 #include "src/base/api_version.h"
+#include "src/server/flags/adjusted_values.h"
 #include "src/server/flags/command_words.h"
 #include "src/server/flags/config_file.h"
 #include "src/server/flags/flag_table.h"
@@ -66,7 +67,7 @@ absl::StatusOr<std::vector<GivenFlag>> Collect(const std::vector<GivenFlag>& wor
     if (!variables.ok()) variables = std::vector<GivenFlag>();  // nobody reads them
     WarnOfUnread(file, words, *variables, &result->warnings);
     result->options.from_file = true;
-    return ReadConfigFile(file.path, file.origin);
+    return ReadConfigFile(file.path, file.origin, &result->warnings);
   }
   if (!variables.ok()) return variables.status();
   result->warnings = std::move(warnings);
@@ -129,6 +130,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
     if (LastGiven(*flag.row, *given) != &flag) continue;  // the last one counts
     if (absl::Status status = Take(flag, &result); !status.ok()) return status;
   }
+  AdjustValues(&result.options, &result.warnings);
   if (absl::Status status = ValidateOptions(&result.options); !status.ok()) return status;
   return result;
 }

@@ -13,7 +13,8 @@
 #include "fmt/format.h"
 #include "src/server/flags/flag_table.h"
 #include "src/server/flags/flag_value.h"
-#include "src/server/flags/nearest.h"
+#include "src/server/flags/unknown_keys.h"
+#include "src/server/flags/yaml_text.h"
 #include "yaml-cpp/yaml.h"
 
 namespace stele::server {
@@ -39,35 +40,14 @@ const std::set<std::string>& Sections() {
   return sections;
 }
 
-// What may stand where `prefix` ("" or "section.") has led to.
-std::vector<std::string> KeysBehind(const std::string& prefix) {
-  std::set<std::string> keys;
-  for (const std::string& name : FileKeys()) {
-    if (name.starts_with(prefix)) {
-      const std::string rest = name.substr(prefix.size());
-      keys.insert(rest.substr(0, rest.find('.')));
-    }
-  }
-  return {keys.begin(), keys.end()};
-}
-
-// As YAML 1.1 has them, which etcd's parser follows.
-std::string BoolWord(const std::string& text) {
-  const std::string lower = absl::AsciiStrToLower(text);
-  if (lower == "yes" || lower == "on" || lower == "y") return "true";
-  if (lower == "no" || lower == "off" || lower == "n") return "false";
-  return text;
-}
-
-bool IsWholeNumber(const std::string& text) {
-  const std::size_t first = text.starts_with('-') ? 1 : 0;
-  return text.size() > first &&
-         std::all_of(text.begin() + static_cast<std::ptrdiff_t>(first), text.end(),
-                     [](unsigned char c) { return absl::ascii_isdigit(c); });
+bool TakesNumber(const FlagRow& row) {
+  return row.kind == FlagKind::kInt || row.kind == FlagKind::kUint ||
+         row.kind == FlagKind::kUint32 || row.kind == FlagKind::kDuration;
 }
 
 // The text a flag would have; nullopt if the node is no value.
 std::optional<std::string> ValueText(const FlagRow& row, const YAML::Node& node) {
+  if (node.IsNull()) return "";
   if (node.IsSequence() && (row.kind == FlagKind::kTexts || row.kind == FlagKind::kUrls)) {
     std::vector<std::string> parts;
     for (const YAML::Node& part : node) {
@@ -78,85 +58,174 @@ std::optional<std::string> ValueText(const FlagRow& row, const YAML::Node& node)
   }
   if (!node.IsScalar()) return std::nullopt;
   const std::string& text = node.Scalar();
-  if (row.kind == FlagKind::kBool) return BoolWord(text);
-  if (row.kind == FlagKind::kDuration && IsWholeNumber(text)) return text + "ns";
-  return text;
+  if (row.kind == FlagKind::kBool) return YamlBool(text);
+  const std::optional<std::string> number = YamlInteger(text);
+  if (!number) return text;
+  if (row.kind == FlagKind::kDuration) return *number + "ns";
+  // The retention is text, and its parser reads plain digits as decimal.
+  const bool is_retention = row.name == "auto-compaction-retention" &&
+                            text.find_first_not_of("0123456789") != std::string::npos;
+  return TakesNumber(row) || is_retention ? *number : text;
+}
+
+bool IsEmptyOrFalse(const YAML::Node& value) {
+  if (!value.IsScalar()) return value.size() == 0;
+  return value.Scalar().empty() || absl::AsciiStrToLower(YamlBool(value.Scalar())) == "false";
 }
 
 class FileReader {
  public:
-  explicit FileReader(std::string path) : path_(std::move(path)) {}
+  FileReader(std::string path, std::vector<std::string>* warnings)
+      : path_(std::move(path)), warnings_(warnings) {}
 
   absl::StatusOr<std::vector<GivenFlag>> Read(const YAML::Node& root) {
-    if (root.IsNull()) return flags_;
+    if (root.IsNull()) return std::vector<GivenFlag>();
     if (!root.IsMap()) {
       return WrongOptions(
           fmt::format("{}: is not a list of 'key: value'", Place(path_, root.Mark())));
     }
-    if (absl::Status status = ReadSection("", root); !status.ok()) return status;
-    return std::move(flags_);
+    if (absl::Status status = ReadSection("", root, 0); !status.ok()) return status;
+    absl::StatusOr<std::vector<GivenFlag>> flags = CheckedFlags();
+    if (!flags.ok()) return flags;
+    for (const UnknownKey& key : unknown_) {
+      if (absl::Status status = CheckUnknownKey(key, *flags, warnings_); !status.ok()) {
+        return status;
+      }
+    }
+    return flags;
   }
 
  private:
-  absl::Status ReadSection(const std::string& prefix, const YAML::Node& section) {
+  // An alias can make a mapping merge itself.
+  static constexpr int kMergeDepthMax = 16;
+  static constexpr int kMappingsMax = 10'000;
+
+  struct Setting {
+    const FlagRow* row;
+    std::optional<std::string> text;
+    std::string origin;
+    bool merged;
+  };
+
+  // Only the values that count are checked: etcd never sees one that a later key replaces.
+  absl::StatusOr<std::vector<GivenFlag>> CheckedFlags() const {
+    std::vector<GivenFlag> flags;
+    for (const Setting& setting : settings_) {
+      if (!setting.text) return WrongOptions(setting.origin + ": must be a plain value");
+      if (setting.text->empty()) continue;
+      const absl::Status status = CanonicalValue(*setting.row, *setting.text).status();
+      if (!status.ok()) {
+        return WrongOptions(fmt::format("{}: {}", setting.origin, std::string(status.message())));
+      }
+      flags.push_back({setting.row, *setting.text, setting.origin});
+    }
+    return flags;
+  }
+
+  // `merges` counts the merge keys that led here.
+  absl::Status ReadSection(const std::string& prefix, const YAML::Node& section, int merges) {
     for (const auto& entry : section) {
       if (!entry.first.IsScalar()) {
         return WrongOptions(Place(path_, entry.first.Mark()) + ": a key is not a plain word");
       }
-      absl::Status status = ReadEntry(prefix, entry.first, entry.second);
+      absl::Status status = entry.first.Scalar() == "<<"
+                                ? Merge(prefix, entry.first, entry.second, merges + 1)
+                                : ReadEntry(prefix, entry.first, entry.second, merges);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
 
-  absl::Status ReadEntry(const std::string& prefix, const YAML::Node& key,
-                         const YAML::Node& value) {
-    const std::string name = prefix + key.Scalar();
-    const std::string origin = fmt::format("{}: {}", Place(path_, key.Mark()), name);
-    if (Sections().contains(name)) {
-      if (value.IsNull()) return absl::OkStatus();
-      if (!value.IsMap()) return WrongOptions(origin + ": must hold keys of its own");
-      return ReadSection(name + ".", value);
+  // As in etcd, merged keys count where the merge key stands, and in a list the first mapping wins.
+  absl::Status Merge(const std::string& prefix, const YAML::Node& key, const YAML::Node& value,
+                     int merges) {
+    const std::string place = Place(path_, key.Mark());
+    const std::size_t count = value.IsSequence() ? value.size() : 1;
+    for (std::size_t left = count; left > 0; --left) {
+      if (merges > kMergeDepthMax || ++merged_mappings_ > kMappingsMax) {
+        return WrongOptions(place + ": <<: too many merges; does an anchor contain itself?");
+      }
+      const YAML::Node mapping = value.IsSequence() ? value[left - 1] : value;
+      if (!mapping.IsMap())
+        return WrongOptions(place + ": <<: must be a mapping or a list of them");
+      if (absl::Status status = ReadSection(prefix, mapping, merges); !status.ok()) return status;
     }
-    const FlagRow* row = FindFlag(name);
-    if (row == nullptr) {
-      return WrongOptions(
-          fmt::format("{}: unknown key{}", origin, DidYouMean(key.Scalar(), KeysBehind(prefix))));
-    }
-    const auto [first, is_new] = seen_.emplace(row, origin);
-    if (!is_new) {
-      return WrongOptions(fmt::format("{}: was set before, at {}", origin, first->second));
-    }
-    if (value.IsNull()) return absl::OkStatus();
-    const std::optional<std::string> text = ValueText(*row, value);
-    if (!text) return WrongOptions(origin + ": must be a plain value");
-    if (text->empty()) return absl::OkStatus();
-    const absl::Status status = CanonicalValue(*row, *text).status();
-    if (!status.ok()) {
-      return WrongOptions(fmt::format("{}: {}", origin, std::string(status.message())));
-    }
-    flags_.push_back({row, *text, origin});
     return absl::OkStatus();
   }
 
+  absl::Status ReadEntry(const std::string& prefix, const YAML::Node& key, const YAML::Node& value,
+                         int merges) {
+    const std::string word = absl::AsciiStrToLower(key.Scalar());
+    const std::string name = prefix + word;
+    const std::string origin =
+        fmt::format("{}: {}{}", Place(path_, key.Mark()), prefix, key.Scalar());
+    if (Sections().contains(name)) {
+      if (value.IsNull()) return absl::OkStatus();
+      if (!value.IsMap()) return WrongOptions(origin + ": must hold keys of its own");
+      return ReadSection(name + ".", value, merges);
+    }
+    const FlagRow* row = FindFlag(name);
+    if (row == nullptr) {
+      unknown_.push_back({prefix, word, origin, !IsEmptyOrFalse(value)});
+    } else {
+      Set(name, {row, ValueText(*row, value), origin, merges > 0});
+    }
+    return absl::OkStatus();
+  }
+
+  // The later key wins, except that an older name of a setting does not replace its current name,
+  // and an empty value replaces only a value of the same key.
+  void Set(const std::string& name, Setting setting) {
+    const auto earlier = std::ranges::find(settings_, setting.row, &Setting::row);
+    if (earlier != settings_.end()) {
+      const std::string& earlier_name = names_[setting.row];
+      const bool is_unset = earlier->text == "";
+      if (name != earlier_name && !is_unset) {
+        if (setting.text == "") return;
+        if (Rank(*setting.row, name) < Rank(*setting.row, earlier_name)) {
+          return WarnOfOverride(*earlier, setting);
+        }
+      }
+      if (!is_unset) WarnOfOverride(setting, *earlier);
+      settings_.erase(earlier);
+    }
+    names_[setting.row] = name;
+    settings_.push_back(std::move(setting));
+  }
+
+  // etcd reads the TLS settings only from their sections.
+  static int Rank(const FlagRow& row, const std::string& name) {
+    if (IsFileKey(name)) return 2;
+    return name == row.name ? 1 : 0;
+  }
+
+  void WarnOfOverride(const Setting& winner, const Setting& loser) {
+    if (loser.merged || loser.text == winner.text) return;
+    warnings_->push_back(fmt::format("{} overrides {}", winner.origin, loser.origin));
+  }
+
   const std::string path_;
-  std::map<const FlagRow*, std::string> seen_;
-  std::vector<GivenFlag> flags_;
+  std::vector<std::string>* const warnings_;
+  std::vector<Setting> settings_;
+  std::map<const FlagRow*, std::string> names_;  // under which each setting was given
+  std::vector<UnknownKey> unknown_;
+  int merged_mappings_ = 0;
 };
 
 }  // namespace
 
-absl::StatusOr<std::vector<GivenFlag>> ParseConfig(const std::string& text,
-                                                   const std::string& path) {
+absl::StatusOr<std::vector<GivenFlag>> ParseConfig(const std::string& text, const std::string& path,
+                                                   std::vector<std::string>* warnings) {
   try {
-    return FileReader(path).Read(YAML::Load(text));
+    return FileReader(path, warnings).Read(YAML::Load(WithUnixLineBreaks(text)));
   } catch (const YAML::Exception& error) {
     return WrongOptions(fmt::format("{}: {}", Place(path, error.mark), error.msg));
   }
 }
 
 absl::StatusOr<std::vector<GivenFlag>> ReadConfigFile(const std::string& path,
-                                                      const std::string& origin) {
+                                                      const std::string& origin,
+                                                      std::vector<std::string>* warnings) {
   errno = 0;
   std::ifstream file(path, std::ios::binary);
   std::string text;
@@ -168,7 +237,7 @@ absl::StatusOr<std::vector<GivenFlag>> ReadConfigFile(const std::string& path,
     return WrongOptions(fmt::format("{}: {} cannot be read: {}", origin, path,
                                     std::generic_category().message(errno)));
   }
-  return ParseConfig(text, path);
+  return ParseConfig(text, path, warnings);
 }
 
 }  // namespace stele::server

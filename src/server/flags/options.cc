@@ -83,30 +83,6 @@ absl::Status CheckWord(const char* flag, const std::string& word,
   return Invalid(fmt::format("--{}: '{}' is none of {}", flag, word, fmt::join(words, ", ")));
 }
 
-absl::Status CheckLimits(const Options& options) {
-  if (options.max_txn_ops < 1) return Invalid("--max-txn-ops: must be at least 1");
-  if (options.max_learners < 0) return Invalid("--max-learners: is negative");
-  if (options.max_concurrent_streams < 1) {
-    return Invalid("--max-concurrent-streams: must be at least 1");
-  }
-  if (options.max_request_bytes < 1024 || options.max_request_bytes > (1ull << 30U)) {
-    return Invalid(fmt::format("--max-request-bytes: {} is not between 1 KiB and 1 GiB",
-                               options.max_request_bytes));
-  }
-  if (options.watch_progress_interval < absl::Milliseconds(100)) {
-    return Invalid(fmt::format("--watch-progress-notify-interval: {} is less than 100ms",
-                               absl::FormatDuration(options.watch_progress_interval)));
-  }
-  const std::pair<const char*, absl::Duration> durations[] = {
-      {"grpc-keepalive-min-time", options.grpc_keepalive_min_time},
-      {"grpc-keepalive-interval", options.grpc_keepalive_interval},
-      {"grpc-keepalive-timeout", options.grpc_keepalive_timeout}};
-  for (const auto& [flag, duration] : durations) {
-    if (duration < absl::ZeroDuration()) return Invalid(fmt::format("--{}: is negative", flag));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status CheckClientLimits(const Options& options) {
   const std::pair<const char*, std::uint64_t> numbers[] = {
       {"stele-max-connections", options.max_connections},
@@ -152,13 +128,6 @@ absl::Status CheckClientLimits(const Options& options) {
 }
 
 absl::Status CheckAuth(const Options& options) {
-  if (options.bcrypt_cost < 4 || options.bcrypt_cost > 31) {
-    return Invalid(fmt::format("--bcrypt-cost: {} is not between 4 and 31", options.bcrypt_cost));
-  }
-  if (options.auth_token_ttl_s < 1 || options.auth_token_ttl_s > 1'000'000'000) {
-    return Invalid(fmt::format("--auth-token-ttl: {} is not between 1 and 1000000000 seconds",
-                               options.auth_token_ttl_s));
-  }
   if (const auto token = ParseAuthToken(options.auth_token); !token.ok()) {
     return Invalid(fmt::format("--auth-token: {}", std::string(token.status().message())));
   }
@@ -167,7 +136,6 @@ absl::Status CheckAuth(const Options& options) {
 
 absl::Status CheckLogging(Options* options) {
   if (options->debug && !options->Given("log-level")) options->log_level = "debug";
-  if (options->log_outputs.empty()) return Invalid("--log-outputs: no output given");
   absl::Status status = CheckWord("log-level", options->log_level,
                                   {"debug", "info", "warn", "error", "panic", "fatal"});
   return status.ok() ? CheckWord("log-format", options->log_format, {"json", "console"}) : status;
@@ -218,7 +186,6 @@ absl::Status Check(Options* options) {
   if (status.ok()) status = CheckLogging(options);
   if (status.ok()) status = CheckUrls(*options);
   if (status.ok()) status = CheckTimes(*options);
-  if (status.ok()) status = CheckLimits(*options);
   if (status.ok()) status = CheckClientLimits(*options);
   if (status.ok()) status = CheckAuth(*options);
   if (status.ok()) status = CheckCompaction(options);

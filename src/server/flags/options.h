@@ -142,7 +142,7 @@ struct Options {
 std::string WithOrigin(const Options& options, const std::string& message);
 
 // Checks the values against each other and fills the derived ones. The error is one line that names
-// the origin and the cause.
+// the origin and the cause. REQUIRES: AdjustValues (adjusted_values.h) has run.
 absl::Status ValidateOptions(Options* options);
 
 }  // namespace stele::server

@@ -28,7 +28,7 @@ FlagGroup LoggingFlags() {
                 "File for the audit log: one JSON line per request, with its user and result. "
                 "Empty: none."),
           Ignored("logger", FlagKind::kText, "zap", "the log format is set with --log-format")
-              .Choices("zap|capnslog"),
+              .Choices("zap|capnslog|"),
           Ignored("log-package-levels", FlagKind::kText, "",
                   "--log-level applies to all components"),
           Ignored("enable-log-rotation", FlagKind::kBool, "false",
@@ -49,8 +49,7 @@ FlagGroup MonitoringFlags() {
                 "Additional URLs that serve /metrics, /health, /livez and /readyz, even before the "
                 "member is ready."),
           Works("metrics", FlagKind::kText, "basic", &Options::metrics,
-                "'extensive' adds request latency histograms per method to /metrics.")
-              .Choices("basic|extensive"),
+                "'extensive' adds request latency histograms per method to /metrics."),
           Ignored("enable-pprof", FlagKind::kBool, "false",
                   "there are no profiles over HTTP; use perf"),
           Ignored("enable-distributed-tracing", FlagKind::kBool, "false", kNoTracing)

@@ -176,12 +176,6 @@ absl::Status CheckTls(const Options& options) {
     status = CheckPair("--peer-client-cert-file", options.peer_client_cert_file,
                        "--peer-client-key-file", options.peer_client_key_file);
   }
-  constexpr std::uint64_t kYearsMax = 1'000;
-  const std::uint64_t years = options.self_signed_cert_validity_years;
-  if (status.ok() && (years < 1 || years > kYearsMax)) {
-    return Invalid(
-        fmt::format("--self-signed-cert-validity: {} is not between 1 and {}", years, kYearsMax));
-  }
   return status.ok() ? CheckVersions(options) : status;
 }
 
