@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/openssl_types.h"
+#include "src/base/pem_text.h"
 
 namespace stele::server {
 namespace {
@@ -61,15 +62,16 @@ BioPtr Reading(const std::string& text) {
 int NoPassword(char* /*buffer*/, int /*size*/, int /*writes*/, void* /*unused*/) { return -1; }
 
 KeyPtr PrivateKeyOf(const std::string& pem) {
-  return KeyPtr(PEM_read_bio_PrivateKey(Reading(pem).get(), nullptr, NoPassword, nullptr));
+  return KeyPtr(
+      PEM_read_bio_PrivateKey(Reading(CanonicalPem(pem)).get(), nullptr, NoPassword, nullptr));
 }
 
 // A public key, or the certificate that holds one.
 KeyPtr PublicKeyOf(const std::string& pem) {
-  KeyPtr key(PEM_read_bio_PUBKEY(Reading(pem).get(), nullptr, NoPassword, nullptr));
+  KeyPtr key(PEM_read_bio_PUBKEY(Reading(CanonicalPem(pem)).get(), nullptr, NoPassword, nullptr));
   if (key != nullptr) return key;
   const CertificatePtr certificate(
-      PEM_read_bio_X509(Reading(pem).get(), nullptr, NoPassword, nullptr));
+      PEM_read_bio_X509(Reading(CanonicalPem(pem)).get(), nullptr, NoPassword, nullptr));
   return certificate == nullptr ? nullptr : KeyPtr(X509_get_pubkey(certificate.get()));
 }
 

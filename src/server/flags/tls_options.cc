@@ -201,6 +201,7 @@ TlsPolicy ClientPortPolicy(const Options& options) {
 
 TlsPolicy PeerPortPolicy(const Options& options) {
   TlsPolicy policy = PolicyOf(options, PeerSide(options), "peer port");
+  policy.endpoint = "peer";
   policy.checks_address = !options.peer_skip_client_san_verification;
   return policy;
 }

@@ -11,6 +11,7 @@
 #include "src/server/auth/jwt.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/tls/cipher_suites.h"
 #include "src/server/tls/self_signed.h"
 
 namespace stele::server {
@@ -47,6 +48,26 @@ void WarnOfPlainUrls(const char* flag, const std::vector<std::string>& urls, boo
   }
 }
 
+void WarnOfBrokenSuites(const Options& options) {
+  const absl::StatusOr<CipherLists> lists = ChooseCiphers(options.cipher_suites);
+  if (!lists.ok()) return;
+  for (const std::string& name : lists->not_offered) {
+    spdlog::warn("{}: {} is insecure and is not offered", options.Origin("cipher-suites"), name);
+  }
+}
+
+// As in etcd, files that no URL uses need not be readable.
+absl::Status OpenClientLayer(const Options& options, TlsPolicy policy,
+                             std::shared_ptr<TlsLayer>* layer) {
+  absl::Status status = OpenLayer(std::move(policy), TlsRole::kListener, layer);
+  if (status.ok() || HasTlsUrl(options.listen_client_urls) ||
+      HasTlsUrl(options.listen_client_http_urls) || HasTlsUrl(options.listen_metrics_urls)) {
+    return status;
+  }
+  spdlog::warn("{}; ignored, because no client URL uses TLS", std::string(status.message()));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status Security::OpenTls() {
@@ -66,12 +87,13 @@ absl::Status Security::OpenTls() {
       links.key.path = peers.key.path;
     }
   }
-  if (status.ok()) status = OpenLayer(std::move(clients), TlsRole::kListener, &client_tls_);
+  if (status.ok()) status = OpenClientLayer(options_, std::move(clients), &client_tls_);
   if (status.ok()) status = OpenLayer(std::move(peers), TlsRole::kListener, &peer_tls_);
   std::shared_ptr<TlsLayer> link_tls;
   if (status.ok()) status = OpenLayer(std::move(links), TlsRole::kDialer, &link_tls);
   if (!status.ok()) return status;
   dialer_ = std::make_unique<PeerDialer>(std::move(link_tls), MaxPeerMessageBytes(options_));
+  WarnOfBrokenSuites(options_);
   WarnOfPlainUrls("--listen-client-urls", options_.listen_client_urls, client_tls_ != nullptr);
   WarnOfPlainUrls("--listen-peer-urls", options_.listen_peer_urls, peer_tls_ != nullptr);
   return absl::OkStatus();

@@ -4,6 +4,6 @@ stele_library(stele_tls
     cipher_suites.cc openssl_error.cc pem_files.cc self_signed.cc stream_bio.cc tls_context.cc tls_layer.cc tls_stream.cc
     trust_rules.cc watched_files.cc
   LIBS
-    absl::cleanup absl::status absl::statusor absl::strings absl::time fmt::fmt spdlog::spdlog
+    stele_base absl::cleanup absl::status absl::statusor absl::strings absl::time fmt::fmt spdlog::spdlog
     OpenSSL::SSL Threads::Threads)
 stele_unity_group(self_signed.cc)

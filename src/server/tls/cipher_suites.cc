@@ -1,5 +1,7 @@
 #include "src/server/tls/cipher_suites.h"
 
+#include <algorithm>
+#include <array>
 #include <string_view>
 
 #include "fmt/format.h"
@@ -8,6 +10,11 @@ namespace stele::server {
 namespace {
 
 constexpr char kSafe[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
+
+constexpr std::array<std::string_view, 5> kBrokenSuites = {
+    "TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA",
+    "TLS_ECDHE_RSA_WITH_RC4_128_SHA", "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
+    "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
 
 // IANA's name of what Go's older programs call by a shorter one.
 std::string FullName(const std::string& name) {
@@ -43,6 +50,10 @@ absl::StatusOr<CipherLists> ChooseCiphers(const std::vector<std::string>& names)
   SSL_CTX_set_cipher_list(context.get(), "ALL");
   const SslPtr ssl(SSL_new(context.get()));
   for (const std::string& name : names) {
+    if (std::ranges::find(kBrokenSuites, name) != kBrokenSuites.end()) {
+      lists.not_offered.push_back(name);
+      continue;
+    }
     const SSL_CIPHER* cipher = FindCipher(ssl.get(), FullName(name));
     if (cipher == nullptr) {
       return absl::InvalidArgumentError(fmt::format("unexpected TLS cipher suite '{}'", name));

@@ -14,6 +14,7 @@ namespace stele::server {
 struct CipherLists {
   std::string tls12;
   std::string tls13;
+  std::vector<std::string> not_offered;  // names that Go knows, but that are too weak
 };
 
 // With no names the safe ones: for TLS 1.2 those with forward secrecy and authenticated encryption.

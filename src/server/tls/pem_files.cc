@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "src/base/pem_text.h"
 #include "src/server/tls/openssl_error.h"
 
 namespace stele::server {
@@ -12,7 +13,11 @@ namespace {
 
 BioPtr BytesOf(const std::string& bytes) {
   ERR_clear_error();
-  return BioPtr(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
+  const std::string pem = CanonicalPem(bytes);
+  BioPtr source(BIO_new(BIO_s_mem()));
+  BIO_write(source.get(), pem.data(), static_cast<int>(pem.size()));
+  BIO_set_mem_eof_return(source.get(), 0);
+  return source;
 }
 
 // Says no to whoever asks for a password.

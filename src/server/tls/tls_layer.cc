@@ -97,11 +97,14 @@ std::unique_ptr<ByteStream> TlsLayer::Wrap(std::unique_ptr<ByteStream> lower,
   TlsStream::HandshakeFailed failed;
   // A dialer's failures are told by whoever dials.
   if (role_ == TlsRole::kListener) {
-    failed = [name = policy_.name, other, pace = failures_](std::string_view cause) {
+    failed = [name = policy_.name, endpoint = policy_.endpoint, other,
+              pace = failures_](std::string_view cause) {
       const std::optional<std::uint64_t> left_out = pace->Admit(MonotonicNow());
       if (!left_out) return;
       if (*left_out > 0) spdlog::warn("TLS of the {}: {} more handshakes failed", name, *left_out);
-      spdlog::warn("TLS of the {}: handshake with {} failed: {}", name, other, cause);
+      // Scripts wait for the first words, which are etcd's.
+      spdlog::warn("rejected connection on {} endpoint: TLS handshake with {} failed: {}", endpoint,
+                   other, cause);
     };
   }
   return TlsStream::Make(role_, Current(), std::move(lower), other, std::move(failed));

@@ -41,6 +41,11 @@ struct TlsPolicy {
   TlsVersion max_version = TlsVersion::kAny;
   // IANA's names; empty: what is safe.
   std::vector<std::string> cipher_suites = {};
+
+  // A listener's kind of endpoint in the log: "client" or "peer".
+  std::string endpoint = "client";
+  // If not empty, a dialer verifies certificates against this name instead of the address.
+  std::string server_name = {};
 };
 
 }  // namespace stele::server

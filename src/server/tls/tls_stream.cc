@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/base/tls_alert.h"
 #include "src/server/tls/openssl_error.h"
 #include "src/server/tls/pem_files.h"
 
@@ -191,9 +192,8 @@ std::string TlsStream::CauseOfFailure() const {
     return fmt::format("certificate verify failed: {}", X509_verify_cert_error_string(verdict));
   }
   if (of_ssl && reason == SSL_R_HTTP_REQUEST) return "a plain HTTP request on a TLS port";
-  // 1,000 and the number of the alert: what the other side said.
-  const bool from_other_side = of_ssl && reason > SSL_AD_REASON_OFFSET;
-  return (from_other_side ? "refused by the other side: " : "") + TakeOpensslError();
+  const std::string alert = ReceivedAlertText();
+  return alert.empty() ? TakeOpensslError() : alert;
 }
 
 ByteStream::Outcome TlsStream::Fail(std::string cause) {

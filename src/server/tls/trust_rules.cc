@@ -1,11 +1,11 @@
 #include "src/server/tls/trust_rules.h"
 
-#include <openssl/err.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
 
 #include "fmt/format.h"
+#include "src/base/certificate_chain.h"
 #include "src/server/tls/pem_files.h"
 
 namespace stele::server {
@@ -81,35 +81,21 @@ std::string Complain(const TrustRules& rules, const TrustQuestion& question,
   return "";
 }
 
-// Each takes up to a millisecond, and a stranger chooses who might have signed whom.
-constexpr int kSignaturesMax = 32;
 constexpr int kChainMax = 10;
-thread_local int signatures_checked = 0;  // for the certificate that is being judged
-
-// Of several authorities with one name, as there are while one follows the other, OpenSSL would try
-// the first only, unless the certificate names a key. Go tries all.
-int HasIssued(X509_STORE_CTX* /*store*/, X509* certificate, X509* issuer) {
-  if (X509_check_issued(issuer, certificate) != X509_V_OK) return 0;
-  if (++signatures_checked > kSignaturesMax) return 0;
-  ERR_set_mark();  // what an attempt leaves would look like a failure of the handshake
-  const bool has_signed = X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
-  ERR_pop_to_mark();
-  return has_signed ? 1 : 0;
-}
 
 // 1: good.
 int Judge(X509_STORE_CTX* store, void* rules) {
-  signatures_checked = 0;
-  if (X509_verify_cert(store) != 1) return 0;
   const auto* ssl = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const CertificateUse use =
+      SSL_is_server(ssl) == 1 ? CertificateUse::kClient : CertificateUse::kServer;
+  if (!VerifyChain(store, use)) return 0;
   auto* question = static_cast<TrustQuestion*>(SSL_get_app_data(ssl));
   question->complaint = Complain(*static_cast<const TrustRules*>(rules), *question,
                                  X509_STORE_CTX_get0_chain(store), X509_STORE_CTX_get0_cert(store));
   if (question->complaint.empty()) return 1;
   const bool revoked = question->complaint.ends_with("was revoked");
-  X509_STORE_CTX_set_error(store,
-                           revoked ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_APPLICATION_VERIFICATION);
+  X509_STORE_CTX_set_error(store, revoked ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_CERT_REJECTED);
   return 0;
 }
 
@@ -118,7 +104,7 @@ int Judge(X509_STORE_CTX* store, void* rules) {
 void SetTrustRules(SSL_CTX* context, const TrustRules* rules) {
   SSL_CTX_set_cert_verify_callback(context, Judge, const_cast<TrustRules*>(rules));
   SSL_CTX_set_verify_depth(context, kChainMax);
-  X509_STORE_set_check_issued(SSL_CTX_get_cert_store(context), HasIssued);
+  TryAllIssuers(SSL_CTX_get_cert_store(context));
 }
 
 void SetTrustQuestion(SSL* ssl, TrustQuestion* question) { SSL_set_app_data(ssl, question); }

@@ -1,0 +1,51 @@
+#include "src/base/certificate_chain.h"
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+namespace stele::server {
+namespace {
+
+// A signature takes up to a millisecond, and an untrusted client chooses the candidates.
+constexpr int kSignatureChecksMax = 32;
+
+int& SignatureChecksOfThisChain() {
+  thread_local int count = 0;
+  return count;
+}
+
+int IsSignedBy(X509_STORE_CTX* /*context*/, X509* certificate, X509* issuer) {
+  if (X509_check_issued(issuer, certificate) != X509_V_OK) return 0;
+  if (++SignatureChecksOfThisChain() > kSignatureChecksMax) return 0;
+  ERR_set_mark();  // the errors of a failed attempt would look like a failed handshake
+  const bool has_signed = X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
+  ERR_pop_to_mark();
+  return has_signed ? 1 : 0;
+}
+
+bool AllowsUse(X509* certificate, CertificateUse use) {
+  const std::uint32_t wanted =
+      use == CertificateUse::kServer ? XKU_SSL_SERVER | XKU_SGC : XKU_SSL_CLIENT;
+  // All bits are set if the certificate does not have the extension.
+  return (X509_get_extended_key_usage(certificate) & (wanted | XKU_ANYEKU)) != 0;
+}
+
+}  // namespace
+
+void TryAllIssuers(X509_STORE* store) { X509_STORE_set_check_issued(store, IsSignedBy); }
+
+bool VerifyChain(X509_STORE_CTX* context, CertificateUse use) {
+  SignatureChecksOfThisChain() = 0;
+  X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(context), X509_PURPOSE_ANY);
+  if (X509_verify_cert(context) != 1) return false;
+  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(context);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    if (!AllowsUse(sk_X509_value(chain, i), use)) {
+      X509_STORE_CTX_set_error(context, X509_V_ERR_INVALID_PURPOSE);
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace stele::server

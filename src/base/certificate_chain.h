@@ -1,0 +1,22 @@
+// Verifies certificate chains by Go's rules, so that the certificates that work with etcd work
+// here.
+#pragma once
+
+#include <openssl/x509_vfy.h>
+
+#include <cstdint>
+
+namespace stele::server {
+
+enum class CertificateUse : std::uint8_t { kServer, kClient };
+
+// Makes `store` try every CA that has the issuer's name, not only the first. During a rotation the
+// old and the new CA often share a name.
+void TryAllIssuers(X509_STORE* store);
+
+// X509_verify_cert with Go's check of the purpose instead of OpenSSL's: the leaf's key usage and
+// Netscape type do not count, and every certificate that has extended key usages must list `use`
+// or anyExtendedKeyUsage. On failure `context` holds the error.
+bool VerifyChain(X509_STORE_CTX* context, CertificateUse use);
+
+}  // namespace stele::server
