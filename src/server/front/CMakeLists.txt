@@ -21,6 +21,7 @@ stele_library(stele_front
     listener.cc
     loop_mailbox.cc
     open_calls.cc
+    optional_tls.cc
     output_buffer.cc
     peer_resolver.cc
     request_head.cc

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
+#include "src/server/front/optional_tls.h"
 #include "src/server/front/socket_stream.h"
 
 namespace stele::server {
@@ -39,12 +40,14 @@ absl::Status Front::Start(const MethodTable* methods, HttpRoutes* routes) {
 
 absl::Status Front::Bind(const MethodTable* methods, HttpRoutes* routes) {
   STELE_CHECK(loops_.empty());
-  STELE_CHECK(options_.tls_listen_addresses.empty() || options_.tls != nullptr);
+  const bool uses_tls =
+      !options_.tls_listen_addresses.empty() || !options_.mixed_listen_addresses.empty();
+  STELE_CHECK(!uses_tls || options_.tls != nullptr);
   for (int i = 0; i < options_.loops; ++i) {
     loops_.push_back(std::make_unique<FrontLoop>(absl::StrCat("front", i), options_, *methods,
                                                  *routes, &connection_count_));
   }
-  if (!options_.tls_listen_addresses.empty()) {
+  if (uses_tls) {
     handshakes_ =
         std::make_unique<FrontLoop>("handshakes", options_, *methods, *routes, &connection_count_,
                                     [this](std::unique_ptr<ByteStream> stream, std::string peer) {
@@ -53,6 +56,8 @@ absl::Status Front::Bind(const MethodTable* methods, HttpRoutes* routes) {
   }
   absl::Status status = BindAll(options_.listen_addresses, nullptr);
   if (status.ok()) status = BindAll(options_.tls_listen_addresses, options_.tls.get());
+  optional_tls_ = std::make_unique<OptionalTlsLayer>(options_.tls);
+  if (status.ok()) status = BindAll(options_.mixed_listen_addresses, optional_tls_.get());
   if (!status.ok()) {
     listeners_.clear();
     handshakes_.reset();

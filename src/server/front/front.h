@@ -40,8 +40,8 @@ class Front {
   // Bind and Serve. On an error nothing is served.
   absl::Status Start(const MethodTable* methods, HttpRoutes* routes);
 
-  // After Start, in the order of FrontOptions::listen_addresses, then of tls_listen_addresses; 0
-  // for a unix socket.
+  // After Start, in the order of FrontOptions::listen_addresses, tls_listen_addresses and
+  // mixed_listen_addresses; 0 for a unix socket.
   const std::vector<std::uint16_t>& ports() const { return ports_; }
 
   // Refuses new connections, tells clients to go (GOAWAY), ends streams with Unavailable, lets
@@ -77,6 +77,7 @@ class Front {
   // A handshake takes as long as hundreds of requests, and anybody may ask for one. Null without
   // TLS.
   std::unique_ptr<FrontLoop> handshakes_;
+  std::unique_ptr<StreamLayer> optional_tls_;         // for mixed_listen_addresses
   std::vector<std::unique_ptr<Listener>> listeners_;  // all on loops_[0]
   std::vector<std::uint16_t> ports_;
   std::atomic<std::size_t> next_loop_ = 0;

@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -21,6 +22,28 @@ constexpr int kBacklog = 4096;
 constexpr int kAcceptsPerPass = 64;
 constexpr absl::Duration kRest = absl::Milliseconds(100);
 
+const char* SocketFileOf(const SocketAddress& address) {
+  return reinterpret_cast<const sockaddr_un*>(&address.storage)->sun_path;
+}
+
+// Removes the socket file that a killed process left. Other files, and sockets in use, stay and
+// make the bind fail.
+void RemoveStaleSocketFile(const SocketAddress& address) {
+  struct stat file = {};
+  if (::lstat(SocketFileOf(address), &file) != 0 || !S_ISSOCK(file.st_mode)) return;
+  const int probe = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (probe < 0) return;
+  if (::connect(probe, address.address(), address.length) != 0 && errno == ECONNREFUSED) {
+    ::unlink(SocketFileOf(address));
+  }
+  ::close(probe);
+}
+
+void CloseListeningSocket(int fd, const SocketAddress& address) {
+  if (address.family() == AF_UNIX) ::unlink(SocketFileOf(address));
+  ::close(fd);
+}
+
 // A socket, or -1 with errno.
 int ListenOn(const SocketAddress& address) {
   const int fd = ::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -31,9 +54,7 @@ int ListenOn(const SocketAddress& address) {
   if (address.family() == AF_INET6) {
     ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
   }
-  if (address.family() == AF_UNIX) {
-    ::unlink(reinterpret_cast<const sockaddr_un*>(&address.storage)->sun_path);
-  }
+  if (address.family() == AF_UNIX) RemoveStaleSocketFile(address);
   if (::bind(fd, address.address(), address.length) == 0 && ::listen(fd, kBacklog) == 0) return fd;
   const int error = errno;
   ::close(fd);
@@ -74,7 +95,7 @@ Listener::Listener(EventLoop* loop, int fd, SocketAddress bound, HasRoom has_roo
       accepted_(std::move(accepted)) {}
 
 Listener::~Listener() {
-  if (fd_ >= 0) ::close(fd_);
+  if (fd_ >= 0) CloseListeningSocket(fd_, bound_);
 }
 
 absl::Status Listener::Start() {
@@ -97,7 +118,7 @@ void Listener::Close() {
   if (fd_ < 0) return;
   loop_->CancelTimer(&rest_timer_);
   loop_->Unwatch(fd_, this);
-  ::close(std::exchange(fd_, -1));
+  CloseListeningSocket(std::exchange(fd_, -1), bound_);
 }
 
 void Listener::OnFdEvents(std::uint32_t /*events*/) {

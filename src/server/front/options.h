@@ -31,6 +31,8 @@ struct FrontOptions {
   std::vector<std::string> listen_addresses;
   // More of them, whose connections are wrapped in `tls`.
   std::vector<std::string> tls_listen_addresses;
+  // And those that take connections both with and without `tls`.
+  std::vector<std::string> mixed_listen_addresses;
   std::shared_ptr<StreamLayer> tls;
   // Requests with bodies that are no gRPC calls; null: there are none.
   std::shared_ptr<HttpService> service;

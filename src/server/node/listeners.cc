@@ -1,6 +1,9 @@
 #include "src/server/node/listeners.h"
 
+#include <algorithm>
+#include <iterator>
 #include <limits>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,11 +40,16 @@ const MethodTable& NoMethods() {
 // Where to listen, with TLS where the URLs say so.
 void ListenOn(const std::vector<std::string>& urls, std::shared_ptr<TlsLayer> tls,
               FrontOptions* front) {
+  std::set<std::string> plain;
+  std::set<std::string> secure;
   for (const std::string& text : urls) {
     absl::StatusOr<Url> url = ParseUrl(text);
     STELE_CHECK(url.ok());
-    (url->tls ? front->tls_listen_addresses : front->listen_addresses).push_back(url->HostPort());
+    (url->tls ? secure : plain).insert(url->HostPort());
   }
+  std::ranges::set_difference(plain, secure, std::back_inserter(front->listen_addresses));
+  std::ranges::set_difference(secure, plain, std::back_inserter(front->tls_listen_addresses));
+  std::ranges::set_intersection(plain, secure, std::back_inserter(front->mixed_listen_addresses));
   front->tls = std::move(tls);
 }
 

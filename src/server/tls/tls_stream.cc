@@ -9,6 +9,7 @@
 
 #include "fmt/format.h"
 #include "src/base/tls_alert.h"
+#include "src/base/url.h"
 #include "src/server/tls/openssl_error.h"
 #include "src/server/tls/pem_files.h"
 
@@ -76,6 +77,8 @@ class Records {
 
 // "host:port" without the port and brackets.
 std::string HostOf(const std::string& address) {
+  constexpr std::string_view kUnix = "unix:";
+  if (address.starts_with(kUnix)) return HostOfSocketPath(address.substr(kUnix.size()));
   std::string host = address.substr(0, address.rfind(':'));
   if (host.starts_with('[') && host.ends_with(']')) return host.substr(1, host.size() - 2);
   return host;

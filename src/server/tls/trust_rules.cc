@@ -48,6 +48,7 @@ int NamesOfType(X509* certificate, int type) {
 
 // A certificate that names hosts too is not held to its addresses: that would take a resolver.
 bool ComesFromElsewhere(X509* certificate, const std::string& address) {
+  if (address.starts_with("unix:")) return false;  // a local caller has no IP address
   if (NamesOfType(certificate, GEN_IPADD) == 0 || NamesOfType(certificate, GEN_DNS) > 0) {
     return false;
   }
