@@ -99,9 +99,10 @@ FlagGroup LimitFlags() {
                 "Maximum operations in a transaction."),
           Works("max-request-bytes", FlagKind::kUint, "1572864", &Options::max_request_bytes,
                 "Maximum request size, from 1 KiB to 1 GiB."),
-          Works("max-concurrent-streams", FlagKind::kUint32, "1000",
+          Works("max-concurrent-streams", FlagKind::kUint32, "4294967295",
                 &Options::max_concurrent_streams,
-                "Maximum concurrent streams on one connection. (etcd: no limit)"),
+                "Maximum concurrent streams on one connection. --stele-max-open-calls limits those "
+                "of all connections."),
           Works("grpc-keepalive-min-time", FlagKind::kDuration, "5s",
                 &Options::grpc_keepalive_min_time,
                 "Minimum interval between client pings. Clients without TLS that ping more often "

@@ -6,10 +6,12 @@
 
 namespace stele::server {
 
-void OpenCalls::Open(Call* call, Share* share) {
+void OpenCalls::Open(Call* call, Share* share, bool is_request) {
   STELE_CHECK(call->share_ == nullptr && most_silent_ > 0);
   call->share_ = share;
   call->is_silent_ = true;
+  call->is_request_ = is_request;
+  if (is_request) ++share->requests;
   ++open_;
   ++share->open;
   if (++share->silent <= kSparedSilentCalls) return;
@@ -40,6 +42,7 @@ void OpenCalls::EndSilence(Call* call) {
 void OpenCalls::Close(Call* call) {
   if (call->share_ == nullptr) return;
   EndSilence(call);
+  if (call->is_request_) --call->share_->requests;
   --open_;
   --std::exchange(call->share_, nullptr)->open;
 }

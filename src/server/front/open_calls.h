@@ -24,6 +24,7 @@ class OpenCalls {
   struct Share {
     std::size_t open = 0;
     std::size_t silent = 0;
+    std::size_t requests = 0;  // open calls that are not long-lived streams
   };
 
   class Call {
@@ -36,14 +37,18 @@ class OpenCalls {
     friend class OpenCalls;
     Share* share_ = nullptr;  // while it is open
     bool is_silent_ = false;
+    bool is_request_ = false;
     std::optional<std::list<Call*>::iterator> place_;
   };
 
   OpenCalls(std::size_t most, std::size_t most_silent) : most_(most), most_silent_(most_silent) {}
 
-  bool HasRoom(const Share& share) const { return open_ < most_ || share.open < kSparedCalls; }
+  // Requests are spared apart from streams, so that watches never keep a connection from writing.
+  bool HasRoom(const Share& share, bool is_request = false) const {
+    return open_ < most_ || (is_request ? share.requests : share.open) < kSparedCalls;
+  }
   // `call` begins, silent. May crowd out another one, of any connection.
-  void Open(Call* call, Share* share);
+  void Open(Call* call, Share* share, bool is_request = false);
   // How many ever were.
   std::size_t crowded_out() const { return crowded_out_; }
 

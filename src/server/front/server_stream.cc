@@ -242,7 +242,10 @@ void ServerStream::StartCall() {
 void ServerStream::Admit() {
   if (response_ended_) return;
   OpenCalls::Share* const share = session_->open_calls();
-  if (state_->open_calls.HasRoom(*share)) return state_->open_calls.Open(this, share);
+  const bool is_request = !tolerates_stall();
+  if (state_->open_calls.HasRoom(*share, is_request)) {
+    return state_->open_calls.Open(this, share, is_request);
+  }
   state_->options.hits->Note(Limit::kOpenCalls);
   RefuseForLoad();
 }
