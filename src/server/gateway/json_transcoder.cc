@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
+#include "src/server/gateway/json_leniency.h"
 
 namespace stele::server {
 namespace {
@@ -29,14 +30,21 @@ class FormCheck : public nlohmann::json_sax<json> {
   bool number_float(json::number_float_t /*value*/, const json::string_t& /*text*/) override {
     return true;
   }
-  bool string(json::string_t& /*value*/) override { return true; }
+  bool string(json::string_t& value) override {
+    has_line_break_ |=
+        value.find('\n') != std::string::npos || value.find('\r') != std::string::npos;
+    return true;
+  }
   bool binary(json::binary_t& /*value*/) override { return false; }
   bool start_object(std::size_t /*elements*/) override { return Enter(); }
   bool key(json::string_t& name) override {
     has_nameless_field_ |= name.empty();
     return true;
   }
-  bool end_object() override { return Leave(); }
+  bool end_object() override {
+    has_complete_message_ = depth_ == 1;
+    return Leave();
+  }
   bool start_array(std::size_t /*elements*/) override { return Enter(); }
   bool end_array() override { return Leave(); }
   bool parse_error(std::size_t position, const std::string& /*token*/,
@@ -51,6 +59,9 @@ class FormCheck : public nlohmann::json_sax<json> {
 
   const std::string& fault() const { return fault_; }
   bool has_nameless_field() const { return has_nameless_field_; }
+  bool has_line_break() const { return has_line_break_; }
+  // An object was read to its end, so a fault lies in the text after it.
+  bool has_complete_message() const { return has_complete_message_; }
 
  private:
   bool Enter() {
@@ -65,6 +76,8 @@ class FormCheck : public nlohmann::json_sax<json> {
 
   int depth_ = 0;
   bool has_nameless_field_ = false;
+  bool has_line_break_ = false;
+  bool has_complete_message_ = false;
   std::string fault_;
 };
 
@@ -102,8 +115,15 @@ absl::StatusOr<std::string> JsonTranscoder::ToMessage(const google::protobuf::De
   const std::size_t first = json_text.find_first_not_of(" \t\r\n");
   if (first == std::string_view::npos) return std::string();
   FormCheck form;
-  if (!json::sax_parse(json_text, &form)) return Refusal(form.fault());
+  const bool well_formed = json::sax_parse(json_text, &form);
+  if (!well_formed && !form.has_complete_message()) return Refusal(form.fault());
   if (json_text[first] == 'n') return std::string();
+  absl::StatusOr<std::string> strict;
+  if (!well_formed || form.has_line_break()) {
+    strict = ToStrictJson(type, json_text);
+    if (!strict.ok()) return strict;
+    json_text = *strict;
+  }
   // protobuf would take an object without a name for an element of the list, or the message, around
   // it. Nobody knows such a field, so it is ignored like others.
   std::string named;
