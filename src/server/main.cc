@@ -233,7 +233,8 @@ int main(int argc, char** argv) {
     return FailToStart(Describe(options, status));
   }
   if (status.ok()) {
-    // Programs that start etcd wait for this text.
+    // Programs that start etcd wait for one of these lines.
+    stele::server::LogServingStatus();
     spdlog::info("ready to serve client requests");
     stele::server::NotifyServiceManager("READY=1");
   }

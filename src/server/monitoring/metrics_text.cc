@@ -81,6 +81,11 @@ void AddProposals(const MetricValues& values, Families* families) {
   families->Counter("etcd_server_slow_apply_total",
                     "Batches that took --warning-apply-duration or longer to apply.",
                     values.apply->slow_batches.value());
+  // Timing every entry would cost more than applying a put, so there is one series, of batches.
+  families->Begin(MetricType::Histogram, "etcd_server_apply_duration_seconds",
+                  "Duration of applying one batch of entries.");
+  families->Sample(values.apply->apply_seconds.Read(),
+                   {{"op", "Batch"}, {"success", "true"}, {"version", "v3"}});
   families->Gauge("etcd_server_snapshot_apply_in_progress_total",
                   "Whether a snapshot is being installed.",
                   values.apply->installing.load() ? 1 : 0);
@@ -163,6 +168,10 @@ void AddDisk(const MetricValues& values, Families* families) {
   families->Histogram("etcd_disk_backend_snapshot_duration_seconds",
                       "Duration of creating the checkpoint for a backup.",
                       values.api->backup_seconds.Read());
+  HistogramReading received = Histogram(kTransferSeconds).Read();
+  for (const PeerValues& peer : values.peers) received.Add(peer.snapshots_received.seconds);
+  families->Histogram("etcd_snap_db_save_total_duration_seconds",
+                      "Duration of receiving a snapshot and saving it to disk.", received);
   families->Gauge("etcd_disk_defrag_inflight", "Defragmentations in flight.",
                   values.api->defragments_begun.value() - values.api->defragments_ended.value());
 }

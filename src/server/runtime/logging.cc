@@ -4,6 +4,7 @@
 
 #include <cstdio>
 #include <memory>
+#include <string_view>
 
 #include "google/protobuf/stubs/logging.h"
 #include "spdlog/async.h"
@@ -24,6 +25,26 @@ spdlog::level::level_enum ToLevel(const std::string& level) {
   if (level == "panic" || level == "fatal") return spdlog::level::critical;
   return spdlog::level::info;
 }
+
+constexpr std::string_view kServingMessage = "grpc service status changed";
+
+// Adds the fields that launchers look for to the line of LogServingStatus.
+class ServingFieldsFlag final : public spdlog::custom_flag_formatter {
+ public:
+  explicit ServingFieldsFlag(std::string_view fields) : fields_(fields) {}
+
+  void format(const spdlog::details::log_msg& message, const std::tm& /*time*/,
+              spdlog::memory_buf_t& out) override {
+    if (std::string_view(message.payload.data(), message.payload.size()) != kServingMessage) return;
+    out.append(fields_.data(), fields_.data() + fields_.size());
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override {
+    return std::make_unique<ServingFieldsFlag>(fields_);
+  }
+
+ private:
+  std::string_view fields_;
+};
 
 // Escapes what would break out of a JSON string.
 class JsonMessageFlag final : public spdlog::custom_flag_formatter {
@@ -49,10 +70,12 @@ class JsonMessageFlag final : public spdlog::custom_flag_formatter {
 std::unique_ptr<spdlog::formatter> MakeFormatter(bool plain) {
   auto formatter = std::make_unique<spdlog::pattern_formatter>();
   if (plain) {
-    formatter->set_pattern("%H:%M:%S.%e %^%-5l%$ %v");
+    formatter->add_flag<ServingFieldsFlag>('~', R"( {"service":"","status":"SERVING"})");
+    formatter->set_pattern("%H:%M:%S.%e %^%-5l%$ %v%~");
   } else {
+    formatter->add_flag<ServingFieldsFlag>('~', R"(,"service":"","status":"SERVING")");
     formatter->add_flag<JsonMessageFlag>('*').set_pattern(
-        R"({"level":"%l","ts":"%Y-%m-%dT%H:%M:%S.%e%z","msg":"%*"})");
+        R"({"level":"%l","ts":"%Y-%m-%dT%H:%M:%S.%e%z","msg":"%*"%~})");
   }
   return formatter;
 }
@@ -120,6 +143,8 @@ void ReopenLogs() {
   }
   spdlog::info("reopened the log files");
 }
+
+void LogServingStatus() { spdlog::info("{}", kServingMessage); }
 
 void StopLogging() {
   // Other threads may be about to use the logger, so it must stay; what it says is dropped. The

@@ -24,6 +24,8 @@ absl::Status StartLogging(const LogOptions& options);
 // Opens files by their names again: somebody has renamed them. A file that cannot be opened is
 // written to as before. Any thread.
 void ReopenLogs();
+// Logs the line that etcd logs when its gRPC service starts, with etcd's JSON fields.
+void LogServingStatus();
 // Writes what is queued. Any thread, while others log: what they say from then on is dropped.
 void StopLogging();
 
