@@ -21,6 +21,7 @@
 #include "spdlog/spdlog.h"
 #include "src/member/listed_urls.h"
 #include "src/server/flags/command_line.h"
+#include "src/server/flags/srv_discovery.h"
 #include "src/server/node/node.h"
 #include "src/server/runtime/logging.h"
 #include "src/server/runtime/open_files.h"
@@ -123,6 +124,7 @@ absl::Status BeginLog(const stele::server::CommandLine& command_line) {
   return absl::OkStatus();
 }
 
+constexpr absl::Duration kDiscoveryTimeout = absl::Minutes(1);
 constexpr absl::Duration kStopPatience = absl::Seconds(20);
 
 int EndRemoved(const stele::server::Node& node, const stele::server::Options& options) {
@@ -203,6 +205,11 @@ int main(int argc, char** argv) {
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
   // Only now that signals wait: the resolver may take its time.
+  if (absl::Status status = stele::server::DiscoverMembers(&options, kDiscoveryTimeout, StopAsked);
+      !status.ok()) {
+    if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
+    return FailToStart(std::string(status.message()));
+  }
   options.initial_advertise_peer_urls = stele::server::AsListed(
       options.initial_members, options.name, options.initial_advertise_peer_urls);
   stele::server::Node node(&options);

@@ -174,6 +174,14 @@ void TakePeerUrls(Options* options) {
 absl::Status Check(Options* options) {
   if (options->name.empty()) return Invalid("--name: is empty");
   if (options->data_dir.empty()) options->data_dir = DefaultDataDir(*options);
+  if (!options->discovery_srv.empty()) {
+    // Sample files spell out the default, which etcd takes for no value.
+    if (options->initial_cluster == "default=http://localhost:2380") options->initial_cluster = "";
+    if (!options->initial_cluster.empty()) {
+      return Invalid(
+          "--discovery-srv: cannot be given together with --initial-cluster; remove one");
+    }
+  }
   options->initial_cluster_given = !options->initial_cluster.empty();
   if (!options->initial_cluster_given) {
     for (const std::string& url : options->initial_advertise_peer_urls) {

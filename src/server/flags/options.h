@@ -31,6 +31,8 @@ struct Options {
   std::string initial_cluster;  // default: this member alone
   std::string initial_cluster_state;
   std::string initial_cluster_token;
+  std::string discovery_srv;  // a domain (srv_discovery.h)
+  std::string discovery_srv_name;
   std::int64_t heartbeat_interval_ms = 0;
   std::int64_t election_timeout_ms = 0;
   std::uint64_t snapshot_count = 0;

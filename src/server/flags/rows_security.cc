@@ -9,8 +9,8 @@ namespace {
 
 constexpr std::string_view kNoOwnClient = "steled does not connect to its own client port";
 constexpr std::string_view kNoDiscovery =
-    "discovery is not implemented yet; name the members with --initial-cluster";
-constexpr std::string_view kDiscoveryDetail = "there is no discovery yet";
+    "the discovery service is not implemented; use --initial-cluster or --discovery-srv";
+constexpr std::string_view kDiscoveryDetail = "the discovery service is not implemented";
 
 }  // namespace
 
@@ -124,8 +124,11 @@ FlagGroup DiscoveryFlags() {
       "Discovery",
       {
           Refused("discovery", FlagKind::kText, "", kNoDiscovery),
-          Refused("discovery-srv", FlagKind::kText, "", kNoDiscovery),
-          Refused("discovery-srv-name", FlagKind::kText, "", kNoDiscovery),
+          Works("discovery-srv", FlagKind::kText, "", &Options::discovery_srv,
+                "Domain whose SRV records _etcd-server-ssl._tcp and _etcd-server._tcp list the "
+                "initial members, instead of --initial-cluster."),
+          Works("discovery-srv-name", FlagKind::kText, "", &Options::discovery_srv_name,
+                "Suffix of the SRV service name, for several clusters in one domain."),
           Refused("discovery-token", FlagKind::kText, "", kNoDiscovery)
               .Former("discovery-config.token"),
           Refused("discovery-endpoints", FlagKind::kTexts, "", kNoDiscovery)

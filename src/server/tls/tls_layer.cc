@@ -107,7 +107,8 @@ std::unique_ptr<ByteStream> TlsLayer::Wrap(std::unique_ptr<ByteStream> lower,
                    other, cause);
     };
   }
-  return TlsStream::Make(role_, Current(), std::move(lower), other, std::move(failed));
+  const std::string& verified = policy_.server_name.empty() ? other : policy_.server_name;
+  return TlsStream::Make(role_, Current(), std::move(lower), verified, std::move(failed));
 }
 
 }  // namespace stele::server
