@@ -19,6 +19,8 @@ struct TlsOptions {
   bool skip_verify = false;
   // TLS for endpoints without a scheme, although nothing else is given.
   bool for_bare_endpoints = false;
+  // If not empty, servers' certificates must be valid for this name instead of the endpoint's host.
+  std::string server_name = {};
 };
 
 struct ClientOptions {
@@ -26,7 +28,8 @@ struct ClientOptions {
   // Any one of them serves.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
 
-  // How long to look for an endpoint that answers before giving up.
+  // How long to look for an endpoint that answers before giving up. Zero: as long as the call may
+  // take.
   absl::Duration dial_timeout = absl::Seconds(2);
 
   // The limit of one call, repetitions included; a call may ask for another.
@@ -44,6 +47,9 @@ struct ClientOptions {
   std::string password;
   // Watches leave a member that has lost contact with its leader.
   bool watch_requires_leader = true;
+  // A token that was issued elsewhere, such as a JWT. It is used instead of `user`, and never
+  // renewed.
+  std::string auth_token = {};
 };
 
 }  // namespace stele::client

@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/rpc.grpc.pb.h"
+#include "src/client/blocking_connection.h"
 #include "src/client/client.h"
 #include "src/client/retry.h"
 #include "src/client/tls_credentials.h"
@@ -15,6 +17,7 @@
 namespace stele::client {
 namespace {
 
+constexpr char kSilent[] = "no response";
 constexpr char kEndpointPayload[] = "stele.endpoint";
 constexpr absl::Duration kReconnectPauseMin = absl::Milliseconds(50);
 constexpr absl::Duration kReconnectPauseMax = absl::Seconds(1);
@@ -37,20 +40,22 @@ grpc::ChannelArguments Arguments(const ClientOptions& options) {
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, Milliseconds(kReconnectPauseMin));
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, Milliseconds(kReconnectPauseMax));
-  // Also the limit of one attempt to connect.
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, Milliseconds(options.dial_timeout));
+  // Also the limit of one attempt to connect. Without a dial timeout, gRPC's default of 20 s holds.
+  if (options.dial_timeout > absl::ZeroDuration()) {
+    arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
+                     Milliseconds(std::min(options.dial_timeout, absl::Hours(24))));
+  }
   arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
   // Proxies are for the web; a cluster's members are reached directly.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   return arguments;
 }
 
-// Why `channel` is not connected, in a few words. gRPC tells this only to a call, which fails at
+// Why `channel` is not connected. gRPC tells this only to a call, which fails at
 // once and unsent while the channel has given up for the moment. Its text is a chain of causes:
 // "... last error: UNKNOWN: ipv4:127.0.0.1:2379: Failed to connect to remote host: Connection
 // refused".
 std::string CauseOf(const std::shared_ptr<grpc::Channel>& channel) {
-  constexpr char kSilent[] = "no response";
   if (channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE) return kSilent;
   grpc::ClientContext context;
   context.set_deadline(ToDeadline(TimeLimit(kNoticeTimeout)));
@@ -58,18 +63,41 @@ std::string CauseOf(const std::shared_ptr<grpc::Channel>& channel) {
   const grpc::Status failed =
       etcdserverpb::Maintenance::Stub(channel).Status(&context, {}, &response);
   if (failed.error_code() != grpc::StatusCode::UNAVAILABLE) return kSilent;
-  const std::string& chain = failed.error_message();
-  return std::string(absl::StripAsciiWhitespace(chain.substr(chain.rfind(':') + 1)));
+  return failed.error_message();
+}
+
+// Why TLS with a server that accepts connections fails; empty if it does not. gRPC reports little
+// more than a closed socket, so this makes a handshake of its own.
+std::string TlsCauseOf(const Endpoint& endpoint, const TlsFiles& tls) {
+  constexpr absl::Duration kProbeTimeout = absl::Milliseconds(250);
+  const auto probe = BlockingConnection::Open(endpoint, &tls, kProbeTimeout);
+  const absl::Status status = probe.ok() ? (*probe)->Receive().status() : probe.status();
+  return absl::IsUnauthenticated(status) ? std::string(status.message()) : "";
+}
+
+std::shared_ptr<grpc::Channel> MakeChannel(const ClientOptions& options, const Endpoint& endpoint,
+                                           const std::shared_ptr<const TlsFiles>& tls) {
+  grpc::ChannelArguments arguments = Arguments(options);
+  const bool is_unix = !endpoint.socket_path.empty();
+  if (is_unix) {
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint.authority);
+    arguments.SetSslTargetNameOverride(endpoint.authority);
+  }
+  return grpc::CreateCustomChannel(is_unix ? "unix:" + endpoint.socket_path : endpoint.authority,
+                                   UsesTls(options.tls, endpoint)
+                                       ? MakeTlsCredentials(tls, endpoint)
+                                       : grpc::InsecureChannelCredentials(),
+                                   arguments);
 }
 
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<Connections>> Connections::Create(const ClientOptions& options,
                                                                  std::vector<Endpoint> endpoints) {
-  std::shared_ptr<grpc::ChannelCredentials> tls;
+  std::shared_ptr<const TlsFiles> tls;
   if (std::ranges::any_of(endpoints,
                           [&](const Endpoint& each) { return UsesTls(options.tls, each); })) {
-    auto made = MakeTlsCredentials(options.tls);
+    auto made = TlsFiles::Read(options.tls);
     if (!made.ok()) return made.status();
     tls = *std::move(made);
   }
@@ -77,20 +105,18 @@ absl::StatusOr<std::shared_ptr<Connections>> Connections::Create(const ClientOpt
 }
 
 Connections::Connections(ClientOptions options, std::vector<Endpoint> endpoints,
-                         const std::shared_ptr<grpc::ChannelCredentials>& tls)
+                         const std::shared_ptr<const TlsFiles>& tls)
     : options_(std::move(options)),
       endpoints_(std::move(endpoints)),
-      credentials_(options_.user, options_.password),
+      tls_(tls),
+      credentials_(options_.user, options_.password, options_.auth_token),
       notice_tags_(endpoints_.size()),
       notice_pending_(endpoints_.size(), false) {
   std::iota(notice_tags_.begin(), notice_tags_.end(), size_t{0});
-  const grpc::ChannelArguments arguments = Arguments(options_);
   channels_.reserve(endpoints_.size());
   for (const Endpoint& endpoint : endpoints_) {
     // A channel connects when it is first asked to.
-    channels_.push_back(grpc::CreateCustomChannel(
-        endpoint.authority,
-        UsesTls(options_.tls, endpoint) ? tls : grpc::InsecureChannelCredentials(), arguments));
+    channels_.push_back(MakeChannel(options_, endpoint, tls_));
   }
 }
 
@@ -113,7 +139,9 @@ absl::StatusOr<Connection> Connections::Pick(const TimeLimit& limit) {
   };
   if (channels_[first]->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return at(first);
 
-  const TimeLimit dial_limit(std::min(limit.Left(), options_.dial_timeout));
+  const TimeLimit dial_limit(options_.dial_timeout > absl::ZeroDuration()
+                                 ? std::min(limit.Left(), options_.dial_timeout)
+                                 : limit.Left());
   std::unique_lock dial_lock(dial_mutex_, absl::ToChronoNanoseconds(dial_limit.Left()));
   while (dial_lock.owns_lock()) {
     for (size_t i = 0; i < channels_.size(); ++i) {
@@ -128,11 +156,30 @@ absl::StatusOr<Connection> Connections::Pick(const TimeLimit& limit) {
     }
     if (!WaitForChange(dial_limit)) break;
   }
-  std::vector<std::string> causes;
+  return ConnectFailure();
+}
+
+absl::Status Connections::ConnectFailure() const {
+  std::vector<std::string> problems;
+  std::vector<std::string> unreachable;
   for (size_t i = 0; i < channels_.size(); ++i) {
-    causes.push_back(absl::StrCat(endpoints_[i].text, ": ", CauseOf(channels_[i])));
+    const Endpoint& endpoint = endpoints_[i];
+    const std::string chain = CauseOf(channels_[i]);
+    const std::string cause(absl::StripAsciiWhitespace(chain.substr(chain.rfind(':') + 1)));
+    const bool may_be_tls = UsesTls(options_.tls, endpoint) && cause != kSilent &&
+                            !absl::StrContains(chain, "DNS resolution failed");
+    const std::string tls_cause = may_be_tls ? TlsCauseOf(endpoint, *tls_) : "";
+    if (tls_cause.empty()) {
+      unreachable.push_back(absl::StrCat(endpoint.text, ": ", cause));
+    } else {
+      problems.push_back(
+          absl::StrCat("TLS handshake with ", endpoint.text, " failed: ", tls_cause));
+    }
   }
-  return absl::UnavailableError(absl::StrCat("cannot connect to ", absl::StrJoin(causes, ", ")));
+  if (!unreachable.empty()) {
+    problems.push_back(absl::StrCat("cannot connect to ", absl::StrJoin(unreachable, ", ")));
+  }
+  return absl::UnavailableError(absl::StrJoin(problems, "; "));
 }
 
 void Connections::Await(size_t position, grpc_connectivity_state state) {

@@ -23,6 +23,8 @@
 
 namespace stele::client {
 
+class TlsFiles;
+
 // A channel that was connected when it was picked.
 struct Connection {
   size_t position = 0;  // of its endpoint in the list
@@ -57,7 +59,10 @@ class Connections {
  private:
   // `tls` is for the endpoints that want it.
   Connections(ClientOptions options, std::vector<Endpoint> endpoints,
-              const std::shared_ptr<grpc::ChannelCredentials>& tls);
+              const std::shared_ptr<const TlsFiles>& tls);
+
+  // Why no endpoint is connected.
+  absl::Status ConnectFailure() const;
 
   // Asks for a notice in `changes_` when the channel leaves `state`, unless one is pending already.
   // REQUIRES: dial_mutex_ is held
@@ -69,6 +74,7 @@ class Connections {
 
   const ClientOptions options_;
   const std::vector<Endpoint> endpoints_;
+  const std::shared_ptr<const TlsFiles> tls_;  // null if no endpoint uses TLS
   Credentials credentials_;
   std::vector<std::shared_ptr<grpc::Channel>> channels_;  // parallel to endpoints_, constant
   std::vector<size_t> notice_tags_;  // position i at i: the addresses are the queue's tags

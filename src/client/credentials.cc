@@ -19,13 +19,16 @@ constexpr const char* kLoginTexts[] = {
 
 }  // namespace
 
-Credentials::Credentials(std::string user, std::string password)
-    : user_(std::move(user)), password_(std::move(password)) {}
+Credentials::Credentials(std::string user, std::string password, std::string fixed_token)
+    : user_(fixed_token.empty() ? std::move(user) : ""),
+      password_(std::move(password)),
+      fixed_token_(std::move(fixed_token)) {}
 
 absl::Status Credentials::Sign(const std::shared_ptr<grpc::Channel>& channel,
                                const TimeLimit& limit, grpc::ClientContext* context,
                                std::string* token) {
-  token->clear();
+  *token = fixed_token_;
+  if (!token->empty()) context->AddMetadata("token", *token);
   if (user_.empty()) return absl::OkStatus();
   std::optional<std::string> known = this->token();
   std::unique_lock login(login_mutex_, std::defer_lock);

@@ -21,7 +21,8 @@ namespace stele::client {
 class Credentials {
  public:
   // An empty user is nobody: nothing is ever added to a call.
-  Credentials(std::string user, std::string password);
+  // A `fixed_token` is added to every call instead, and there is no login.
+  Credentials(std::string user, std::string password, std::string fixed_token = "");
 
   // Adds the token to a call on this channel; logs in first if there is none. `*token` is what was
   // added, empty where nobody has to log in. A server without authentication takes everybody.
@@ -40,6 +41,7 @@ class Credentials {
 
   const std::string user_;
   const std::string password_;
+  const std::string fixed_token_;
   std::timed_mutex login_mutex_;  // held while logging in; before mutex_
   mutable absl::Mutex mutex_;
   std::optional<std::string> token_ ABSL_GUARDED_BY(mutex_);

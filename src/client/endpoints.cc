@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/url.h"
 
 namespace stele::client {
 namespace {
@@ -33,13 +34,23 @@ std::pair<std::string, std::string> SplitPort(const std::string& address) {
 
 }  // namespace
 
+std::string Endpoint::Host() const {
+  const std::string host = SplitPort(authority).first;
+  return std::string(absl::StripSuffix(absl::StripPrefix(host, "["), "]"));
+}
+
 absl::StatusOr<Endpoint> ParseEndpoint(const std::string& text) {
   std::string address(absl::StripAsciiWhitespace(text));
+  if (address.starts_with("unix:") || address.starts_with("unixs:")) {
+    const absl::StatusOr<server::Url> url = server::ParseUrl(address);
+    if (!url.ok()) return Unusable(text, "needs a socket path of 1 to 107 bytes");
+    return Endpoint{text, url->host, url->tls ? Scheme::kHttps : Scheme::kNone, url->socket_path};
+  }
   Scheme scheme = Scheme::kNone;
   if (const size_t scheme_end = address.find("://"); scheme_end != std::string::npos) {
-    const std::string name = address.substr(0, scheme_end);
+    const std::string name = absl::AsciiStrToLower(address.substr(0, scheme_end));
     if (name != "http" && name != "https") {
-      return Unusable(text, "has a scheme that is neither http nor https");
+      return Unusable(text, "has a scheme other than http, https, unix and unixs");
     }
     scheme = name == "http" ? Scheme::kHttp : Scheme::kHttps;
     address = address.substr(scheme_end + 3);

@@ -3,9 +3,9 @@
 
 #include <memory>
 
-#include "absl/status/statusor.h"
 #include "src/client/client_options.h"
 #include "src/client/endpoints.h"
+#include "src/client/tls_files.h"
 
 namespace grpc {
 class ChannelCredentials;
@@ -16,11 +16,8 @@ namespace stele::client {
 // Whether connections to `endpoint` are to be encrypted.
 bool UsesTls(const TlsOptions& options, const Endpoint& endpoint);
 
-// The whole file; InvalidArgument, naming it, when that cannot be had.
-absl::StatusOr<std::string> ReadPemFile(const std::string& path);
-
-// Reads the files. The error names the file and the cause.
-absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> MakeTlsCredentials(
-    const TlsOptions& options);
+// For connections to `endpoint` only.
+std::shared_ptr<grpc::ChannelCredentials> MakeTlsCredentials(std::shared_ptr<const TlsFiles> files,
+                                                             const Endpoint& endpoint);
 
 }  // namespace stele::client

@@ -36,7 +36,7 @@ TEST(Endpoints, KeepsTheTextOfTheUser) {
 
 TEST(Endpoints, SaysWhatIsWrong) {
   EXPECT_EQ(Authority("ftp://a:1"),
-            "endpoint \"ftp://a:1\" has a scheme that is neither http nor https");
+            "endpoint \"ftp://a:1\" has a scheme other than http, https, unix and unixs");
   EXPECT_EQ(Authority("http://"), "endpoint \"http://\" has no host");
   EXPECT_EQ(Authority("http:// a:1"), "endpoint \"http:// a:1\" contains a space");
   EXPECT_EQ(Authority("a:0"), "endpoint \"a:0\" has no valid port");

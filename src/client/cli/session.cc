@@ -33,13 +33,6 @@ const char* FromEnvironment(const std::string& flag) {
   return nullptr;
 }
 
-bool MayUseTls(const GlobalFlags& flags) {
-  return !flags.cacert.empty() || !flags.cert.empty() || !flags.insecure_transport ||
-         std::ranges::any_of(flags.endpoints, [](const std::string& endpoint) {
-           return endpoint.starts_with("https://");
-         });
-}
-
 }  // namespace
 
 void GlobalFlags::Register(FlagSet& flags) {
@@ -47,12 +40,13 @@ void GlobalFlags::Register(FlagSet& flags) {
   flags.Add("cert", &cert, "Client certificate (PEM)");
   flags.Add("command-timeout", &command_timeout, "Timeout for short-running commands");
   flags.Add("debug", &debug, "Accepted for compatibility with etcdctl; ignored");
-  flags.Add("dial-timeout", &dial_timeout, "Timeout for connecting to an endpoint");
+  flags.Add("dial-timeout", &dial_timeout,
+            "Timeout for connecting to an endpoint; 0 means no limit");
   flags.Add("discovery-srv", &discovery_srv, "Domain to look endpoints up in (not supported yet)");
   flags.Shorthand('d');
   flags.Add("discovery-srv-name", &discovery_srv_name, "Service name for --discovery-srv");
   flags.Add("endpoints", &endpoints,
-            "Comma-separated endpoints: host:port, http://host:port or https://host:port");
+            "Comma-separated endpoints: host:port, or http, https, unix or unixs URLs");
   flags.Add("hex", &hex, "Print keys and values as hexadecimal escapes");
   flags.Add("insecure-discovery", &insecure_discovery, "Accepted for compatibility with etcdctl");
   flags.Add("insecure-skip-tls-verify", &insecure_skip_tls_verify,
@@ -219,9 +213,10 @@ absl::Status CallFailure(const Session& session, const absl::Status& status) {
   if (absl::IsUnavailable(status) && !answered) {
     return Failure(
         kExitError,
-        absl::StrCat(message, "; is steled running there",
-                     MayUseTls(session.flags()) ? ", and are the certificates valid for it" : "",
-                     "? Name other members with --endpoints"));
+        absl::StrCat(message,
+                     message.starts_with("TLS handshake")
+                         ? "; check --cacert, --cert, --key and the endpoint"
+                         : "; is steled running there? Name other members with --endpoints"));
   }
   // Who cannot log in is as if there was no server.
   const bool login_failed = message == kLoginFailed;
