@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/client/cli/command.h"
 #include "src/client/cli/exit_status.h"
@@ -52,6 +53,11 @@ std::string Sentence(uint64_t id, const std::string& what,
   return absl::StrFormat("Member %16x %s cluster %16x\n", id, what, header.cluster_id());
 }
 
+// In double quotes, in which a shell that evaluates the line expands nothing.
+std::string QuoteForShell(const std::string& text) {
+  return absl::StrReplaceAll(Quote(text), {{"$", "\\$"}, {"`", "\\`"}});
+}
+
 // What the new member's process is to be started with. The names are etcd's, so that scripts that
 // read them go on working; steled reads them, too.
 std::string Environment(const std::string& name, const std::string& peer_urls,
@@ -61,9 +67,9 @@ std::string Environment(const std::string& name, const std::string& peer_urls,
     const std::string& known = member.id() == response.member().id() ? name : member.name();
     for (const auto& url : member.peerurls()) members.push_back(absl::StrCat(known, "=", url));
   }
-  return absl::StrCat("\nETCD_NAME=", Quote(name),
-                      "\nETCD_INITIAL_CLUSTER=", Quote(absl::StrJoin(members, ",")),
-                      "\nETCD_INITIAL_ADVERTISE_PEER_URLS=", Quote(peer_urls),
+  return absl::StrCat("\nETCD_NAME=", QuoteForShell(name),
+                      "\nETCD_INITIAL_CLUSTER=", QuoteForShell(absl::StrJoin(members, ",")),
+                      "\nETCD_INITIAL_ADVERTISE_PEER_URLS=", QuoteForShell(peer_urls),
                       "\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n");
 }
 

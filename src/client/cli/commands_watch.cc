@@ -7,6 +7,7 @@
 #include <list>
 #include <memory>
 #include <thread>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/client/cli/command.h"
@@ -82,8 +83,9 @@ absl::StatusOr<WatchOrder> BuildOrder(const WatchFlags& flags, const FlagSet& se
 // Watches that were asked for line by line, each in a thread of its own.
 class InteractiveWatches {
  public:
-  InteractiveWatches(const Session& session, const client::Client& client)
-      : session_(session), client_(client) {}
+  // `program` runs for the watches whose line names none.
+  InteractiveWatches(const Session& session, const client::Client& client, Arguments program)
+      : session_(session), client_(client), program_(std::move(program)) {}
   InteractiveWatches(const InteractiveWatches&) = delete;
   InteractiveWatches& operator=(const InteractiveWatches&) = delete;
 
@@ -105,7 +107,7 @@ class InteractiveWatches {
     FlagSet set;
     flags.Register(set);
     auto arguments = set.Parse({words.begin() + 1, words.end()});
-    if (!arguments.ok() || arguments->empty()) {
+    if (!arguments.ok() || (arguments->empty() && FromEnvironment("KEY").empty())) {
       return absl::StrCat("Invalid command ", line, " (command type or key is not provided)");
     }
     auto order = BuildOrder(flags, set, *arguments);
@@ -113,6 +115,7 @@ class InteractiveWatches {
       return absl::StrCat("Invalid command ", line, " (", std::string(order.status().message()),
                           ")");
     }
+    if (order->program.empty()) order->program = program_;
     Running& running = running_.emplace_back(client_, order->request);
     running.thread = std::thread([this, &running, program = order->program] {
       const absl::Status end = RunWatch(session_, running.watcher, program, output_);
@@ -135,12 +138,14 @@ class InteractiveWatches {
 
   const Session& session_;
   const client::Client& client_;
+  const Arguments program_;
   absl::Mutex output_;
   std::list<Running> running_;
 };
 
-absl::Status RunInteractive(const Session& session, const client::Client& client) {
-  InteractiveWatches watches(session, client);
+absl::Status RunInteractive(const Session& session, const client::Client& client,
+                            Arguments program) {
+  InteractiveWatches watches(session, client, std::move(program));
   std::string line;
   while (std::getline(std::cin, line)) {
     const std::string problem = watches.Start(line);
@@ -156,7 +161,11 @@ Runner PrepareWatch(FlagSet& set) {
     if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
     auto client = session.client();
     if (!client.ok()) return client.status();
-    if (flags->interactive) return RunInteractive(session, **client);
+    if (flags->interactive) {
+      const auto dash =
+          static_cast<std::ptrdiff_t>(set.arguments_before_dash().value_or(arguments.size()));
+      return RunInteractive(session, **client, {arguments.begin() + dash, arguments.end()});
+    }
     auto order = BuildOrder(*flags, set, arguments);
     if (!order.ok()) return order.status();
     client::Watcher watcher(**client, order->request);

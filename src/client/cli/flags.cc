@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "src/client/cli/go_text.h"
 
 namespace stele::cli {
@@ -85,8 +87,11 @@ void FlagSet::Add(const std::string& name, std::vector<std::string>* target,
   // Given again, it adds.
   const auto set = [target, given = false](const std::string& text) mutable {
     if (!std::exchange(given, true)) target->clear();
-    const std::vector<std::string> more = absl::StrSplit(text, ',', absl::SkipWhitespace());
-    target->insert(target->end(), more.begin(), more.end());
+    for (absl::string_view item : absl::StrSplit(text, ',')) {
+      // etcdctl reads lists as CSV, and env files of containers leave the quotes in a value.
+      item = absl::StripSuffix(absl::StripPrefix(absl::StripAsciiWhitespace(item), "\""), "\"");
+      if (!item.empty()) target->emplace_back(item);
+    }
     return absl::OkStatus();
   };
   flags_.push_back({name, '\0', false, absl::StrJoin(*target, ","), description, set});

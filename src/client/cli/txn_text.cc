@@ -1,6 +1,7 @@
 #include "src/client/cli/txn_text.h"
 
 #include <algorithm>
+#include <cstring>
 #include <istream>
 #include <ostream>
 
@@ -10,6 +11,7 @@
 #include "src/client/cli/flags.h"
 #include "src/client/cli/go_text.h"
 #include "src/client/cli/kv_requests.h"
+#include "src/client/cli/utf8.h"
 
 namespace stele::cli {
 namespace {
@@ -17,7 +19,7 @@ namespace {
 using etcdserverpb::Compare;
 using etcdserverpb::RequestOp;
 
-constexpr char kBlanks[] = " \t";
+constexpr char kBlanks[] = " \t\f\r";
 
 absl::Status InvalidInput(const std::string& message) {
   return Failure(kExitInvalidInput, message);
@@ -32,26 +34,36 @@ struct ComparisonParts {
   bool complete = false;
 };
 
+// Takes a string in double quotes or backquotes from `rest`, as Go's Sscanf does for %q.
+bool TakeQuoted(std::string_view* rest, std::string* text) {
+  rest->remove_prefix(LeadingSpaceLength(*rest));
+  if (rest->starts_with('`')) {
+    const size_t closing = rest->find('`', 1);
+    if (closing == std::string_view::npos) return false;
+    *text = rest->substr(1, closing - 1);
+    rest->remove_prefix(closing + 1);
+    return true;
+  }
+  const auto quoted = Unquote(*rest);
+  if (!quoted.ok()) return false;
+  *text = quoted->first;
+  rest->remove_prefix(quoted->second);
+  return true;
+}
+
 ComparisonParts SplitComparison(const std::string& line, size_t parenthesis) {
   ComparisonParts parts;
   parts.target = line.substr(0, parenthesis);
-  std::string rest = line.substr(parenthesis + 1);
-  auto key = Unquote(rest);
-  if (!key.ok()) return parts;
-  parts.key = key->first;
-  rest.erase(0, key->second);
-  if (rest.size() < 2 || rest[0] != ')' ||
-      !absl::ascii_isspace(static_cast<unsigned char>(rest[1]))) {
-    return parts;
+  std::string_view rest = std::string_view(line).substr(parenthesis + 1);
+  if (!TakeQuoted(&rest, &parts.key) || !rest.starts_with(')')) return parts;
+  const size_t space = LeadingSpaceLength(rest.substr(1));
+  if (space == 0) return parts;
+  rest.remove_prefix(1 + space);
+  while (!rest.empty() && LeadingSpaceLength(rest) == 0) {
+    parts.op += rest.front();
+    rest.remove_prefix(1);
   }
-  rest.erase(0, rest.find_first_not_of(kBlanks, 1));
-  const size_t op_end = std::min(rest.find_first_of(kBlanks), rest.size());
-  parts.op = rest.substr(0, op_end);
-  rest.erase(0, std::min(rest.find_first_not_of(kBlanks, op_end), rest.size()));
-  auto value = Unquote(rest);
-  if (!value.ok()) return parts;
-  parts.value = value->first;
-  parts.complete = true;
+  parts.complete = TakeQuoted(&rest, &parts.value);
   return parts;
 }
 
@@ -111,22 +123,25 @@ absl::StatusOr<Arguments> ParseFlags(const std::string& line, std::vector<std::s
   return arguments;
 }
 
-// One line without its blanks; an input that ends too early is an error.
-absl::StatusOr<std::string> ReadLine(std::istream& input) {
-  std::string line;
-  if (!std::getline(input, line) || input.eof()) return InvalidInput("EOF");
-  return std::string(absl::StripAsciiWhitespace(line));
-}
-
 template <typename Item, typename Parse>
 absl::Status ReadPart(std::istream& input, std::ostream* prompts, const char* prompt, Parse parse,
                       google::protobuf::RepeatedPtrField<Item>& items) {
   if (prompts != nullptr) *prompts << prompt << std::endl;
   while (true) {
-    auto line = ReadLine(input);
-    if (!line.ok()) return line.status();
-    if (line->empty()) return absl::OkStatus();
-    auto item = parse(*line);
+    std::string text;
+    if (!std::getline(input, text) || input.eof()) {
+      const std::string part(prompt, std::strcspn(prompt, "(:"));
+      return InvalidInput(absl::StrCat(
+          "the input ended before the empty line that closes the ",
+          absl::StripAsciiWhitespace(part),
+          "; a transaction is compares, success requests and failure requests, each followed by an "
+          "empty line"));
+    }
+    // Editors on Windows start a file with a byte order mark.
+    if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+    const std::string line(TrimSpace(text));
+    if (line.empty()) return absl::OkStatus();
+    auto item = parse(line);
     if (!item.ok()) return item.status();
     *items.Add() = *std::move(item);
   }

@@ -64,6 +64,29 @@ Rune DecodeRune(std::string_view text) {
   return {code_point, length, true};
 }
 
+size_t LeadingSpaceLength(std::string_view text) {
+  constexpr std::u32string_view kSpaces =
+      U"\t\n\v\f\r \x85\u00a0\u1680\u2028\u2029\u202f\u205f\u3000";
+  size_t length = 0;
+  while (length < text.size()) {
+    const Rune rune = DecodeRune(text.substr(length));
+    const bool is_space = kSpaces.find(rune.code_point) != std::u32string_view::npos ||
+                          (rune.code_point >= 0x2000 && rune.code_point <= 0x200a);
+    if (!rune.valid || !is_space) break;
+    length += rune.length;
+  }
+  return length;
+}
+
+std::string_view TrimSpace(std::string_view text) {
+  text.remove_prefix(LeadingSpaceLength(text));
+  size_t end = 0;  // of the last character that is not a space
+  for (size_t at = 0; at < text.size(); at = end + LeadingSpaceLength(text.substr(end))) {
+    end = at + DecodeRune(text.substr(at)).length;
+  }
+  return text.substr(0, end);
+}
+
 bool IsPrintable(char32_t code_point) {
   if (code_point < 0x7f) return code_point >= ' ';
   const bool invisible = std::ranges::any_of(kInvisible, [code_point](const Range& range) {

@@ -15,6 +15,11 @@ struct Rune {
 // The character at the start of `text`, which must not be empty.
 Rune DecodeRune(std::string_view text);
 
+// The length in bytes of the white space that `text` starts with, by Go's unicode.IsSpace.
+size_t LeadingSpaceLength(std::string_view text);
+// `text` without such white space at either end.
+std::string_view TrimSpace(std::string_view text);
+
 // Letters, marks, numbers, punctuation, symbols and the ordinary blank.
 bool IsPrintable(char32_t code_point);
 
