@@ -14,6 +14,7 @@
 #include "src/client/cli/all_commands.h"
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/help.h"
+#include "src/client/cli/progress.h"
 
 namespace stele::cli {
 namespace {
@@ -64,6 +65,8 @@ class Program {
       if (ready = global_flags.PrepareForServers(); !ready.ok()) return ready;
     }
     Session session(global_flags, argv0_);
+    if (session.format() != Format::kSimple && session.format() != Format::kTable)
+      Progress::Disable();
     return runner(session, *arguments);
   }
 

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -13,7 +14,13 @@ namespace stele::cli {
 namespace {
 
 constexpr absl::Duration kDrawInterval = absl::Milliseconds(100);
+constexpr absl::Duration kFirstDrawDelay = absl::Milliseconds(500);
 constexpr char kClearLine[] = "\r\x1b[K";
+
+std::atomic<bool>& IsDisabled() {
+  static std::atomic<bool> disabled = false;
+  return disabled;
+}
 
 }  // namespace
 
@@ -42,11 +49,22 @@ Progress::Progress(std::string title, int64_t total, Unit unit)
     : title_(std::move(title)),
       total_(total),
       unit_(unit),
-      shown_(isatty(STDERR_FILENO) == 1),
+      shown_(!IsDisabled() && isatty(STDERR_FILENO) == 1),
       begun_(absl::Now()),
-      next_draw_(absl::InfinitePast()) {
-  if (shown_) Draw();
+      next_draw_(begun_ + kFirstDrawDelay) {
+  if (!shown_) return;
+  first_draw_ = std::thread([this] {
+    if (!finished_.WaitForNotificationWithTimeout(kFirstDrawDelay + kDrawInterval)) Draw();
+  });
 }
+
+Progress::~Progress() {
+  finished_.Notify();
+  if (first_draw_.joinable()) first_draw_.join();
+  Clear();
+}
+
+void Progress::Disable() { IsDisabled() = true; }
 
 void Progress::Advance(int64_t done) {
   done_ += done;
@@ -55,11 +73,12 @@ void Progress::Advance(int64_t done) {
 
 void Progress::Clear() {
   absl::MutexLock lock(&mutex_);
+  // The caller is about to print, so the timer must not draw.
+  next_draw_ = std::max(absl::Now() + kDrawInterval, begun_ + kFirstDrawDelay);
   if (!drawn_) return;
   std::fputs(kClearLine, stderr);
   std::fflush(stderr);
   drawn_ = false;
-  next_draw_ = absl::InfinitePast();
 }
 
 void Progress::Draw() {

@@ -1,14 +1,18 @@
 // How far long work is: one line that is drawn over, on a terminal only. Scripts see nothing of it.
 //
+// The line appears only once the work has taken half a second.
+//
 // Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <thread>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 
 namespace stele::cli {
@@ -21,7 +25,10 @@ class Progress {
   Progress(std::string title, int64_t total, Unit unit = Unit::kPieces);
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
-  ~Progress() { Clear(); }
+  ~Progress();
+
+  // No line is drawn from now on, because the output is for a program.
+  static void Disable();
 
   // More is done. Draws ten times a second at most.
   void Advance(int64_t done);
@@ -41,6 +48,8 @@ class Progress {
   absl::Mutex mutex_;
   absl::Time next_draw_ ABSL_GUARDED_BY(mutex_);
   bool drawn_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::Notification finished_;
+  std::thread first_draw_;  // work may stall before it advances
 };
 
 // "defragmenting  3 / 5  60%"
