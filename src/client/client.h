@@ -138,6 +138,9 @@ class Client {
   absl::StatusOr<etcdserverpb::DefragmentResponse> Defragment(CallOptions options = {});
   absl::StatusOr<etcdserverpb::HashKVResponse> HashKV(int64_t revision, CallOptions options = {});
   absl::StatusOr<etcdserverpb::HashResponse> Hash(CallOptions options = {});
+  // For etcd servers; Stele answers Unimplemented.
+  absl::StatusOr<etcdserverpb::DowngradeResponse> Downgrade(
+      const etcdserverpb::DowngradeRequest& request, CallOptions options = {});
   // Asks for, raises or clears alarms; they are the cluster's.
   absl::StatusOr<etcdserverpb::AlarmResponse> Alarm(const etcdserverpb::AlarmRequest& request,
                                                     CallOptions options = {});

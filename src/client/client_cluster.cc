@@ -63,6 +63,12 @@ absl::StatusOr<etcdserverpb::StatusResponse> Client::Status(CallOptions options)
                            etcdserverpb::StatusRequest(), options);
 }
 
+absl::StatusOr<etcdserverpb::DowngradeResponse> Client::Downgrade(
+    const etcdserverpb::DowngradeRequest& request, CallOptions options) {
+  return Call<Maintenance>(*connections_, CallKind::kWrite, &Maintenance::Stub::Downgrade, request,
+                           options);
+}
+
 absl::StatusOr<etcdserverpb::DefragmentResponse> Client::Defragment(CallOptions options) {
   // Rewriting a file twice does no harm, but takes long: a lost answer is for the caller to judge.
   return Call<Maintenance>(*connections_, CallKind::kWrite, &Maintenance::Stub::Defragment,

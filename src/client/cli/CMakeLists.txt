@@ -8,6 +8,7 @@ stele_library(stele_cli
           mirror.cc password_prompt.cc printer.cc printer_auth.cc printer_fields.cc printer_json.cc printer_simple.cc
           progress.cc rows.cc session.cc snapshot_download.cc snapshot_file.cc snapshot_offline.cc
           txn_text.cc utf8.cc watch_runner.cc
+          commands_downgrade.cc commands_hashkv.cc defrag_offline.cc
   LIBS stele_client stele_backup_state stele_member nlohmann_json::nlohmann_json absl::cleanup absl::strings
        absl::str_format OpenSSL::SSL)
 stele_unity_group(commands_check.cc commands_lease.cc commands_snapshot.cc commands_user.cc commands_watch.cc password_prompt.cc printer_auth.cc)

@@ -64,9 +64,10 @@ Command CompletionCommand(const std::string& shell, const std::string& how,
 
 std::vector<Command> AllCommands() {
   std::vector<Command> commands;
-  for (auto* group : {KvCommands, TxnCommands, WatchCommands, LeaseCommands, LockCommands,
-                      MemberCommands, EndpointCommands, MaintenanceCommands, SnapshotCommands,
-                      AuthCommands, UserCommands, RoleCommands, CheckCommands, MirrorCommands}) {
+  for (auto* group :
+       {KvCommands, TxnCommands, WatchCommands, LeaseCommands, LockCommands, MemberCommands,
+        EndpointCommands, MaintenanceCommands, DowngradeCommands, HashKvCommands, SnapshotCommands,
+        AuthCommands, UserCommands, RoleCommands, CheckCommands, MirrorCommands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   commands.push_back(CompletionCommand(

@@ -16,6 +16,19 @@ std::string ReadStandardInput() {
   return {std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>()};
 }
 
+// The pieces together are what Range would return.
+absl::StatusOr<etcdserverpb::RangeResponse> StreamRange(client::Client& client,
+                                                        const etcdserverpb::RangeRequest& request,
+                                                        client::CallOptions options) {
+  etcdserverpb::RangeResponse all;
+  const auto add = [&all](const etcdserverpb::RangeResponse& piece) {
+    all.MergeFrom(piece);
+    return true;
+  };
+  if (absl::Status status = client.RangeStream(request, add, options); !status.ok()) return status;
+  return all;
+}
+
 absl::Status Get(const GetFlags& flags, Session& session, const Arguments& arguments) {
   if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
   auto request = BuildRange(flags, arguments);
@@ -28,7 +41,8 @@ absl::Status Get(const GetFlags& flags, Session& session, const Arguments& argum
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
-  auto response = (*client)->Range(*request, session.call_options());
+  auto response = flags.stream ? StreamRange(**client, *request, session.call_options())
+                               : (*client)->Range(*request, session.call_options());
   if (!response.ok()) return CallFailure(session, response.status());
   Session::Write(session.MakePrinter(flags.values_only)->Range(*response));
   return absl::OkStatus();

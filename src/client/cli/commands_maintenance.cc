@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/cli/command.h"
+#include "src/client/cli/defrag_offline.h"
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/kv_requests.h"
 #include "src/client/cli/progress.h"
@@ -83,12 +84,9 @@ Runner PrepareDefrag(FlagSet& set) {
   auto whole_cluster = std::make_shared<bool>(false);
   auto data_dir = std::make_shared<std::string>();
   set.Add("cluster", whole_cluster.get(), "Defragment every member of the cluster, one at a time");
-  set.Add("data-dir", data_dir.get(), "A directory no server uses (not supported: start steled)");
+  set.Add("data-dir", data_dir.get(), "Defragment the data directory of a stopped member instead");
   return [whole_cluster, data_dir](Session& session, const Arguments& /*arguments*/) {
-    if (!data_dir->empty()) {
-      return Failure(kExitBadFeature,
-                     "--data-dir is not supported: steled tidies its store by itself, start it");
-    }
+    if (!data_dir->empty()) return DefragmentDataDir(*data_dir);
     return Defragment(*whole_cluster, session);
   };
 }

@@ -53,6 +53,7 @@ void GetFlags::Register(FlagSet& flags) {
   flags.Add("prefix", &prefix, "All keys with the given prefix");
   flags.Add("print-value-only", &values_only, "Only the values, in the simple format");
   flags.Add("rev", &revision, "Read as of this revision; 0 means the newest");
+  flags.Add("stream", &stream, "Read the range in pieces, with RangeStream");
   flags.Add("sort-by", &sort_by, "CREATE, KEY, MODIFY, VALUE or VERSION");
 }
 

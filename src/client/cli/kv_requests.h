@@ -21,6 +21,7 @@ struct GetFlags {
   bool keys_only = false;
   bool count_only = false;
   bool values_only = false;
+  bool stream = false;
   int64_t limit = 0;
   int64_t revision = 0;
   int64_t min_mod_revision = 0;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/dns_srv.h"
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/password_prompt.h"
 
@@ -33,22 +34,41 @@ const char* FromEnvironment(const std::string& flag) {
   return nullptr;
 }
 
+absl::StatusOr<std::vector<std::string>> DiscoverEndpoints(const GlobalFlags& flags) {
+  absl::StatusOr<std::vector<std::string>> urls =
+      server::DiscoverUrls({.service = "etcd-client",
+                            .suffix = flags.discovery_srv_name,
+                            .domain = flags.discovery_srv,
+                            .allow_partial = true});
+  if (!urls.ok()) {
+    return Failure(kExitError, absl::StrCat("--discovery-srv: ", urls.status().message(),
+                                            "; correct DNS, or use --endpoints"));
+  }
+  std::erase_if(*urls, [&flags](const std::string& url) {
+    if (flags.insecure_discovery || !url.starts_with("http://")) return false;
+    std::fprintf(stderr, "ignoring discovered insecure endpoint \"%s\"\n", url.c_str());
+    return true;
+  });
+  return urls;
+}
+
 }  // namespace
 
 void GlobalFlags::Register(FlagSet& flags) {
+  flags.Add("auth-jwt-token", &auth_jwt_token, "JWT to authenticate with, instead of --user");
   flags.Add("cacert", &cacert, "Verify server certificates against this CA bundle (PEM)");
   flags.Add("cert", &cert, "Client certificate (PEM)");
   flags.Add("command-timeout", &command_timeout, "Timeout for short-running commands");
   flags.Add("debug", &debug, "Accepted for compatibility with etcdctl; ignored");
   flags.Add("dial-timeout", &dial_timeout,
             "Timeout for connecting to an endpoint; 0 means no limit");
-  flags.Add("discovery-srv", &discovery_srv, "Domain to look endpoints up in (not supported yet)");
+  flags.Add("discovery-srv", &discovery_srv, "Domain whose SRV records list the endpoints");
   flags.Shorthand('d');
   flags.Add("discovery-srv-name", &discovery_srv_name, "Service name for --discovery-srv");
   flags.Add("endpoints", &endpoints,
             "Comma-separated endpoints: host:port, or http, https, unix or unixs URLs");
   flags.Add("hex", &hex, "Print keys and values as hexadecimal escapes");
-  flags.Add("insecure-discovery", &insecure_discovery, "Accepted for compatibility with etcdctl");
+  flags.Add("insecure-discovery", &insecure_discovery, "Also use discovered endpoints without TLS");
   flags.Add("insecure-skip-tls-verify", &insecure_skip_tls_verify,
             "Do not verify server certificates (insecure)");
   flags.Add("insecure-transport", &insecure_transport,
@@ -94,12 +114,21 @@ client::TlsOptions GlobalFlags::Tls() const {
           .certificate_file = cert,
           .key_file = key,
           .skip_verify = insecure_skip_tls_verify,
-          .for_bare_endpoints = !insecure_transport};
+          .for_bare_endpoints = !insecure_transport,
+          .server_name = insecure_discovery ? "" : discovery_srv};
 }
 
 absl::Status GlobalFlags::PrepareForServers() {
   if (!discovery_srv.empty()) {
-    return Failure(kExitBadFeature, "DNS discovery is not supported yet: use --endpoints");
+    absl::StatusOr<std::vector<std::string>> found = DiscoverEndpoints(*this);
+    if (!found.ok()) return found.status();
+    if (!found->empty()) endpoints = *std::move(found);
+  }
+  if (!auth_jwt_token.empty()) {
+    // gRPC aborts on a header with other characters.
+    absl::StripAsciiWhitespace(&auth_jwt_token);
+    if (std::ranges::all_of(auth_jwt_token, absl::ascii_isgraph)) return absl::OkStatus();
+    return Failure(kExitBadArguments, "--auth-jwt-token must be one line of ASCII without spaces");
   }
   return TakeUserOf(&user, &password);
 }
@@ -140,6 +169,7 @@ client::ClientOptions Session::Options(std::vector<std::string> endpoints) const
   options.tls = flags_.Tls();
   options.user = flags_.user;
   options.password = flags_.password;
+  options.auth_token = flags_.auth_jwt_token;
   return options;
 }
 
@@ -164,6 +194,7 @@ absl::StatusOr<std::unique_ptr<client::Client>> Session::ClientOf(
   options.tls = std::move(tls);
   options.user = user;
   options.password = password;
+  options.auth_token.clear();
   return client::Client::Create(options);
 }
 

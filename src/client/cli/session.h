@@ -37,6 +37,7 @@ struct GlobalFlags {
   std::string key;
   std::string user;
   std::string password;
+  std::string auth_jwt_token;
   std::string discovery_srv;
   std::string discovery_srv_name;
 

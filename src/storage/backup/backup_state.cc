@@ -108,7 +108,41 @@ absl::StatusOr<BackupState> ReadEtcdState(FileSystem* fs, const std::string& pat
   return state;
 }
 
+absl::StatusOr<KvHash> HashOfStore(Engine* engine, std::int64_t revision) {
+  const absl::StatusOr<std::unique_ptr<StateMachine>> machine = StateMachine::Open(engine, {});
+  if (!machine.ok()) return machine.status();
+  return (*machine)->View()->HashKv(revision);
+}
+
+absl::StatusOr<KvHash> HashOfEtcdFile(FileSystem* fs, const std::string& path,
+                                      std::int64_t revision, const std::string& work_dir) {
+  const absl::StatusOr<BoltFile> file = BoltFile::Open(fs, path);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(work_dir + "/store", {});
+  if (!engine.ok()) return engine.status();
+  const auto imported = ImportEtcd(*file, engine->get(), [](std::uint64_t /*bytes*/) {});
+  if (!imported.ok()) return imported.status();
+  return HashOfStore(engine->get(), revision);
+}
+
 }  // namespace
+
+absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& path,
+                                           std::int64_t revision, const std::string& work_dir) {
+  if (BoltFile::IsAt(fs, path)) return HashOfEtcdFile(fs, path, revision, work_dir);
+  HeaderSink head;
+  const auto read =
+      ReadBackupFile(fs, path, /*check_hash=*/true, &head, [](std::uint64_t /*bytes*/) {});
+  if (!read.ok()) return read.status();
+  const absl::StatusOr<std::unique_ptr<rocksdb::Env>> env =
+      OpenBackupEnv(path, head.header(), head.head_bytes());
+  if (!env.ok()) return env.status();
+  RocksEngineOptions options;
+  options.read_only_env = env->get();
+  const absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(kBackupEnvDir, options);
+  if (!engine.ok()) return engine.status();
+  return HashOfStore(engine->get(), revision);
+}
 
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,
                                             absl::FunctionRef<void(std::uint64_t)> moved) {

@@ -10,6 +10,8 @@
 
 namespace stele::storage {
 
+struct KvHash;
+
 // Of a snapshot of etcd: what `etcdctl snapshot status` says of it.
 struct BackupState {
   std::uint32_t hash = 0;  // what Maintenance/Hash answered at this revision
@@ -21,5 +23,10 @@ struct BackupState {
 // Checks all of the file, then reads the store in it.
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,
                                             absl::FunctionRef<void(std::uint64_t)> moved);
+
+// What HashKV at `revision` (0: the newest) returns for the store in a backup or in a database of
+// etcd. The latter is imported into `work_dir`, an empty directory that the caller removes.
+absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& path,
+                                           std::int64_t revision, const std::string& work_dir);
 
 }  // namespace stele::storage
