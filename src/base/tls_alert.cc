@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 
 namespace stele::server {
@@ -12,6 +13,7 @@ std::string ReceivedAlertText() {
   const int alert = ERR_GET_REASON(code) - SSL_AD_REASON_OFFSET;
   if (ERR_GET_LIB(code) != ERR_LIB_SSL || alert <= 0) return "";
   constexpr const char* kRemote = "remote error: tls: ";
+  const std::string description = absl::AsciiStrToLower(SSL_alert_desc_string_long(alert));
   switch (alert) {
     case SSL_AD_CERTIFICATE_REQUIRED:  // OpenSSL 3.0 has no description of this one
       return absl::StrCat(kRemote, "bad certificate (certificate required)");
@@ -20,9 +22,9 @@ std::string ReceivedAlertText() {
     case SSL_AD_CERTIFICATE_EXPIRED:
     case SSL_AD_CERTIFICATE_UNKNOWN:
     case SSL_AD_UNKNOWN_CA:
-      return absl::StrCat(kRemote, "bad certificate (", SSL_alert_desc_string_long(alert), ")");
+      return absl::StrCat(kRemote, "bad certificate (", description, ")");
     default:
-      return absl::StrCat(kRemote, SSL_alert_desc_string_long(alert));
+      return absl::StrCat(kRemote, description);
   }
 }
 

@@ -5,7 +5,7 @@
 
 namespace stele::server {
 
-// "remote error: tls: bad certificate (unknown CA)", if the oldest error in OpenSSL's queue is a
+// "remote error: tls: bad certificate (unknown ca)", if the oldest error in OpenSSL's queue is a
 // received alert; otherwise empty. The queue is unchanged.
 std::string ReceivedAlertText();
 

@@ -112,6 +112,11 @@ absl::Status BlockingConnection::StartTls(const TlsFiles& tls, const std::string
   ERR_clear_error();
   if (SSL_connect(ssl_.get()) == 1) return absl::OkStatus();
   const absl::Status failure = TlsFailure();
+  // An HTTP server waits for the end of a request line, or closes the connection.
+  if (BIO_number_read(SSL_get_rbio(ssl_.get())) == 0) {
+    return absl::UnauthenticatedError(
+        "the server sent nothing; it is stalled, or does not use TLS on this port");
+  }
   return check.verdict.ok() ? failure : check.verdict;
 }
 

@@ -106,8 +106,9 @@ absl::Status TlsFiles::ReadIdentity() {
     return UnusableFile(options_.certificate_file, "is not a PEM file of valid certificates");
   }
   own_key_.reset(PEM_read_bio_PrivateKey(SourceOf(key_).get(), nullptr, RefusePassword, nullptr));
-  if (own_key_ == nullptr)
+  if (own_key_ == nullptr) {
     return UnusableFile(options_.key_file, "contains no unencrypted PEM key");
+  }
   if (X509_check_private_key(own_chain_.front().get(), own_key_.get()) != 1) {
     return UnusableFile(options_.key_file,
                         absl::StrCat("does not match the certificate ", options_.certificate_file));
