@@ -283,9 +283,9 @@ class CommandLine(unittest.TestCase):
         self.assertIn(b"future revision; `stele get", on_terminal(*words))
         self.assertEqual(b"Error: etcdserver: mvcc: required revision is a future revision\n",
                          run(*words).stderr)
-        words = ["--endpoints", self.destination.endpoint, "check", "perf", "--duration=300ms",
+        words = ["--endpoints", self.destination.endpoint, "check", "perf", "--duration=1s",
                  "--prefix", "/terminal/"]
-        self.assertRegex(on_terminal(*words), rb"writing  \d+ / 45  \d+%")
+        self.assertRegex(on_terminal(*words), rb"writing  \d+ / 150  \d+%")
         self.assertEqual(b"", run(*words).stderr)
 
     def test_an_interrupted_prompt_leaves_the_terminal_as_it_was(self):

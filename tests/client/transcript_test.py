@@ -101,11 +101,17 @@ class Basics(Transcript):
         self.same("txn", "--interactive", stdin=texts[1])
         for text in (b"garbage\n\n\n\n", b'mod(k1) > "0"\n\n\n\n', b'mod("k1") > 0\n\n\n\n',
                      b'mod("k1") > "x"\n\n\n\n', b'foo("k1") > "1"\n\n\n\n', b'mod("k1")>"1"\n\n\n\n',
-                     b"", b"\n", b"\nbogus a\n\n\n", b"\nget\n\n\n", b"\nget x\n\nput q 1",
+                     b"\nbogus a\n\n\n", b"\nget\n\n\n", b'mod(`k1) > "0"\n\n\n\n',
                      b"\nput q 1\nput q 2\n\n\n", b"\ndel a b c\n\n\n", b"\nget a --order up\n\n\n",
                      b'modified("k1") > "1"\n\n\n\n'):
             self.same("txn", stdin=text)
         self.same("txn", "extra")
+        self.same("txn", stdin='\u00a0val( `k2`)\u2003!=\u00a0`\\`\n\nget k2\u00a0\n\n\n'.encode())
+        # Where etcdctl says "EOF", stele names the missing part.
+        for text in (b"", b"\n", b"\nget x\n\nput q 1"):
+            theirs, ours = (side.run(["txn"], text) for side in (self.theirs, self.ours))
+            self.assertEqual((theirs[0], theirs[2]), (ours[0], ours[2]))
+            self.assertIn(b"the input ended before", ours[1])
 
     def test_leases(self):
         self.fresh()

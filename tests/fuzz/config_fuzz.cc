@@ -1,5 +1,6 @@
 // The YAML file of --config-file.
 #include <string>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "src/raft/check.h"
@@ -11,7 +12,8 @@ namespace stele::server {
 namespace {
 
 void Run(std::string_view input) {
-  const auto flags = ParseConfig(std::string(input), "f.yml");
+  std::vector<std::string> warnings;
+  const auto flags = ParseConfig(std::string(input), "f.yml", &warnings);
   if (!flags.ok()) {
     STELE_CHECK(absl::IsFailedPrecondition(flags.status()));
     STELE_CHECK(absl::StartsWith(flags.status().message(), "f.yml:"));

@@ -23,6 +23,7 @@ stele_unity_group(runtime/thread_runner_test.cc)
 # What the command line, the environment and the file say.
 stele_test(stele_flags_test
   SOURCES
+    flags/adjusted_values_test.cc
     flags/command_line_test.cc flags/config_file_test.cc flags/environment_test.cc
     flags/flag_table_test.cc flags/values_test.cc runtime/log_file_test.cc
   LIBS stele_flags)

@@ -210,7 +210,7 @@ client-transport-security:
 
     def test_what_is_wrong_is_named_and_nothing_is_created(self):
         data = ["--data-dir", f"{self.directory}/data"]
-        path = self.write_file("name: m1\n\nlisten-cleint-urls: http://127.0.0.1:1\n")
+        path = self.write_file("name: m1\n\ntrusted-ca-fiel: ca.crt\n")
         cases = [
             (2, "flag provided but not defined: --data-dirr (did you mean --data-dir?)",
              ["--data-dirr=x"], {}),
@@ -219,9 +219,9 @@ client-transport-security:
             (1, "ETCD_HEARTBEAT_INTERVAL: 'soon' is not", [], {"ETCD_HEARTBEAT_INTERVAL": "soon"}),
             (1, "--election-timeout: 60000 ms is more than 50000 ms",
              ["--election-timeout=60000"], {}),
-            (1, f"{path}:3: listen-cleint-urls: unknown key (did you mean listen-client-urls?)",
+            (1, f"{path}:3: trusted-ca-fiel: unknown key (did you mean trusted-ca-file?)",
              ["--config-file", str(path)], {}),
-            (1, "--discovery-srv: ", ["--discovery-srv=example.org"], {}),
+            (1, "--discovery: ", ["--discovery=http://127.0.0.1:1"], {}),
             (1, "--initial-cluster: is empty", ["--initial-cluster="], {}),
             (1, "--log-outputs: cannot open /does/not/exist: No such file or directory",
              ["--log-outputs=/does/not/exist"], {}),

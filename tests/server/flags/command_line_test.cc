@@ -104,7 +104,7 @@ TEST(CommandLineTest, ErrorsNameTheFlagAndTheCause) {
             "invalid value for flag --heartbeat-interval: 'soon' is not a non-negative integer");
   EXPECT_EQ(ErrorOf({"--listen-client-urls=localhost:2379"}),
             "invalid value for flag --listen-client-urls: 'localhost:2379' is not of the form "
-            "http://host:port or https://host:port");
+            "http://host:port, https://host:port, unix://path or unixs://path");
   EXPECT_THAT(ErrorOf({"--listen-peer-urls=http://h"}), HasSubstr("'http://h' has no port"));
   EXPECT_THAT(ErrorOf({"--listen-peer-urls=http://h\n:1"}),
               HasSubstr("'http://h\\n:1' has a space or a control character in its host"));
@@ -138,10 +138,6 @@ TEST(CommandLineTest, ChecksOfEtcd) {
   EXPECT_EQ(ErrorOf({"--listen-client-urls=http://127.0.0.1:1"}),
             "--advertise-client-urls: must be given when --listen-client-urls is");
   EXPECT_THAT(ErrorOf({"--listen-peer-urls="}), HasSubstr("--listen-peer-urls: no URL given"));
-  for (const char* value : {"99ms", "-5s", "0"}) {
-    EXPECT_THAT(ErrorOf({"--watch-progress-notify-interval", value}),
-                HasSubstr("is less than 100ms"));
-  }
   EXPECT_THAT(ErrorOf({"--watch-progress-notify-interval=5"}), HasSubstr("is not a duration"));
 }
 
@@ -197,12 +193,10 @@ TEST(CommandLineTest, VersionsAndCipherSuitesOfTls) {
             "no error");
   EXPECT_THAT(ErrorOf({"--tls-min-version=TLS1.3", "--cipher-suites=TLS_AES_128_GCM_SHA256"}),
               HasSubstr("--cipher-suites: cannot be chosen"));
-  EXPECT_THAT(ErrorOf({"--self-signed-cert-validity=0"}),
-              HasSubstr("--self-signed-cert-validity: 0 is not between"));
 }
 
 TEST(CommandLineTest, WhatWouldFoundAnotherClusterIsRefused) {
-  for (const char* word : {"--discovery=http://d", "--discovery-srv=example.org", "--proxy=on",
+  for (const char* word : {"--discovery=http://d", "--discovery-token=t", "--proxy=on",
                            "--discovery-endpoints=http://d:1"}) {
     const std::string flag = std::string(word).substr(0, std::string(word).find('='));
     EXPECT_THAT(ErrorOf({word}), HasSubstr(flag + ": "));

@@ -122,11 +122,89 @@ auto-compaction-retention: "1"
 }
 
 TEST_F(ConfigFileTest, AMistypedKeyIsNamedWithItsLineAndTheRightOne) {
-  EXPECT_EQ(ErrorIn("name: a\n\ndata-dri: x\n"),
-            ":3: data-dri: unknown key (did you mean data-dir?)");
-  EXPECT_EQ(ErrorIn("peer-transport-security:\n  cert-fiel: x\n"),
-            ":2: peer-transport-security.cert-fiel: unknown key (did you mean cert-file?)");
-  EXPECT_EQ(ErrorIn("zzz: 1\n"), ":1: zzz: unknown key");
+  const auto warning = [this](const std::string& text) { return ElementsAre(path_ + text); };
+  EXPECT_THAT(WarningsOf(File("name: a\n\ndata-dri: x\n")),
+              warning(":3: data-dri: unknown key is ignored (did you mean data-dir?)"));
+  EXPECT_THAT(WarningsOf(File("peer-transport-security:\n  cert-fiel: x\n")),
+              warning(":2: peer-transport-security.cert-fiel: unknown key is ignored (did you mean cert-file?)"));
+  EXPECT_THAT(WarningsOf(File("zzz: {a: [1]}\n")), warning(":1: zzz: unknown key is ignored"));
+}
+
+TEST_F(ConfigFileTest, AnUnknownKeyMustNotLeaveCertificatesUnchecked) {
+  const std::string peers = "peer-transport-security:\n  ";
+  for (const char* line : {"ca-file: ca.crt", "peer-client-cert-auth: true", "trusted_ca_file: c",
+                           "allowed-cns: [a]", "crl-file: c"}) {
+    EXPECT_THAT(ErrorIn(peers + line), HasSubstr("would leave certificates unchecked")) << line;
+  }
+  for (const char* lines : {"ca-file:", "peer-client-cert-auth: no", "ca-file: c\n  trusted-ca-file: c",
+                            "peer-client-cert-auth: true\n  trusted-ca-file: c"}) {
+    EXPECT_THAT(WarningsOf(File(peers + lines)), ElementsAre(HasSubstr("is ignored"))) << lines;
+  }
+}
+
+TEST_F(ConfigFileTest, TheLaterOfRepeatedKeysWins) {
+  EXPECT_EQ(OptionsOf(File("name: a\nname: b\n")).name, "b");
+  EXPECT_THAT(WarningsOf(File("name: a\nname: b\n")),
+              ElementsAre(path_ + ":2: name overrides " + path_ + ":1: name"));
+  EXPECT_EQ(OptionsOf(File("name: a\nname:\n")).name, "default");
+  EXPECT_EQ(OptionsOf(File("max-txn-ops: many\nmax-txn-ops: 7\n")).max_txn_ops, 7U);
+}
+
+TEST_F(ConfigFileTest, AnOlderNameDoesNotReplaceTheCurrentOne) {
+  for (const char* text : {"log-output: a\nlog-outputs: [b]\n", "log-outputs: [b]\nlog-output: a\n",
+                           "log-outputs:\nlog-output: b\n", "log-output: b\nlog-outputs:\n"}) {
+    EXPECT_THAT(OptionsOf(File(text)).log_outputs, ElementsAre("b")) << text;
+  }
+}
+
+TEST_F(ConfigFileTest, ARepeatedSectionLosesNoSetting) {
+  const Options options = OptionsOf(File(
+      "peer-transport-security: {trusted-ca-file: c, auto-tls: false}\n"
+      "peer-transport-security: {auto-tls: true}\n"));
+  EXPECT_EQ(options.peer_trusted_ca_file, "c");
+  EXPECT_TRUE(options.peer_auto_tls);
+}
+
+TEST_F(ConfigFileTest, MergeKeys) {
+  const Options options = OptionsOf(File(R"(
+x-first: &first {name: first, max-txn-ops: 1}
+x-second: &second {name: second, max-learners: 2}
+<<: [*first, *second]
+max-txn-ops: 3
+client-transport-security: &tls {auto-tls: true}
+peer-transport-security: {<<: *tls}
+)"));
+  EXPECT_EQ(options.name, "first");
+  EXPECT_EQ(options.max_learners, 2);
+  EXPECT_EQ(options.max_txn_ops, 3U);
+  EXPECT_TRUE(options.peer_auto_tls);
+  EXPECT_THAT(ErrorIn("<<: 7\n"), HasSubstr("must be a mapping"));
+  EXPECT_THAT(ErrorIn("<<: &self {<<: [*self, *self]}\n"), HasSubstr("too many merges"));
+}
+
+TEST_F(ConfigFileTest, KeysInAnyCaseAndNumbersInAnySpelling) {
+  EXPECT_TRUE(OptionsOf(File("Peer-Transport-Security: {AUTO-TLS: On}")).peer_auto_tls);
+  for (const std::string number : {"1000", "1_000", "+1000", "0x3e8", "01750", "1e3", "1000.0", "1.0E+03"}) {
+    const Options options = OptionsOf(
+        File("max-txn-ops: " + number + "\ngrpc-keepalive-timeout: " + number + "\nname: " + number));
+    EXPECT_EQ(options.max_txn_ops, 1000U) << number;
+    EXPECT_EQ(options.grpc_keepalive_timeout, absl::Microseconds(1)) << number;
+    EXPECT_EQ(options.name, number);
+  }
+  EXPECT_EQ(OptionsOf(File("auto-compaction-retention: 2.0")).auto_compaction.period, absl::Hours(2));
+  for (const std::string wrong : {"1.5", "1e30", ".inf", "nan"}) {
+    EXPECT_THAT(ErrorIn("max-txn-ops: " + wrong), HasSubstr(":1: max-txn-ops: '" + wrong + "'"));
+  }
+}
+
+TEST_F(ConfigFileTest, EveryLineBreakOfYamlEndsAComment) {
+  for (const std::string end : {"\n", "\r", "\r\n", "\xc2\x85", "\u2028"}) {
+    EXPECT_EQ(OptionsOf(File("# comment" + end + "name: a" + end)).name, "a");
+    EXPECT_THAT(ErrorIn("#" + end + "name: []"), HasSubstr(":2: name"));
+  }
+  std::string utf16 = "\xff\xfe";
+  for (const char c : std::string("# comment\rname: a\r\n")) utf16 += {c, '\0'};
+  EXPECT_EQ(OptionsOf(File(utf16)).name, "a");
 }
 
 TEST_F(ConfigFileTest, AWrongValueIsNamedWithItsLine) {
@@ -137,7 +215,6 @@ TEST_F(ConfigFileTest, AWrongValueIsNamedWithItsLine) {
   EXPECT_EQ(ErrorIn("name: [a, b]\n"), ":1: name: must be a plain value");
   EXPECT_EQ(ErrorIn("peer-transport-security: x\n"),
             ":1: peer-transport-security: must hold keys of its own");
-  EXPECT_THAT(ErrorIn("name: a\nname: b\n"), HasSubstr(":2: name: was set before, at "));
   EXPECT_EQ(ErrorIn("- name\n"), ":1: is not a list of 'key: value'");
   EXPECT_EQ(ErrorIn("feature-gates: Non=true\n"),
             ":1: feature-gates: unrecognized feature gate: Non");

@@ -68,7 +68,7 @@ TEST_F(JsonTranscoderTest, NothingIsAMessageWithoutFields) {
 TEST_F(JsonTranscoderTest, WhatIsNoMessageIsRefused) {
   for (const char* json :
        {"{", "[]", "7", "\"x\"", "{'key':'YQ=='}", R"({key:"YQ=="})", R"({"key":"YQ==",})", "{}{}",
-        "{} x", R"({"key":5})", R"({"key":"!"})", R"({"limit":"x"})", R"({"limit":5.5})",
+        R"({"key":{} x)", R"({"key":5})", R"({"key":"!"})", R"({"limit":"x"})", R"({"limit":5.5})",
         R"({"sort_order":"SIDEWAYS"})", R"({"limit":"9223372036854775808"})"}) {
     EXPECT_NE(Refused(json), "") << json;
   }

@@ -1,0 +1,134 @@
+"""Certificates that Go accepts or refuses, and what both sides say when TLS fails."""
+
+import base64
+import ssl
+
+from drop_in_case import DropInTest, main
+from tls_certificates import NEW_KEY, openssl
+
+HERE = "subjectAltName=IP:127.0.0.1"
+CA = "basicConstraints=critical,CA:TRUE"
+RSA_KEY = ["-newkey", "rsa:2048", "-nodes"]
+
+
+class CertificatesTest(DropInTest):
+    def setUp(self):
+        super().setUp()
+        (self.root / "empty.cnf").write_text("[req]\ndistinguished_name=dn\n[dn]\n")
+        self.issue("ca", CA, by=None)
+        self.issue("good", HERE)
+
+    def issue(self, name, *extensions, by="ca", key=NEW_KEY):
+        """Writes NAME.crt, followed by its issuers' certificates except the root, and NAME.key."""
+        path = self.root / f"{name}.crt"
+        issuer = ["-CA", self.root / f"{by}.crt", "-CAkey", self.root / f"{by}.key"] if by else []
+        openssl("req", "-x509", "-config", self.root / "empty.cnf", *key, *issuer, "-subj",
+                f"/CN={name}", "-keyout", self.root / f"{name}.key", "-out", path,
+                *[word for each in extensions for word in ("-addext", each)])
+        if by not in (None, "ca"):
+            path.write_text(path.read_text() + (self.root / f"{by}.crt").read_text())
+        return name
+
+    def tls_server(self, certificate="good", **flags):
+        member = self.daemon(certificate)
+        member.url = f"https://{member.address}"
+        settings = {"cert_file": f"{certificate}.crt", "key_file": f"{certificate}.key",
+                    "trusted_ca_file": "ca.crt", **flags}
+        return member.start(**settings).wait_for_log()
+
+    def tls_peers(self, certificates, **flags):
+        members = [self.daemon(f"m{i}") for i in range(len(certificates))]
+        for member in members:
+            member.peer_url = member.peer_url.replace("http:", "https:")
+        cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
+        return [member.start(initial_cluster=cluster, peer_cert_file=f"{name}.crt", **flags,
+                             peer_key_file=f"{name}.key", peer_trusted_ca_file="ca.crt")
+                for member, name in zip(members, certificates)]
+
+    @staticmethod
+    def client(name="good", ca="ca.crt"):
+        return ["--cacert", ca, "--cert", f"{name}.crt", "--key", f"{name}.key"]
+
+    def failure(self, endpoint, *options):
+        return self.cli_error("--endpoints", endpoint, "--dial-timeout=400ms", *options, "get", "k")
+
+    def test_usages_that_go_accepts_work_in_every_role(self):
+        names = [self.issue("encipher", HERE, "keyUsage=keyEncipherment", key=RSA_KEY),
+                 self.issue("any", HERE, "extendedKeyUsage=anyExtendedKeyUsage"),
+                 self.issue("netscape", HERE, "nsCertType=email")]
+        for name in names:
+            self.expect_put(self.tls_server(name).url, *self.client(name))
+        for member in self.tls_peers(names):
+            member.wait_for_log()
+
+    def test_the_daemon_refuses_what_go_refuses(self):
+        self.issue("for-servers", CA, "extendedKeyUsage=serverAuth")
+        self.issue("cannot-sign", CA, "keyUsage=digitalSignature")
+        self.issue("other-ca", CA, by=None)
+        member = self.tls_server()
+        for name in (self.issue("server-only", "extendedKeyUsage=serverAuth"),
+                     self.issue("of-server-ca", "extendedKeyUsage=clientAuth", by="for-servers"),
+                     self.issue("of-a-leaf", HERE, by="good"),
+                     self.issue("of-a-non-signer", HERE, by="cannot-sign"),
+                     self.issue("foreign", HERE, by="other-ca")):
+            self.assertIn("remote error: tls: bad certificate",
+                          self.failure(member.url, *self.client(name)), name)
+        self.assertIn("remote error: tls: bad certificate",
+                      self.failure(member.url, "--cacert=ca.crt"))
+        member.wait_for_log("rejected connection on client endpoint")
+
+    def test_the_client_refuses_what_go_refuses(self):
+        self.issue("other-ca", CA, by=None)
+        for name, cause in (
+                (self.issue("client-only", HERE, "extendedKeyUsage=clientAuth"), "not trusted"),
+                (self.issue("of-a-leaf", HERE, by="good"), "not trusted"),
+                (self.issue("foreign", HERE, by="other-ca"), "not trusted"),
+                (self.issue("self-signed", HERE, by=None), "not trusted"),
+                (self.issue("elsewhere", "subjectAltName=DNS:a.test"), "not valid for 127.0.0.1")):
+            member = self.tls_server(name)
+            error = self.failure(member.url, *self.client())
+            self.assertIn(f"the server's certificate is {cause}", error, name)
+            self.assertNotIn("cannot connect", error)
+            self.expect_put(member.url, *self.client(), "--insecure-skip-tls-verify")
+
+    def test_the_client_trusts_a_listed_intermediate(self):
+        self.issue("intermediate", CA)
+        member = self.tls_server(self.issue("leaf", HERE, by="intermediate"))
+        for ca in ("ca.crt", "intermediate.crt"):
+            self.expect_put(member.url, *self.client(ca=ca))
+
+    def test_tls_to_a_plain_port(self):
+        self.assertIn("does not use TLS",
+                      self.failure(f"https://{self.serving().address}", *self.client()))
+
+    def test_a_refused_peer_and_the_refusing_one_both_say_so(self):
+        good, bad = self.tls_peers(["good", self.issue("bad", HERE)], peer_cert_allowed_cn="good")
+        good.wait_for_log("rejected connection on peer endpoint")
+        good.wait_for_log("common name 'bad' is not allowed")
+        bad.wait_for_log("remote error: tls: bad certificate")
+
+    def test_pem_in_other_layouts(self):
+        self.issue("other-ca", CA, by=None)
+        der = ssl.PEM_cert_to_DER_cert((self.root / "ca.crt").read_text())
+        body = "".join(f"  {line} \r\n\r\n" for line in base64.encodebytes(der).decode().split())
+        (self.root / "bundle.crt").write_text(
+            (self.root / "other-ca.crt").read_text() +
+            f"The second CA\n-----BEGIN CERTIFICATE-----\n\n{body}-----END CERTIFICATE-----")
+        for path in (self.root / "good.crt", self.root / "good.key"):
+            path.write_text(path.read_text().replace("\n", "\n\n"))
+        member = self.tls_server(trusted_ca_file="bundle.crt")
+        self.expect_put(member.url, *self.client(ca="bundle.crt"))
+
+    def test_broken_cipher_suites_are_not_offered(self):
+        member = self.tls_server(tls_max_version="TLS1.2", cipher_suites=(
+            "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"))
+        self.expect_put(member.url, *self.client())
+        self.assertIn("3DES_EDE_CBC_SHA is insecure and is not offered", member.log())
+
+    def test_files_that_no_url_uses_may_be_missing(self):
+        member = self.serving(cert_file="missing.crt", key_file="missing.key")
+        self.assertIn("no client URL uses TLS", member.log())
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,70 @@
+"""The programs behind links named etcd, etcdctl and etcdutl, and what launchers wait for."""
+
+import json
+
+from drop_in_case import DropInTest, main
+from metrics_page import scrape
+
+
+class EtcdNamesTest(DropInTest):
+    def link(self, name):
+        path = self.root / name
+        if not path.exists():
+            path.symlink_to(self.steled if name == "etcd" else self.stele)
+        return path
+
+    def test_the_first_line_of_the_version(self):
+        self.assertRegex(self.cli("--version", program=self.link("etcd")),
+                         r"\Aetcd Version: 3\.7\.\d+\nsteled Version: ")
+        self.assertRegex(self.cli("--version", program=self.steled), r"\Asteled Version: ")
+        for name in ("etcdctl", "etcdutl"):
+            self.assertRegex(self.cli("version", program=self.link(name)),
+                             rf"\A{name} version: 3\.7\.\d+\nAPI version: 3\.7\n\Z")
+        self.assertRegex(self.cli("version"), r"\Astele version: ")
+
+    def test_the_default_directory(self):
+        member = self.daemon().start(self.link("etcd")).wait_for_log()
+        self.cli("--endpoints", member.url, "snapshot", "save", "backup")
+        self.cli("snapshot", "restore", "backup", program=self.link("etcdutl"))
+        self.cli("snapshot", "restore", "backup")
+        self.assertEqual({path.parent.name for path in self.root.glob("*/member")},
+                         {"m.etcd", "default.etcd", "default.stele"})
+
+    def test_a_change_of_name_does_not_hide_the_data(self):
+        member = self.serving()
+        self.expect_put(member.url)
+        member.stop()
+        member.start(self.link("etcd")).wait_for_log()
+        self.assertEqual(self.cli("--endpoints", member.url, "get", "k"), "k\nv\n")
+
+    def test_the_exit_code_of_a_removed_member(self):
+        members = [self.daemon(name) for name in "abc"]
+        cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
+        for member, program in zip(members, (self.steled, self.link("etcd"), self.steled)):
+            member.start(program, initial_cluster=cluster, strict_reconfig_check="false")
+        for member in members:
+            member.wait_for_log()
+        on_first = ["--endpoints", members[0].url, "member"]
+        listed = json.loads(self.cli(*on_first, "list", "-w", "json"))["members"]
+        ids = {each["peerURLs"][0]: f"{each['ID']:x}" for each in listed}
+        for member, code in ((members[1], 0), (members[2], 3)):
+            self.cli(*on_first, "remove", ids[member.peer_url])
+            self.assertEqual(member.exit_code(), code)
+
+    def test_the_serving_line(self):
+        member = self.serving()
+        (line,) = [each for each in member.log().splitlines() if '"status":"SERVING"' in each]
+        self.assertEqual(json.loads(line)["status"], "SERVING")
+        member.stop()
+        member.start(log_format="console").wait_for_log('"status":"SERVING"')
+
+    def test_the_metrics_of_newer_dashboards(self):
+        member = self.serving()
+        self.expect_put(member.url)
+        page = scrape(member.address)
+        self.assertGreater(page.value("etcd_server_apply_duration_seconds_count"), 0)
+        self.assertIn("etcd_snap_db_save_total_duration_seconds_count", page.names())
+
+
+if __name__ == "__main__":
+    main()
