@@ -59,9 +59,26 @@ std::optional<uid_t> OwnerOfNewFiles(const std::string& dir) {
 absl::Status CheckOwner(const std::string& path) {
   struct stat facts {};
   if (stat(path.c_str(), &facts) != 0 || facts.st_uid == geteuid()) return absl::OkStatus();
-  if (OwnerOfNewFiles(path) == facts.st_uid) return absl::OkStatus();
+  // A volume that was opened to a group, as Kubernetes does for an fsGroup, may change its user.
+  const bool is_shared = geteuid() != 0 && (facts.st_mode & S_IWGRP) != 0 &&
+                         (facts.st_mode & S_IWOTH) == 0 &&
+                         faccessat(AT_FDCWD, path.c_str(), W_OK | X_OK, AT_EACCESS) == 0;
+  if (is_shared || OwnerOfNewFiles(path) == facts.st_uid) return absl::OkStatus();
   return Unfit(path, fmt::format("belongs to user {}, not to {}, who runs this process",
                                  facts.st_uid, geteuid()));
+}
+
+bool HasEntries(storage::FileSystem* fs, const std::string& dir) {
+  if (!fs->Exists(dir)) return false;
+  const absl::StatusOr<std::vector<std::string>> names = fs->List(dir);
+  return !names.ok() || !names->empty();
+}
+
+// Provisioning scripts may create member/snap and member/wal before the first start.
+bool HoldsEtcdData(storage::FileSystem* fs, const std::string& member) {
+  return HasEntries(fs, member + "/snap") ||
+         (fs->Exists(member + "/snap") && HasEntries(fs, member + "/wal") &&
+          !fs->Exists(member + "/boot"));
 }
 
 // Nothing below follows links.
@@ -99,7 +116,7 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(storage::FileSystem* fs,
   std::unique_ptr<DataDir> data_dir(new DataDir(fs, path));
   if (!fs->Exists(path + "/member")) status = MakeDirs(fs, path);
   if (!status.ok()) return Explain(path, status);
-  if (fs->Exists(path + "/member/snap")) {
+  if (HoldsEtcdData(fs, path + "/member")) {
     return absl::FailedPreconditionError(fmt::format(
         "data directory {}: holds the data of an etcd server: bring it over with 'etcdctl snapshot "
         "save' and 'stele snapshot restore'; with another --data-dir this member would begin empty",
@@ -107,6 +124,10 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(storage::FileSystem* fs,
   }
   status = data_dir->Lock();
   if (status.ok()) status = data_dir->FinishRenewal();
+  if (status.ok() && data_dir->HasLog() && !HasEntries(fs, data_dir->wal()) &&
+      !fs->Exists(data_dir->member() + "/boot")) {
+    status = fs->RemoveTree(data_dir->wal());
+  }
   if (status.ok()) status = fs->CreateDir(path + "/member");
   if (status.ok()) status = fs->SyncDir(path);
   if (!status.ok()) return Explain(path, status);

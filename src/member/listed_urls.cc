@@ -48,4 +48,19 @@ std::vector<std::string> AsListed(const std::vector<InitialMember>& members,
   return self->peer_urls;
 }
 
+std::string UnresolvedUrl(const std::vector<InitialMember>& members, const std::string& name,
+                          std::vector<std::string> advertised) {
+  const auto self = std::ranges::find(members, name, &InitialMember::name);
+  if (self == members.end() || self->peer_urls.size() != advertised.size() ||
+      std::ranges::is_permutation(self->peer_urls, advertised)) {
+    return "";
+  }
+  advertised.insert(advertised.end(), self->peer_urls.begin(), self->peer_urls.end());
+  for (const std::string& text : advertised) {
+    const absl::StatusOr<Url> url = ParseUrl(text);
+    if (url.ok() && AddressesOf(*url).empty()) return text;
+  }
+  return "";
+}
+
 }  // namespace stele::server

@@ -16,4 +16,8 @@ namespace stele::server {
 std::vector<std::string> AsListed(const std::vector<InitialMember>& members,
                                   const std::string& name, std::vector<std::string> advertised);
 
+// If the two lists differ: a URL of either whose host does not resolve. Empty if there is none.
+std::string UnresolvedUrl(const std::vector<InitialMember>& members, const std::string& name,
+                          std::vector<std::string> advertised);
+
 }  // namespace stele::server

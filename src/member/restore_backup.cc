@@ -8,6 +8,7 @@
 #include "src/member/data_dir.h"
 #include "src/member/new_member.h"
 #include "src/storage/backup/backup_file.h"
+#include "src/storage/backup/sha256.h"
 #include "src/storage/engine/rocks_options.h"
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/import_etcd.h"
@@ -87,10 +88,11 @@ absl::StatusOr<Unpacked> UnpackEtcd(Disk* disk, const RestoreRequest& request,
   if (!hash.ok()) return hash.status();
   if (request.check_hash && hash->stated != hash->computed) {
     return absl::DataLossError(
-        absl::StrCat(request.backup, hash->stated.empty()
-                                         ? ": has no SHA-256 at its end, as a copy of a server's "
-                                           "own file has none: take it with --skip-hash-check"
-                                         : ": is damaged: its SHA-256 is wrong"));
+        absl::StrCat(request.backup,
+                     hash->stated.empty()
+                         ? ": has no SHA-256 at its end, as a copy of a server's "
+                           "own file has none: take it with --skip-hash-check"
+                         : ": is corrupt: " + storage::HashMismatch(hash->stated, hash->computed)));
   }
   const auto file = storage::BoltFile::Open(fs, request.backup);
   if (!file.ok()) return file.status();

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <cinttypes>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -125,17 +124,8 @@ absl::Status BeginLog(const stele::server::CommandLine& command_line) {
 }
 
 constexpr absl::Duration kDiscoveryTimeout = absl::Minutes(1);
+constexpr absl::Duration kOwnNamePatience = absl::Seconds(30);  // as in etcd
 constexpr absl::Duration kStopPatience = absl::Seconds(20);
-
-int EndRemoved(const stele::server::Node& node, const stele::server::Options& options) {
-  stele::server::StopLogging();
-  std::fprintf(stderr,
-               "steled: member %" PRIx64
-               ": the member has been permanently removed from the cluster; its data directory is "
-               "of no further use\n",
-               node.member_id());
-  return options.removed_exit_code;
-}
 
 // Ends the process by the signal itself, as its parent expects.
 [[noreturn]] void DieOf(int signal_number) {
@@ -144,6 +134,39 @@ int EndRemoved(const stele::server::Node& node, const stele::server::Options& op
   std::raise(signal_number);
   pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   std::_Exit(0);  // as process 1, which ignores it: a container that was stopped has not failed
+}
+
+// The names of a new member may appear some time after it has started, as those of a pod do.
+void ResolveOwnPeerUrls(stele::server::Options* options) {
+  std::vector<std::string>& urls = options->initial_advertise_peer_urls;
+  const bool is_new = access((options->data_dir + "/member/boot").c_str(), F_OK) != 0;
+  const stele::server::BootTimeClock clock;
+  const absl::Duration until = clock.Now() + kOwnNamePatience;
+  for (bool has_told = false; is_new && clock.Now() < until; has_told = true) {
+    const std::string url =
+        stele::server::UnresolvedUrl(options->initial_members, options->name, urls);
+    if (url.empty()) break;
+    if (!has_told) spdlog::warn("waiting for the host name in {} to resolve", url);
+    if (StopAsked()) DieOf(PendingStopSignal());
+    absl::SleepFor(absl::Milliseconds(500));
+  }
+  urls = stele::server::AsListed(options->initial_members, options->name, urls);
+}
+
+// Whether this process took the place of an earlier one (Replacement). Marks the next one so.
+bool TakeRestartMark() {
+  constexpr char kVariable[] = "_STELED_PID";
+  const std::string pid = std::to_string(getpid());
+  const char* const marked = std::getenv(kVariable);
+  const bool is_restart = marked != nullptr && pid == marked;
+  setenv(kVariable, pid.c_str(), 1);
+  return is_restart;
+}
+
+int EndRemoved(const stele::server::Node& node, const stele::server::Options& options) {
+  stele::server::StopLogging();
+  std::fprintf(stderr, "steled: %s\n", node.RemovedMessage().c_str());
+  return options.removed_exit_code;
 }
 
 // Whatever a thread hangs on or is busy with: what was acknowledged is in the log.
@@ -197,6 +220,8 @@ int main(int argc, char** argv) {
     return 0;
   }
   stele::server::Options& options = command_line->options;
+  // Only a start by the operator or the supervisor forces a new cluster again.
+  if (TakeRestartMark()) options.force_new_cluster_at_every_start = false;
   umask(077);
   stele::server::RaiseOpenFileLimit();
   std::signal(SIGPIPE, SIG_IGN);
@@ -210,8 +235,7 @@ int main(int argc, char** argv) {
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
     return FailToStart(std::string(status.message()));
   }
-  options.initial_advertise_peer_urls = stele::server::AsListed(
-      options.initial_members, options.name, options.initial_advertise_peer_urls);
+  ResolveOwnPeerUrls(&options);
   stele::server::Node node(&options);
   node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
   static Replacement replacement(argv);

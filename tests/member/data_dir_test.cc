@@ -110,6 +110,14 @@ TEST_F(DataDirOwnerTest, NobodyElseUsesAStrangersDirectory) {
                                          "process");
 }
 
+// Make gives it to group 0, which the test keeps.
+TEST_F(DataDirOwnerTest, AVolumeOfAGroupMayChangeItsUser) {
+  const std::string path = Make("volume", kBob, 0770);
+  Make("volume/member", kBob, 0770);
+  EXPECT_EQ(Complaint(kAlice, path), "");
+  EXPECT_NE(Complaint(0, path), "") << "root would leave files that the service cannot open";
+}
+
 TEST_F(DataDirOwnerTest, OnlyTrustedLinksAreFollowed) {
   const std::string target = Make("target", 0, 0700);
   const std::string link = root_ + "/link";

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "src/base/url.h"
 #include "src/client/cli/command.h"
@@ -98,7 +99,7 @@ struct RestoreFlags {
     set.Add("initial-advertise-peer-urls", &initial_advertise_peer_urls,
             "This member's peer URLs, as in --initial-cluster");
     set.Add("data-dir", &data_dir, "A new or empty directory (default <name>.stele)");
-    set.Add("wal-dir", &wal_dir, "Not supported: the log is in <data-dir>/member/wal");
+    set.Add("wal-dir", &wal_dir, "Ignored, as by steled: the WAL is in <data-dir>/member/wal");
     set.Add("skip-hash-check", &skip_hash_check, "Accept a file that has no trailing SHA-256");
     set.Add("bump-revision", &bump_revision, "How much to add to the revision");
     set.Add("mark-compacted", &mark_compacted,
@@ -108,10 +109,6 @@ struct RestoreFlags {
   }
 
   absl::Status Check() const {
-    if (!wal_dir.empty() && wal_dir != absl::StrCat(data_dir, "/member/wal")) {
-      return Failure(kExitBadFeature,
-                     "--wal-dir is not supported: the log is in <data-dir>/member/wal");
-    }
     if (bump_revision < 0) return Failure(kExitBadArguments, "--bump-revision is negative");
     if (bump_revision > 0 && !mark_compacted) {
       return Failure(kExitBadArguments, "--mark-compacted required if --bump-revision");
@@ -160,6 +157,15 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
       &disk, *request, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
   progress.Clear();
   if (!restored.ok()) return restored.status();
+  if (!flags.wal_dir.empty() && flags.wal_dir != flags.data_dir + "/member/wal") {
+    absl::FPrintF(stderr, "Warning: --wal-dir is ignored: the WAL is in %s/member/wal\n",
+                  flags.data_dir);
+  }
+  // Scripts look for etcd's words.
+  for (const server::InitialMember& member : request->members) {
+    absl::FPrintF(stderr, "added member %s [%s]\n", member.name,
+                  absl::StrJoin(member.peer_urls, " "));
+  }
   Session::Write(absl::StrCat("Revision ", restored->revision, " restored to ", request->data_dir,
                               ": member ", absl::Hex(restored->identity.self.value), " of ",
                               request->members.size(), " of the new cluster ",

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "src/server/node/client_services.h"
@@ -45,8 +46,8 @@ class Node {
   Lifecycle& lifecycle() { return lifecycle_; }
   // REQUIRES: Start was successful.
   const Replica& replica() const { return member_->replica(); }
-  // 0 if Start failed before the data directory was read.
-  std::uint64_t member_id() const { return member_ ? member_->storage().identity().self.value : 0; }
+  // REQUIRES: lifecycle().removed().
+  std::string RemovedMessage() const { return member_->RemovedMessage(); }
 
  private:
   absl::Status Open();

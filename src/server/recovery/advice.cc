@@ -23,7 +23,7 @@ Advice Advice::For(const Options& options, const DataDir& data_dir) {
   // The operator's shell has another working directory.
   return {std::filesystem::absolute(data_dir.member()),
           std::filesystem::absolute(data_dir.FreeDiscardPath()), options.from_file,
-          options.force_new_cluster && !false /*MERGE*/};
+          options.force_new_cluster && !options.force_new_cluster_at_every_start};
 }
 
 std::string Advice::Keep() const {
@@ -44,7 +44,8 @@ std::string Advice::Join() const {
 std::string Advice::Add() {
   return "Unless `stele member list` there shows its peer URL, remove any old entry with `stele "
          "member remove` and add it with `stele member add`. Start it with "
-         "--initial-cluster-state existing and an --initial-cluster that names all members";
+         "--initial-cluster-state existing and an --initial-cluster that names all members; if one "
+         "of them has moved, run `stele member update` for it first";
 }
 
 std::string Advice::Restore() {

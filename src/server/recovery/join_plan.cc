@@ -48,7 +48,9 @@ absl::StatusOr<const stelepb::MemberRecord*> FindSelf(const Options& options,
   }
   if (matched < options.initial_members.size()) {
     if (unmatched == nullptr) {
-      return Unmatched(cluster, "member count is unequal");
+      return Unmatched(cluster,
+                       "member count is unequal; add this member first with `stele member add`, "
+                       "and use the ETCD_INITIAL_CLUSTER that it prints");
     }
     return Unmatched(cluster,
                      fmt::format("unmatched member {:x} while checking PeerURLs", unmatched->id()));

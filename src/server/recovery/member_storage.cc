@@ -189,7 +189,7 @@ InitialMember MemberStorage::OnlyMember() const {
 // The data stays as it is until the new member's is complete.
 absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up) {
   // Forcing a member that is alone already would only give it new ids.
-  const bool acts_again = false /*MERGE*/ && View()->Members().size() > 1;
+  const bool acts_again = options_.force_new_cluster_at_every_start && View()->Members().size() > 1;
   if (boot_.record().forced() && !acts_again) {
     spdlog::warn("--force-new-cluster has done its work: remove the flag");
     return absl::OkStatus();

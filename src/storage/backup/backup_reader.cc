@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/storage/backup/sha256.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
 
@@ -132,8 +133,7 @@ absl::Status BackupReader::Finish() {
                ? absl::DataLossError("snapshot missing hash but --skip-hash-check=false")
                : Damaged("it is truncated");
   }
-  return gathered_ == computed_ ? absl::OkStatus()
-                                : Damaged("its SHA-256 is not that of its bytes");
+  return gathered_ == computed_ ? absl::OkStatus() : Damaged(HashMismatch(gathered_, computed_));
 }
 
 }  // namespace stele::storage

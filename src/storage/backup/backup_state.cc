@@ -86,7 +86,8 @@ absl::StatusOr<BackupState> ReadEtcdState(FileSystem* fs, const std::string& pat
   const absl::StatusOr<EtcdSnapshotHash> hash = HashEtcdSnapshot(fs, path, half);
   if (!hash.ok()) return hash.status();
   if (!hash->stated.empty() && hash->stated != hash->computed) {
-    return absl::DataLossError(absl::StrCat(path, ": is corrupt: its SHA-256 is wrong"));
+    return absl::DataLossError(
+        absl::StrCat(path, ": is corrupt: ", HashMismatch(hash->stated, hash->computed)));
   }
   const absl::StatusOr<BoltFile> file = BoltFile::Open(fs, path);
   if (!file.ok()) return file.status();

@@ -2,6 +2,8 @@
 
 #include <openssl/evp.h>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
 
 namespace stele::storage {
@@ -24,6 +26,11 @@ std::string Sha256::Finish() {
                                  &size) == 1);
   STELE_CHECK(size == digest.size());
   return digest;
+}
+
+std::string HashMismatch(const std::string& stated, const std::string& computed) {
+  return absl::StrCat("its SHA-256 is wrong: expected sha256 ", absl::BytesToHexString(stated),
+                      ", got ", absl::BytesToHexString(computed));
 }
 
 }  // namespace stele::storage

@@ -27,4 +27,7 @@ class Sha256 {
   std::unique_ptr<evp_md_ctx_st, Free> state_;
 };
 
+// For an error. Scripts look for etcd's words "expected sha256".
+std::string HashMismatch(const std::string& stated, const std::string& computed);
+
 }  // namespace stele::storage

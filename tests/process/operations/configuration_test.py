@@ -308,6 +308,7 @@ client-transport-security:
         self.assertTrue((other / "m.etcd" / "member").exists(), "a volume")
         member.stop()
         (other / "m.etcd" / "member" / "snap").mkdir()
+        (other / "m.etcd" / "member" / "snap" / "db").write_bytes(b"a database")
         member = Member(other, ["--name=m", *words], {})
         self.addCleanup(member.stop)
         self.assertEqual(member.process.wait(timeout=PATIENCE_S), 1)

@@ -153,15 +153,21 @@ TEST_F(SteledStartupTest, ASecondProcessOnTheDataDirectoryIsRefused) {
   cluster.WaitUntilServing(0);
 }
 
-TEST_F(SteledStartupTest, TheDataDirectoryOfAnotherClusterIsRefused) {
+TEST_F(SteledStartupTest, FlagsOfAnotherClusterAreIgnoredWithAWarning) {
   Cluster cluster({.members = 1});
   cluster.Kill(0);
   std::vector<std::string> arguments = cluster.Arguments(0);
   for (std::size_t i = 0; i + 1 < arguments.size(); ++i) {
     if (arguments[i] == "--initial-cluster-token") arguments[i + 1] = "another-cluster";
   }
-  const std::string line = Refusal(cluster, arguments);
-  EXPECT_TRUE(absl::StrContains(line, cluster.data_dir(0).string())) << line;
+  const std::filesystem::path log = cluster.directory() / "other.log";
+  ServerProcess process(ServerBinary(), arguments, log);
+  cluster.WaitUntilServing(0, process);
+  EXPECT_TRUE(WaitFor(kPatience, [&] {
+    std::string text;
+    std::getline(std::ifstream(log), text, '\0');
+    return absl::StrContains(text, cluster.data_dir(0).string() + ": belongs to cluster");
+  }));
 }
 
 // By then the cluster knows of itself what --initial-cluster once said.

@@ -51,6 +51,70 @@ TEST(AdmissionTest, AMajorityIsEnoughAfterAWhile) {
   EXPECT_EQ(admission.Judge(kLater), Verdict::kAdmitted);
 }
 
+Admission::Self WithData() {
+  return {.id = kSelf, .epoch = 3, .last = {{40}, {2}}, .history_id = 7};
+}
+
+Admission OfThree(const Admission::Self& self) {
+  return Admission(self, {raft::Index{30}, {kSelf, kSecond, kThird}}, kStart, kPatience);
+}
+
+TEST(AdmissionTest, AnOlderCopyIsReplacedOnlyWhenThereIsALeader) {
+  Admission admission = OfThree(WithData());
+  admission.OnAnswer(kSecond, {.known_epoch = 3});
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kWait);
+  EXPECT_EQ(admission.Judge(kLater + absl::Hours(1)), Verdict::kWait) << "a voter is missing";
+  admission.OnAnswer(kSecond, {.known_epoch = 3, .knows_leader = true});
+  EXPECT_EQ(admission.Judge(kLater + absl::Hours(1)), Verdict::kDamaged);
+}
+
+TEST(AdmissionTest, AnOlderCopyFollowsTheNewestWhenAllVotersAreThere) {
+  Admission admission = OfThree(WithData());
+  admission.OnAnswer(kSecond, {.known_epoch = 5, .last = {{45}, {4}}, .term = {4}});
+  admission.OnAnswer(kThird, {.last = {{50}, {3}}, .term = {6}});
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kWait) << "the others may still elect a leader";
+  EXPECT_EQ(admission.Judge(kLater + absl::Seconds(4)), Verdict::kAdmittedAboveFloor);
+  EXPECT_EQ(admission.known_epoch(), 5U);
+  EXPECT_EQ(admission.floor().term.value, 6U);
+  EXPECT_EQ(admission.floor().last.index.value, 45U);
+}
+
+TEST(AdmissionTest, StartingAnOlderCopyAgainDoesNotMakeItTheNewest) {
+  Admission::Self self = WithData();
+  self.admitted_epoch = 1;
+  stelepb::MemberRecord announced;
+  announced.set_id(kSelf.value);
+  announced.set_boot_epoch(2);
+  Admission admission = OfThree(self);
+  admission.OnAnswer(kSecond,
+                     {.known_epoch = 2, .config = {{}, {}, {announced}}, .knows_leader = true});
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kDamaged);
+}
+
+TEST(AdmissionTest, AnOlderCopyMakesNoMajority) {
+  Admission admission = OfThree(WithData());
+  admission.OnAnswer(kSecond, {.outdated = true});
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kWait);
+  admission.OnAnswer(kThird, {.outdated = true});
+  EXPECT_EQ(admission.Judge(kLater), Verdict::kAdmitted);
+}
+
+TEST(VoteFloorTest, LetsOnlyTheNewestLogWinALaterTerm) {
+  const raft::EntryId newest{{45}, {4}};
+  const raft::EntryId older{{50}, {3}};
+  const auto lets = [&](std::uint64_t term, raft::MessageBody body, raft::EntryId own) {
+    return VoteFloor{{6}, newest}.Lets({kSecond, kSelf, {term}, std::move(body)}, own);
+  };
+  EXPECT_TRUE(lets(7, raft::RequestVote{newest}, older));
+  EXPECT_FALSE(lets(6, raft::RequestVote{newest}, older));
+  EXPECT_FALSE(lets(7, raft::RequestVote{older}, older));
+  EXPECT_TRUE(lets(7, raft::VoteResponse{true}, newest));
+  EXPECT_FALSE(lets(6, raft::VoteResponse{true}, newest));
+  EXPECT_FALSE(lets(7, raft::VoteResponse{true}, older));
+  EXPECT_TRUE(lets(6, raft::Heartbeat{}, older));
+  EXPECT_FALSE(lets(5, raft::Heartbeat{}, older));
+}
+
 TEST(AdmissionTest, TheLongestLogCampaignsFirst) {
   const auto is_best = [](const Admission::Answer& second, const Admission::Answer& third) {
     Admission admission = ThirdStart({kSelf, kSecond, kThird});

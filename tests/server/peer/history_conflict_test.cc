@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/server/peer/history_guard.h"
+#include "src/server/recovery/advice.h"
 #include "tests/server/fake_clock.h"
 
 namespace stele::server {
@@ -82,9 +83,9 @@ TEST(HistoryConflictTest, OnlyAMemberThatBootstrappedAloneRejoins) {
 }
 
 TEST(HistoryConflictTest, TheAdviceQuotesPathsForTheShell) {
-  EXPECT_THAT(ConflictAdvice("/it's $x/member", "/d/discarded", false),
+  EXPECT_THAT((Advice{"/it's $x/member", "/d/discarded", false}.KeepOrJoin()),
               HasSubstr("`mv '/it'\\''s $x/member' /d/discarded`"));
-  EXPECT_THAT(ConflictAdvice("/d/member", "/d/discarded", true),
+  EXPECT_THAT((Advice{"/d/member", "/d/discarded", true}.KeepOrJoin()),
               HasSubstr("force-new-cluster: true"));
 }
 

@@ -29,6 +29,7 @@ struct Advice {
   bool add = false;
   bool join_flags = false;
   bool remove = false;
+  bool update = false;
   bool force = false;
   bool start_before_force = false;
   bool restore = false;
@@ -45,6 +46,7 @@ Advice ParseAdvice(const std::string& line) {
   advice.add = absl::StrContains(line, "`stele member add`");
   advice.join_flags = absl::StrContains(line, "--initial-cluster-state existing");
   advice.remove = absl::StrContains(line, "`stele member remove`");
+  advice.update = absl::StrContains(line, "`stele member update`");
   advice.force = absl::StrContains(line, "this one once with `steled --force-new-cluster`");
   advice.start_before_force = absl::StrContains(line, "only after a start without it");
   advice.restore = absl::StrContains(line, "`stele snapshot restore`");
@@ -114,6 +116,7 @@ class Operator {
   bool Join(Machine* machine, const Advice& advice) {
     if (serving_.empty() || (advice.move.empty() && !advice.add)) return false;
     std::optional<std::string> cluster;
+    if (advice.update) UpdateMovedMembers();
     if (advice.remove) RemoveOldEntries();
     if (advice.add) {
       cluster = AddUnlessListed(&site_, serving_.front(), machine);
@@ -133,6 +136,18 @@ class Operator {
     }
     machine->Start();
     return true;
+  }
+
+  void UpdateMovedMembers() {
+    for (Machine* each : serving_) {
+      if (!each->is_ready()) continue;
+      const server::Replica& replica = each->daemon()->member().replica();
+      const MemberRecords entries = replica.View()->Members();
+      const auto own = std::ranges::find(entries, replica.member_id(), &stelepb::MemberRecord::id);
+      if (own != entries.end() && own->peer_urls(0) != each->flags().peer_url) {
+        site_.UpdateMember(each, own->id(), each->flags().peer_url);
+      }
+    }
   }
 
   // Those whose peer URL no machine has any more, and that do not serve at another one.
