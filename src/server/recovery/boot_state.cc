@@ -71,7 +71,7 @@ absl::Status BootState::CountStart(const storage::ReadView& view, const storage:
   boot_.set_epoch(boot_.epoch() + 1);
   boot_.set_unadmitted_starts(boot_.unadmitted_starts() + 1);
   in_repair_ = boot_.has_repair();
-  is_outdated_ = !boot_.outdated().empty() || boot_.has_vote_floor();
+  is_outdated_ = !boot_.outdated().empty();
   has_vote_floor_ = boot_.has_vote_floor();
   boot_.set_forced(boot_.forced() && force_new_cluster);
   // A member that has not caught up knows less than what it was told when it joined.
@@ -102,6 +102,7 @@ absl::Status BootState::NoteAdmissionAbove(const VoteFloor& floor, std::uint64_t
     boot_.mutable_vote_floor()->set_last_term(floor.last.term.value);
     boot_.mutable_vote_floor()->set_last_index(floor.last.index.value);
     has_vote_floor_ = true;
+    is_outdated_ = false;
   }
   return NoteAdmission();
 }
@@ -195,7 +196,6 @@ absl::Status BootState::ConcludeRepair() {
   boot_.clear_repair();
   boot_.clear_vote_floor();
   in_repair_ = false;
-  is_outdated_ = false;
   has_vote_floor_ = false;
   return Write();
 }

@@ -31,12 +31,13 @@ void Mishaps::DoOne() {
     const char* name;
     void (Mishaps::*run)(const Machines&);
   };
-  static constexpr std::array<Kind, 10> kKinds = {{{"crash", &Mishaps::Crash},
+  static constexpr std::array<Kind, 11> kKinds = {{{"crash", &Mishaps::Crash},
                                                    {"partition", &Mishaps::Partition},
                                                    {"wipe", &Mishaps::Wipe},
                                                    {"wipe", &Mishaps::Wipe},
                                                    {"older copy", &Mishaps::PutBackCopies},
                                                    {"older copy", &Mishaps::PutBackCopies},
+                                                   {"wipe of a majority", &Mishaps::LoseMajority},
                                                    {"clone", &Mishaps::Clone},
                                                    {"restore", &Mishaps::Restore},
                                                    {"force", &Mishaps::Force},
@@ -131,6 +132,21 @@ void Mishaps::Wipe(const Machines& chosen) {
   }
   ReplaceDisks(disks);
   StartSoonOrLate(chosen);
+}
+
+// The few members that keep their disks hold the last copy, and return after the others.
+void Mishaps::LoseMajority(const Machines& /*chosen*/) {
+  Machines lost = site_.machines();
+  TakeDown(lost);
+  Machines late;
+  while (2 * (lost.size() - 1) > site_.machines().size()) {
+    const auto kept = lost.begin() + static_cast<std::ptrdiff_t>(random_.Below(lost.size()));
+    late.push_back(*kept);
+    lost.erase(kept);
+  }
+  Wipe(lost);
+  site_.RunFor(random_.Between(4 * kSecond, 15 * kSecond));
+  for (Machine* machine : late) machine->Start();
 }
 
 void Mishaps::PutBackCopies(const Machines& chosen) {

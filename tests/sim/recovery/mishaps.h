@@ -37,6 +37,7 @@ class Mishaps {
   void Crash(const Machines& chosen);
   void Partition(const Machines& chosen);
   void Wipe(const Machines& chosen);
+  void LoseMajority(const Machines& chosen);
   void PutBackCopies(const Machines& chosen);
   void Clone(const Machines& chosen);
   void Restore(const Machines& chosen);

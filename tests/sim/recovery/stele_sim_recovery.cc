@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
+#include "tests/sim/journal.h"
 #include "tests/sim/recovery/process_log.h"
 #include "tests/sim/recovery/recovery_history.h"
 #include "tests/sim/seed_runs.h"
@@ -26,10 +27,7 @@ constexpr double kMutantSecondsMax = 60;
 constexpr std::uint64_t kRepeatEvery = 25;
 constexpr std::uint64_t kProgressEvery = 500;
 
-thread_local std::uint64_t running_seed = 0;
-
 HistoryResult RunSeed(std::uint64_t seed, bool trace) {
-  running_seed = seed;
   HistoryResult result = RunRecoveryHistory(seed, trace);
   if (!trace && result.violation.empty() && seed % kRepeatEvery == 0 &&
       RunRecoveryHistory(seed, false).events != result.events) {
@@ -72,7 +70,6 @@ bool FindMutant(const char* name, server::Mutation mutation) {
   server::planted_mutation = mutation;
   const double began = ThreadSeconds();
   for (std::uint64_t seed = 1; ThreadSeconds() - began < kMutantSecondsMax; ++seed) {
-    running_seed = seed;
     const HistoryResult result = RunRecoveryHistory(seed, false);
     if (!result.violation.starts_with("lost:")) continue;
     absl::PrintF("%s: found after %.1f s by seed %d: %s\n", name, ThreadSeconds() - began, seed,
@@ -101,7 +98,7 @@ int Main(int argc, char** argv) {
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   KeepMemory();
   CaptureLogs(trace);
-  check_failure_observer = [](const char*) { absl::PrintF("--seed=%d: aborted\n", running_seed); };
+  check_failure_observer = [](const char* report) { throw Violation(report); };
   if (!mutants)
     return seed != 0 ? RunSeeds(seed, 1, 1, trace) : RunSeeds(first, count, threads, trace);
   const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases);
