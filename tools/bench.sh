@@ -8,6 +8,10 @@ bench() {
       local script=bench/comparison/${1//-/_}
       shift
       build steled stele-bench
+      if [[ $script == */side_by_side && " $* " != *" --reference"* ]]; then
+        tools/unpack_bench_reference
+        set -- --reference build/bench-reference/usr/bin/etcd "$@"
+      fi
       exec "$script" "$@"
       ;;
     instructions)
