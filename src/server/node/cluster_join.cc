@@ -124,7 +124,7 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
 }
 
 void ClusterJoin::ReportWaiting(const Admission& admission, bool is_founding) {
-  spdlog::info("waiting for other members: {} of {} voters are there, this one included",
+  spdlog::info("waiting for other members: {} of {} voters have responded, including this one",
                admission.voters_satisfied(), admission.config().voters.size());
   if (!admission.cause().empty()) {
     spdlog::warn(
@@ -141,7 +141,8 @@ absl::Status ClusterJoin::Conclude(Admission::Verdict verdict, const Admission& 
       return boot_.NoteAdmission();
     case Admission::Verdict::kAdmittedAboveFloor:
       spdlog::warn(
-          "all voters are there and none leads: the cluster goes on from the newest copy of its "
+          "all voters are running and none leads: the cluster continues from the newest copy of "
+          "its "
           "data, which ends at entry {}. Later writes, if there were any, are lost",
           admission.floor().last.index.value);
       return boot_.NoteAdmissionAbove(admission.floor(), admission.known_epoch());

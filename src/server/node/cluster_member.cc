@@ -196,7 +196,7 @@ void ClusterMember::Stop(const std::function<void()>& close_client_ports,
   threads_.Stop();
   peers_->Close();
   if (absl::Status status = replica_->apply_loop().Flush(); !status.ok()) {
-    spdlog::error("the store could not be flushed: {}; the next start replays the log",
+    spdlog::error("the store could not be flushed: {}; the next start replays the WAL",
                   std::string(status.message()));
   }
   boot_.NoteStop(replica_->raft_loop().CloseLog());

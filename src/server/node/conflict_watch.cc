@@ -57,10 +57,10 @@ void ConflictWatch::StopContradicted(raft::Index committed) const {
 // This member began alone, having lost its data, before it could reach the others.
 void ConflictWatch::OnSuperseded() {
   if (!boot_.AddHelpers(peers_.transport().Strangers())) return;
-  repair_.EnterQuarantine(absl::DataLossError(
-      fmt::format("data directory {}: was empty or an old copy when this member began alone, and "
-                  "the cluster has gone on",
-                  options_.data_dir)));
+  repair_.EnterQuarantine(absl::DataLossError(fmt::format(
+      "data directory {}: was empty or an old copy when this member bootstrapped alone, and "
+      "its original cluster is still running",
+      options_.data_dir)));
 }
 
 absl::Status ConflictWatch::ConflictError() const {

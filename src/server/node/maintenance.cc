@@ -139,7 +139,7 @@ void Maintenance::MakeRoomIfShort() {
     makes_room_soon_ = false;
     const std::uint64_t attempt = ++room_attempts_;
     if (const absl::Status status = Defragment(); !status.ok()) {
-      spdlog::warn("making room on the disk: {}; trying again", std::string(status.message()));
+      spdlog::warn("failed to reclaim disk space: {}; retrying", std::string(status.message()));
       threads_.peer_loop().RunAfter(kMakeRoomAgainAfter, [this, attempt] {
         if (attempt == room_attempts_) MakeRoomIfShort();  // a later one has its own time
       });

@@ -221,7 +221,7 @@ void Peers::OnMembersChanged() {
 void Peers::OnRemoved() {
   if (lifecycle_.raft_runs() && KnowsOnlyItself()) {
     return lifecycle_.StartOver(
-        "starting over: this member began alone, and the others know another one here");
+        "starting over: this member bootstrapped alone, but another member is listed at its URLs");
   }
   lifecycle_.OnRemoved();
 }

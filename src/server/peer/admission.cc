@@ -69,17 +69,17 @@ void Admission::OnAnswer(raft::NodeId from, const Answer& answer) {
   });
   if (answer.known_epoch >= self_.epoch || forgot_start) {
     cause_ = fmt::format(
-        "member {:x} remembers start {} of this member, of which the data directory knows nothing: "
+        "member {:x} remembers start {} of this member, which the data directory does not record: "
         "it is empty or an old copy",
         from.value, answer.known_epoch);
   } else if (was_forgotten) {
     cause_ = fmt::format(
-        "member {:x} belongs to a cluster of {} voters, of which the data directory knows nothing: "
-        "it was empty or an old copy when this member began alone",
+        "member {:x} belongs to a cluster of {} voters, which the data directory does not record: "
+        "it was empty or an old copy when this member bootstrapped alone",
         from.value, config_.voters.size());
   } else if (answer.acked_index > self_.last.index.value) {
     cause_ = fmt::format(
-        "member {:x} was promised the log up to entry {}, but the log in the data directory ends "
+        "member {:x} has acknowledgements up to entry {}, but the WAL in the data directory ends "
         "at entry {}",
         from.value, answer.acked_index, self_.last.index.value);
   }

@@ -55,8 +55,8 @@ std::string Advice::Restore() {
 
 std::string Advice::NoQuorum() const {
   return "there is still no leader, for which a majority of the members is needed. Start the "
-         "others, and check that they can reach this one. If they are lost for good or have gone "
-         "on without it, choose one of two ways. " +
+         "others, and check that they can reach this one. If they are lost for good or have "
+         "continued without it, choose one of two ways. " +
          KeepOrJoin();
 }
 

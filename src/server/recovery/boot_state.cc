@@ -19,11 +19,11 @@ absl::Status BootState::Open() {
     boot_ = **std::move(boot);
     if (NeedsSuccessor()) return absl::DataLossError(boot_.repair().cause());
     if (boot_.log_segment() != 0 && !data_dir_.HasLog()) {
-      return absl::DataLossError(fmt::format("{}: the log is gone", data_dir_.wal()));
+      return absl::DataLossError(fmt::format("{}: the WAL is missing", data_dir_.wal()));
     }
   } else if (data_dir_.HasLog()) {
     return absl::DataLossError(
-        fmt::format("{}/boot: is gone, but there is a log", data_dir_.member()));
+        fmt::format("{}/boot: is missing, but there is a WAL", data_dir_.member()));
   } else if (file_system_.Exists(data_dir_.store())) {
     return absl::DataLossError(fmt::format("{}: there is a store, but no log", data_dir_.member()));
   }
@@ -63,9 +63,9 @@ absl::Status BootState::CountStart(const storage::ReadView& view, const storage:
   const Members members = view.Members();
   for (const stelepb::MemberRecord& member : members) {
     if (member.id() == self_.value && member.boot_epoch() > boot_.epoch()) {
-      return absl::DataLossError(fmt::format("{}/boot: knows of start {}, the store of start {}",
-                                             data_dir_.member(), boot_.epoch(),
-                                             member.boot_epoch()));
+      return absl::DataLossError(
+          fmt::format("{}/boot: records start {}, but the store records start {}",
+                      data_dir_.member(), boot_.epoch(), member.boot_epoch()));
     }
   }
   boot_.set_epoch(boot_.epoch() + 1);

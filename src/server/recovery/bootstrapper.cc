@@ -151,7 +151,7 @@ absl::Status Bootstrapper::LostSelf(raft::NodeId self,
                                     const std::vector<stelepb::MemberRecord>& members) {
   boot_.Assume(self, members);
   return absl::DataLossError(
-      fmt::format("data directory {}: knows nothing of member {:x}, which belongs here",
+      fmt::format("data directory {}: has no data of member {:x}, which has these peer URLs",
                   options_.data_dir, self.value));
 }
 

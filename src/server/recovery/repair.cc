@@ -75,7 +75,7 @@ void Repair::EnterQuarantine(const absl::Status& damage) {
   // This thread may be the one that applies, and a leader that does not is none to its clients.
   if (lifecycle_.raft_runs()) step_down_();
   if (IsReadableSoon(damage)) {
-    return lifecycle_.StartOver("starting over: what could not be read for a moment is whole");
+    return lifecycle_.StartOver("starting over: the read error was transient");
   }
   boot_.Quarantine([&] { return NoteDamage(damage); });
   lifecycle_.StartOver(fmt::format("quarantine: starting over: {}", std::string(damage.message())));

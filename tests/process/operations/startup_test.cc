@@ -306,6 +306,7 @@ TEST_F(SteledStartupTest, BadFlagsAreNamed) {
   };
   Cluster cluster({.members = 1});
   cluster.Kill(0);
+  std::filesystem::remove_all(cluster.data_dir(0));  // with data, --initial-cluster is ignored
   for (const Case& bad : cases) {
     SCOPED_TRACE(bad.flag + " " + bad.value);
     std::vector<std::string> arguments = cluster.Arguments(0);

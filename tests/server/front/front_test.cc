@@ -339,7 +339,7 @@ TEST(FrontListenTest, ServesIpv6AndUnixSockets) {
     EXPECT_EQ(*client.Unary("/test.Echo/Unary", "over"), "over");
   }
   front.Stop();
-  EXPECT_EQ(::unlink(path.c_str()), 0);
+  EXPECT_NE(::access(path.c_str(), F_OK), 0) << "the socket file is removed at the stop";
 }
 
 // A network of its own for this thread and those that it starts, with nothing but a loopback.
