@@ -50,8 +50,9 @@ absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* 
   const absl::StatusOr<stelepb::History> after = storage::ReadHistory(*next->Snapshot());
   if (!before.ok()) return before.status();
   if (!after.ok()) return after.status();
-  if (storage::Holds(*after, *before) || Planted(Mutation::kSnapshotErases))
+  if (storage::Holds(*after, *before) || Planted(Mutation::kSnapshotErases)) {
     return absl::OkStatus();
+  }
   // An earlier attempt can only have left a checkpoint of the store that is still in force.
   const std::string part = data_dir_->replaced() + kPartSuffix;
   absl::Status status = fs_->RemoveTree(part);
@@ -83,8 +84,9 @@ absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
 absl::Status KeptData::MakeRoom(const stelepb::History& cluster) {
   const auto is_short = [this] {
     std::uint64_t kept = 0;
-    for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged()))
+    for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
       kept += BytesIn(fs_, dir);
+    }
     const absl::StatusOr<DiskSize> disk = disk_->Measure(data_dir_->member());
     return disk.ok() && disk->available < 2 * kept;
   };

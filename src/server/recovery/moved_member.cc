@@ -32,8 +32,9 @@ std::vector<std::string> OwnPeerUrls(const Options& options,
   if (own == members.end() || EntryIfMoved(options, members, self) != nullptr) {
     urls = options.initial_advertise_peer_urls;
   }
-  if (own != members.end())
+  if (own != members.end()) {
     urls.insert(urls.end(), own->peer_urls().begin(), own->peer_urls().end());
+  }
   return urls;
 }
 

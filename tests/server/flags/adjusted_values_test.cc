@@ -9,11 +9,19 @@ namespace stele::server {
 namespace {
 
 TEST(AdjustedValuesTest, ZeroAndEmptyMeanTheDefault) {
-  const std::vector<std::string> words = {
-      "--max-concurrent-streams=0", "--max-request-bytes=0", "--max-txn-ops=0",
-      "--auth-token=", "--auth-token-ttl=0", "--bcrypt-cost=0", "--self-signed-cert-validity=0",
-      "--auto-compaction-mode=", "--auto-compaction-retention=",
-      "--watch-progress-notify-interval=0", "--log-level=", "--log-format=", "--log-outputs="};
+  const std::vector<std::string> words = {"--max-concurrent-streams=0",
+                                          "--max-request-bytes=0",
+                                          "--max-txn-ops=0",
+                                          "--auth-token=",
+                                          "--auth-token-ttl=0",
+                                          "--bcrypt-cost=0",
+                                          "--self-signed-cert-validity=0",
+                                          "--auto-compaction-mode=",
+                                          "--auto-compaction-retention=",
+                                          "--watch-progress-notify-interval=0",
+                                          "--log-level=",
+                                          "--log-format=",
+                                          "--log-outputs="};
   EXPECT_THAT(WarningsOf(words), ::testing::IsEmpty());
   const Options options = OptionsOf(words);
   EXPECT_EQ(options.max_concurrent_streams, 4'294'967'295U);

@@ -73,8 +73,9 @@ bool Mishaps::were_tolerable() const {
 // One to all machines, in a random order.
 Mishaps::Machines Mishaps::Choose() {
   Machines chosen = site_.machines();
-  for (std::size_t i = chosen.size(); i > 1; --i)
+  for (std::size_t i = chosen.size(); i > 1; --i) {
     std::swap(chosen[i - 1], chosen[random_.Below(i)]);
+  }
   chosen.resize(1 + random_.Below(chosen.size()));
   return chosen;
 }

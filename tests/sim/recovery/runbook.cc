@@ -55,10 +55,11 @@ Advice ParseAdvice(const std::string& line) {
 
 // The last one that names a command.
 Advice AdviceOf(const Machine& machine) {
-  for (auto line = machine.log().rbegin(); line != machine.log().rend(); ++line) {
-    if (Advice advice = ParseAdvice(*line); advice.names_a_command()) return advice;
+  Advice last;
+  for (const std::string& line : machine.log()) {
+    if (Advice advice = ParseAdvice(line); advice.names_a_command()) last = std::move(advice);
   }
-  return {};
+  return last;
 }
 
 class Operator {

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
+#include <exception>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -99,8 +100,9 @@ int Main(int argc, char** argv) {
   KeepMemory();
   CaptureLogs(trace);
   check_failure_observer = [](const char* report) { throw Violation(report); };
-  if (!mutants)
+  if (!mutants) {
     return seed != 0 ? RunSeeds(seed, 1, 1, trace) : RunSeeds(first, count, threads, trace);
+  }
   const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases);
   const bool by_snapshot =
       FindMutant("a snapshot erases the last copy", server::Mutation::kSnapshotErases);
@@ -110,4 +112,11 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace stele::sim
 
-int main(int argc, char** argv) { return stele::sim::Main(argc, argv); }
+int main(int argc, char** argv) {
+  try {
+    return stele::sim::Main(argc, argv);
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "stele_sim_recovery: %s\n", error.what());
+    return 1;
+  }
+}
