@@ -28,7 +28,8 @@ Advice Advice::For(const Options& options, const DataDir& data_dir) {
 
 std::string Advice::Keep() const {
   return fmt::format(
-      "To keep the data of this member as a new cluster: stop the other members, start this one "
+      "To keep the data of this member as a new cluster, if no other has newer data: stop the "
+      "other members, start this one "
       "once with `steled --force-new-cluster` {}{}, and add the others again with empty data "
       "directories",
       uses_config_file ? "(`force-new-cluster: true` in its configuration file)"

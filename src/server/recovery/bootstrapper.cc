@@ -185,7 +185,8 @@ absl::Status Bootstrapper::CheckRestored(raft::NodeId self, const Advice& advice
         options_.data_dir, founder.name(), fmt::join(own, ","), advice.JoinOrRestore()));
   }
   const std::size_t named = options_.initial_members.size();
-  if (options_.initial_cluster_given && boot_.record().founders_size() == 1 && named > 1) {
+  if (options_.initial_cluster_given && boot_.record().founders_size() == 1 && named > 1 &&
+      !boot_.record().forced()) {
     spdlog::warn(
         "this member was restored as the only one of a new cluster, but --initial-cluster names "
         "{}: others that were restored like that are clusters of their own. Restore all with the "

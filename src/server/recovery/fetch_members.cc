@@ -42,14 +42,23 @@ absl::StatusOr<JoinPlan> PlanJoin(const Options& options, PeerNetwork* network) 
     if (member.name == options.name) continue;
     urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
   }
-  absl::StatusOr<stelepb::MemberList> cluster = FetchMembers(urls, network, kFetchTimeout);
-  if (!cluster.ok()) {
-    return absl::Status(
-        cluster.status().code(),
-        fmt::format("--initial-cluster: cannot fetch cluster info from peer urls: {}",
-                    std::string(cluster.status().message())));
+  absl::Status unreachable = absl::UnavailableError("no other member is named");
+  absl::Status unmatched;
+  // One of them may have become a cluster of its own, by a restore or --force-new-cluster.
+  for (const std::string& url : urls) {
+    const absl::StatusOr<stelepb::MemberList> cluster = FetchMembers({url}, network, kFetchTimeout);
+    if (!cluster.ok()) {
+      unreachable = cluster.status();
+      continue;
+    }
+    absl::StatusOr<JoinPlan> plan = MatchMembers(options, *cluster);
+    if (plan.ok()) return plan;
+    unmatched.Update(plan.status());
   }
-  return MatchMembers(options, *cluster);
+  if (!unmatched.ok()) return unmatched;
+  return absl::Status(unreachable.code(),
+                      fmt::format("--initial-cluster: cannot fetch cluster info from peer urls: {}",
+                                  std::string(unreachable.message())));
 }
 
 }  // namespace stele::server

@@ -57,11 +57,14 @@ absl::Status CheckIsNoCopy(const Options& options,
                            const PeerIdentity& identity, PeerNetwork* network) {
   const stelepb::MemberRecord* const own = EntryIfMoved(options, members, identity.self);
   if (own == nullptr || members.size() == 1) return absl::OkStatus();
-  const auto has_name = [&](const auto& member) { return member.name() == options.name; };
-  if (!has_name(*own) && std::ranges::any_of(members, has_name)) {
+  const auto is_meant = [&](const stelepb::MemberRecord& member) {
+    return member.name() == options.name ||
+           HasPeerUrls(member, options.initial_advertise_peer_urls);
+  };
+  if (own->name() != options.name && std::ranges::any_of(members, is_meant)) {
     return absl::FailedPreconditionError(
-        fmt::format("holds the data of member {:x} '{}', but --name is that of the member '{}'",
-                    own->id(), own->name(), options.name));
+        fmt::format("holds the data of member {:x} '{}', but the flags are those of another member",
+                    own->id(), own->name()));
   }
   stelepb::MemberListQuestion question;
   question.set_serializable(true);

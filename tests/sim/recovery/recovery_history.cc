@@ -131,7 +131,9 @@ bool PlayMishaps(std::uint64_t seed, RandomStream* random, Site* site, Tally* ta
   site->SetWriteInterval(0);
   mishaps.Calm();
   BringAllToServe(seed, site, tally);
-  return mishaps.were_tolerable();
+  // A new cluster has only what its first member had. The rest must stay on the disks.
+  return mishaps.were_tolerable() && !tally->contains("advice followed: force") &&
+         !tally->contains("advice followed: restore");
 }
 
 void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
