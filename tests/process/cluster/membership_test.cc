@@ -32,8 +32,9 @@ class MembershipTest : public ::testing::Test {
     if (!ServerIsStele()) GTEST_SKIP() << ServerBinary() << " makes other promises";
   }
 
-  void Start(int members, const RetryingLoad::Options& load = {}) {
-    cluster_.emplace(Cluster::Options{.members = members});
+  void Start(int members, const RetryingLoad::Options& load = {},
+             const std::vector<std::string>& flags = {}) {
+    cluster_.emplace(Cluster::Options{.members = members, .flags = flags});
     for (int i = 0; i < members; ++i) inside_.push_back(i);
     load_.emplace(Addresses(), load);
     ExpectWritesGoOn();
@@ -256,7 +257,8 @@ TEST_F(MembershipTest, MembersJoinWhenAllFoundersAreGone) {
 }
 
 TEST_F(MembershipTest, AMemberComesBackWhenAllOthersWereReplacedMeanwhile) {
-  Start(3);
+  // The check refuses the first addition as soon as the leader has noticed the kill.
+  Start(3, {}, {"--strict-reconfig-check=false"});
   const int away = (cluster_->Leader() + 1) % 3;
   const std::string id = Id(away);
   cluster_->Kill(away);
