@@ -41,7 +41,11 @@ std::string Endpoint::Host() const {
 
 absl::StatusOr<Endpoint> ParseEndpoint(const std::string& text) {
   std::string address(absl::StripAsciiWhitespace(text));
-  if (address.starts_with("unix:") || address.starts_with("unixs:")) {
+  // "unix:2379" is a host with a port.
+  const std::string after_colon = address.substr(address.find(':') + 1);
+  const bool is_port =
+      !after_colon.empty() && std::ranges::all_of(after_colon, absl::ascii_isdigit);
+  if (!is_port && (address.starts_with("unix:") || address.starts_with("unixs:"))) {
     const absl::StatusOr<server::Url> url = server::ParseUrl(address);
     if (!url.ok()) return Unusable(text, "needs a socket path of 1 to 107 bytes");
     return Endpoint{text, url->host, url->tls ? Scheme::kHttps : Scheme::kNone, url->socket_path};

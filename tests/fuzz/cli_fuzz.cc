@@ -41,7 +41,9 @@ void Run(std::string_view input) {
   ReadTxn(lines, nullptr).IgnoreError();
   if (const auto endpoints = client::ParseEndpoints(text); endpoints.ok()) {
     for (const client::Endpoint& endpoint : *endpoints) {
-      STELE_CHECK(client::ParseEndpoint(endpoint.authority)->authority == endpoint.authority);
+      // The authority of a socket is a file name, which is no endpoint by itself.
+      const std::string& again = endpoint.socket_path.empty() ? endpoint.authority : endpoint.text;
+      STELE_CHECK(client::ParseEndpoint(again)->authority == endpoint.authority);
     }
   }
 }
