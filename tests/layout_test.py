@@ -13,10 +13,16 @@ def subdirectories(folder):
 
 
 def folder_order():
-    order = subdirectories("src")
-    server = order.index("src/server/")
-    return [*order[:server], *subdirectories("src/server"), "src/server/main.cc",
-            *order[server + 1:]]
+    nested = {"src/server/": [*subdirectories("src/server"), "src/server/main.cc"],
+              "src/fleet/": subdirectories("src/fleet")}
+    return [part for folder in subdirectories("src") for part in nested.get(folder, [folder])]
+
+
+def is_forbidden(path, included):
+    """The rules that the order alone does not express."""
+    if path.startswith("src/fleet/"):
+        return not included.startswith(("src/fleet/", "src/client/", "src/base/"))
+    return path.startswith(("src/client/", "src/stele/")) and included.startswith("src/server/")
 
 
 def violations(sources):
@@ -33,7 +39,7 @@ def violations(sources):
             continue
         for included in re.findall(r'^#include "((?:src|tests|bench)/.*)"', text, re.M):
             is_later = rank(included) is None or rank(included) > rank(path)
-            if is_later or path.startswith("src/client/") and included.startswith("src/server/"):
+            if is_later or is_forbidden(path, included):
                 found.append(f"{path} includes {included}")
     return found
 
@@ -49,6 +55,8 @@ class LayoutTest(unittest.TestCase):
         for path, included in [("src/server/api/kv.cc", "src/server/node/node.h"),
                                ("src/raft/core.cc", "src/storage/log_store.h"),
                                ("src/client/client.cc", "src/server/rpc/call.h"),
+                               ("src/fleet/model/job.cc", "src/storage/log_store.h"),
+                               ("src/fleet/model/job.cc", "src/fleet/store/store.h"),
                                ("src/server/loose.cc", "src/raft/types.h")]:
             self.assertEqual(len(violations({path: f'#include "{included}"\n'})), 1, path)
 

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "src/client/cli/all_commands.h"
+#include "src/fleet/cli/commands.h"
 #include "tools/manual/page.h"
 
 namespace stele::manual {
@@ -43,7 +44,7 @@ std::string StelePage() {
   global_flags.Register(global);
   AddFlags(global, &page);
   page.Section("COMMANDS");
-  for (const cli::Command& command : cli::AllCommands()) AddCommand(command, &page);
+  for (const cli::Command& command : cli::AllCommands(fleet::Commands)) AddCommand(command, &page);
   page.Section("ENVIRONMENT");
   page.Paragraph(
       "Every flag under OPTIONS can be set in the environment, for example as STELE_ENDPOINTS or, "

@@ -30,9 +30,9 @@ std::vector<std::string> FlagWords(const FlagSet& set) {
 using CompletionScript = std::string (*)(const std::vector<CompletionEntry>&,
                                          const std::vector<std::string>&);
 
-absl::Status PrintCompletion(CompletionScript script) {
+absl::Status PrintCompletion(CompletionScript script, CommandSource extensions) {
   std::vector<CompletionEntry> entries;
-  for (const Command& command : AllCommands()) {
+  for (const Command& command : AllCommands(extensions)) {
     FlagSet own;
     const Runner runner = command.prepare(own);  // owns what the flags point to
     entries.push_back({command.path, command.summary, FlagWords(own)});
@@ -46,15 +46,15 @@ absl::Status PrintCompletion(CompletionScript script) {
   return absl::OkStatus();
 }
 
-Command CompletionCommand(const std::string& shell, const std::string& how,
-                          CompletionScript script) {
+Command CompletionCommand(const std::string& shell, const std::string& how, CompletionScript script,
+                          CommandSource extensions) {
   return {absl::StrCat("completion ", shell),
           "",
           absl::StrCat("Prints the completion script for ", shell),
           absl::StrCat("  ", how, "\n"),
-          [script](FlagSet&) -> Runner {
-            return [script](Session&, const std::vector<std::string>&) {
-              return PrintCompletion(script);
+          [script, extensions](FlagSet&) -> Runner {
+            return [script, extensions](Session&, const std::vector<std::string>&) {
+              return PrintCompletion(script, extensions);
             };
           },
           /*is_local=*/true};
@@ -62,7 +62,7 @@ Command CompletionCommand(const std::string& shell, const std::string& how,
 
 }  // namespace
 
-std::vector<Command> AllCommands() {
+std::vector<Command> AllCommands(CommandSource extensions) {
   std::vector<Command> commands;
   for (auto* group :
        {KvCommands, TxnCommands, WatchCommands, LeaseCommands, LockCommands, MemberCommands,
@@ -70,14 +70,19 @@ std::vector<Command> AllCommands() {
         AuthCommands, UserCommands, RoleCommands, CheckCommands, MirrorCommands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
+  for (Command& command : extensions()) {
+    command.is_extension = true;
+    commands.push_back(std::move(command));
+  }
   commands.push_back(CompletionCommand(
       "bash", "source <(stele completion bash)      for this shell; put it into ~/.bashrc",
-      BashCompletion));
+      BashCompletion, extensions));
   commands.push_back(CompletionCommand(
       "zsh", "source <(stele completion zsh)       for this shell; put it into ~/.zshrc",
-      ZshCompletion));
-  commands.push_back(CompletionCommand(
-      "fish", "stele completion fish > ~/.config/fish/completions/stele.fish", FishCompletion));
+      ZshCompletion, extensions));
+  commands.push_back(
+      CompletionCommand("fish", "stele completion fish > ~/.config/fish/completions/stele.fish",
+                        FishCompletion, extensions));
   commands.push_back({"version", "", "Prints the version of this program", "",
                       [](FlagSet&) -> Runner { return PrintVersion; }, /*is_local=*/true});
   return commands;

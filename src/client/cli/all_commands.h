@@ -7,6 +7,9 @@
 
 namespace stele::cli {
 
-std::vector<Command> AllCommands();
+using CommandSource = std::vector<Command> (*)();
+
+// The store's own commands, and those that etcdctl does not have, from `extensions`.
+std::vector<Command> AllCommands(CommandSource extensions);
 
 }  // namespace stele::cli

@@ -22,6 +22,9 @@ struct Command {
   // Adds the command's own flags and answers what runs with them; the runner owns their targets.
   std::function<Runner(FlagSet&)> prepare;
   bool is_local = false;  // asks no server, so that nobody needs to log in
+  // Its first word must be typed in full, so that abbreviations keep the meaning that they have in
+  // etcdctl: `stele s save` is `stele snapshot save`.
+  bool is_extension = false;
 };
 
 std::vector<Command> KvCommands();           // get, put, del, compaction

@@ -30,13 +30,14 @@ struct HelpSubject {
 };
 
 // The last subject takes every command that no other one names.
-constexpr std::array<HelpSubject, 7> kHelpSubjects = {{
+constexpr std::array<HelpSubject, 8> kHelpSubjects = {{
     {"Keys", "get put del txn watch"},
     {"Leases, locks and elections", "lease lock elect"},
     {"Cluster", "member move-leader endpoint"},
     {"Maintenance", "compaction defrag alarm downgrade hashkv check"},
     {"Backup and mirroring", "snapshot make-mirror"},
     {"Authentication", "auth user role"},
+    {"Containers, services and hosts", "fleet service reboot-lock"},
     {"Other", ""},
 }};
 

@@ -15,6 +15,7 @@
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/help.h"
 #include "src/client/cli/progress.h"
+#include "src/fleet/cli/commands.h"
 
 namespace stele::cli {
 namespace {
@@ -28,7 +29,9 @@ absl::Status UsageError(const std::string& message, const std::string& help_of) 
 class Program {
  public:
   Program(std::string argv0, std::vector<std::string> words)
-      : argv0_(std::move(argv0)), words_(std::move(words)), commands_(AllCommands()) {}
+      : argv0_(std::move(argv0)),
+        words_(std::move(words)),
+        commands_(AllCommands(fleet::Commands)) {}
 
   absl::Status Run() {
     FlagSet global;
@@ -85,6 +88,7 @@ class Program {
     std::set<std::string> fitting;
     for (const Command& command : commands_) {
       if (!absl::StartsWith(command.path, absl::StrCat(group, start))) continue;
+      if (command.is_extension && group.empty()) continue;
       const size_t end = command.path.find(' ', group.size());
       fitting.insert(command.path.substr(group.size(), end - group.size()));
     }

@@ -1,0 +1,7 @@
+#include "src/fleet/cli/commands.h"
+
+namespace stele::fleet {
+
+std::vector<cli::Command> Commands() { return {}; }
+
+}  // namespace stele::fleet

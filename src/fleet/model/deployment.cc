@@ -1,0 +1,77 @@
+#include "src/fleet/model/deployment.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet {
+namespace {
+
+void StartRollout(Job& job, JobSpec spec) {
+  // A version that never finished its rollout is nothing to return to.
+  const bool unfinished =
+      job.rollout == Job::Rollout::kInProgress || job.rollout == Job::Rollout::kPaused;
+  if (!unfinished || !job.previous) job.previous = job.current;
+  job.last_version = std::max(job.last_version, job.current.number) + 1;
+  job.current = {job.last_version, std::move(spec)};
+  job.rollout = Job::Rollout::kInProgress;
+  job.reason.clear();
+}
+
+}  // namespace
+
+Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::Time now) {
+  Job job = existing.value_or(Job{.name = request.name, .current = {1, request.spec}});
+  JobSpec spec = request.spec;
+  spec.container.generation = job.current.spec.container.generation;
+  if (spec != job.current.spec) StartRollout(job, std::move(spec));
+  if (request.count && *request.count != job.count) {
+    job.count = *request.count;
+    job.temporary.reset();
+  }
+  job.global = request.global;
+  if (request.duration != job.duration || now >= job.ends_at) {
+    job.duration = request.duration;
+    job.ends_at = request.duration ? now + *request.duration : absl::InfiniteFuture();
+  }
+  return job;
+}
+
+absl::StatusOr<Job> Scale(Job job, int64_t count, std::optional<absl::Duration> duration,
+                          absl::Time now) {
+  if (job.global) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(job.name, " is global: it has one instance on every eligible host"));
+  }
+  if (now >= job.ends_at) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(job.name, " has ended; start it again with `run` or `apply`"));
+  }
+  job.temporary.reset();
+  if (duration) {
+    job.temporary = TemporaryCount{count, now + *duration};
+  } else {
+    job.count = count;
+  }
+  return job;
+}
+
+Job Restart(Job job) {
+  JobSpec spec = job.current.spec;
+  ++spec.container.generation;
+  StartRollout(job, std::move(spec));
+  return job;
+}
+
+absl::StatusOr<Job> RollBack(Job job, std::string reason) {
+  if (!job.previous) {
+    return absl::FailedPreconditionError(absl::StrCat(job.name, " has no previous version"));
+  }
+  std::swap(job.current, *job.previous);
+  job.rollout = Job::Rollout::kRolledBack;
+  job.reason = std::move(reason);
+  return job;
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,27 @@
+// What the commands of a user do to a job's record. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+// The same request again changes nothing, and does not extend a duration that is still running.
+Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::Time now);
+
+// With a duration, the job returns to its own count afterwards.
+absl::StatusOr<Job> Scale(Job job, int64_t count, std::optional<absl::Duration> duration,
+                          absl::Time now);
+
+// Replaces all instances by a rolling update, with the same specification.
+Job Restart(Job job);
+
+// Exchanges the current and the previous version.
+absl::StatusOr<Job> RollBack(Job job, std::string reason);
+
+}  // namespace stele::fleet

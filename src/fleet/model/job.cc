@@ -1,0 +1,38 @@
+#include "src/fleet/model/job.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet {
+
+Resources Reserved(const ContainerSpec& spec) {
+  const auto either = [](int64_t reserved, int64_t limit) {
+    return reserved != 0 ? reserved : limit;
+  };
+  return {either(spec.reservations.memory_bytes, spec.limits.memory_bytes),
+          either(spec.reservations.cpu_millis, spec.limits.cpu_millis)};
+}
+
+Words FixedPorts(const ContainerSpec& spec) {
+  Words ports;
+  for (const Port& port : spec.ports) {
+    const int64_t number = spec.host_network ? port.container : port.host;
+    if (number != 0) ports.push_back(absl::StrCat(number, "/", port.protocol));
+  }
+  return ports;
+}
+
+bool KeepsData(const ContainerSpec& spec) {
+  return std::ranges::any_of(spec.mounts, [](const Mount& mount) {
+    return mount.type == Mount::Type::kVolume ||
+           (mount.type == Mount::Type::kBind && !mount.read_only);
+  });
+}
+
+int64_t CountAt(const Job& job, absl::Time now) {
+  if (now >= job.ends_at) return 0;
+  return job.temporary && now < job.temporary->until ? job.temporary->count : job.count;
+}
+
+}  // namespace stele::fleet

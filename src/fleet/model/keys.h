@@ -1,0 +1,33 @@
+// Where the records are. Names never contain a slash.
+#pragma once
+
+#include <string>
+
+namespace stele::fleet {
+
+inline constexpr char kRoot[] = "/stele/fleet/";
+inline constexpr char kJobsPrefix[] = "/stele/fleet/jobs/";
+inline constexpr char kHostsPrefix[] = "/stele/fleet/hosts/";
+inline constexpr char kStatusPrefix[] = "/stele/fleet/status/";
+inline constexpr char kDrainsPrefix[] = "/stele/fleet/drains/";
+inline constexpr char kLogTicketsPrefix[] = "/stele/fleet/log-tickets/";
+// Held, on its lease, by the agent that schedules.
+inline constexpr char kLeaderKey[] = "/stele/fleet/scheduler/leader";
+// Every transaction of the scheduler compares this key's version and raises it.
+inline constexpr char kSequenceKey[] = "/stele/fleet/scheduler/sequence";
+
+inline std::string JobKey(const std::string& job) { return kJobsPrefix + job; }
+inline std::string DrainKey(const std::string& host) { return kDrainsPrefix + host; }
+
+// A host's record and its assignments share a prefix, so one watch shows them in order.
+inline std::string HostPrefix(const std::string& host) { return kHostsPrefix + host + "/"; }
+inline std::string HostKey(const std::string& host) { return HostPrefix(host) + "agent"; }
+inline std::string AssignmentKey(const std::string& host, const std::string& id) {
+  return HostPrefix(host) + "instances/" + id;
+}
+
+inline std::string StatusKey(const std::string& host, const std::string& id) {
+  return kStatusPrefix + host + "/" + id;
+}
+
+}  // namespace stele::fleet

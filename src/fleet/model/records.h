@@ -1,0 +1,37 @@
+// The stored form of each record. Decoding validates, because anyone with write permission can put
+// any bytes into the store. Names come from the key.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "src/fleet/model/host.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+std::string Encode(const Job& job);
+std::string Encode(const Host& host);
+std::string Encode(const Drain& drain);
+std::string Encode(const Assignment& assignment);
+std::string Encode(const InstanceStatus& status);
+
+absl::StatusOr<Job> DecodeJob(const std::string& name, std::string_view text);
+absl::StatusOr<Host> DecodeHost(const std::string& name, std::string_view text);
+absl::StatusOr<Drain> DecodeDrain(std::string_view text);
+absl::StatusOr<Assignment> DecodeAssignment(const std::string& host, const std::string& id,
+                                            std::string_view text);
+absl::StatusOr<InstanceStatus> DecodeStatus(std::string_view text);
+
+// The value of the scheduler's keys, which names the host that wrote it.
+std::string EncodeSchedulerName(const std::string& host);
+absl::StatusOr<std::string> DecodeSchedulerName(std::string_view text);
+
+nlohmann::json SpecJson(const JobSpec& spec);
+
+std::string NameOf(InstanceStatus::State state);
+std::string NameOf(Job::Rollout rollout);
+
+}  // namespace stele::fleet

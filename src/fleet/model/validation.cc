@@ -1,0 +1,288 @@
+#include "src/fleet/model/validation.h"
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::fleet {
+namespace {
+
+constexpr size_t kMaxLabel = 63;
+constexpr size_t kMaxName = 253;
+constexpr size_t kMaxSpecBytes = 128 << 10;
+// Each assignment holds a copy of the specification.
+constexpr size_t kMaxJobBytes = 256 << 20;
+constexpr int64_t kMaxPort = 65535;
+constexpr int64_t kMinMemoryLimit = 6 << 20;  // Docker's
+constexpr int64_t kMinCpuLimit = 10;          // the kernel's
+// Far above any host, and low enough for sums.
+constexpr Resources kMaxResources = {int64_t{1} << 46, 100'000'000};
+constexpr absl::Duration kMinCheckInterval = absl::Milliseconds(100);
+
+// Keeps the first broken rule.
+class Rules {
+ public:
+  template <typename... Parts>
+  void Require(bool holds, const Parts&... message) {
+    if (!holds) Add(absl::InvalidArgumentError(absl::StrCat(message...)));
+  }
+  void Add(const absl::Status& status) { status_.Update(status); }
+
+  void Text(const char* field, const std::string& text) {
+    bytes_ += text.size() + 4;
+    Require(IsUtf8(text) && text.find('\0') == std::string::npos, field,
+            " must be UTF-8 text without NUL bytes");
+  }
+  void Text(const char* field, const Words& words) {
+    for (const std::string& word : words) Text(field, word);
+  }
+
+  size_t bytes() const { return bytes_; }
+  const absl::Status& status() const { return status_; }
+
+ private:
+  absl::Status status_;
+  size_t bytes_ = 0;
+};
+
+bool IsName(const std::string& name, std::string_view punctuation, size_t max_size) {
+  const auto allowed = [punctuation](unsigned char c) {
+    return absl::ascii_isalnum(c) || punctuation.find(static_cast<char>(c)) != std::string::npos;
+  };
+  return !name.empty() && name.size() <= max_size &&
+         absl::ascii_isalnum(static_cast<unsigned char>(name[0])) &&
+         std::ranges::all_of(name, allowed);
+}
+
+bool IsLowerCaseLabel(const std::string& name, size_t max_size) {
+  return IsName(name, "-_", max_size) && name == absl::AsciiStrToLower(name);
+}
+
+// podman reads `dir:/path` and its like from the host's files.
+bool IsImageReference(const std::string& image) {
+  for (const char* transport : {"dir:", "oci:", "oci-archive:", "docker-archive:", "docker-daemon:",
+                                "containers-storage:", "tarball:", "ostree:", "sif:"}) {
+    if (image.starts_with(transport)) return false;
+  }
+  return IsName(image, "._-/:@", 2 * kMaxName) && image.find(":/") == std::string::npos &&
+         image.find("..") == std::string::npos;
+}
+
+// Colons and commas separate the options of a mount.
+bool IsMountPath(const std::string& path) {
+  return path.starts_with('/') && path.find_first_of(":,") == std::string::npos &&
+         std::filesystem::path(path).lexically_normal().string() == path;
+}
+
+bool IsAttribute(const std::string& name) {
+  return name == "host" || name == "os" || name == "arch" || name.starts_with("label.");
+}
+
+void CheckTexts(const ContainerSpec& spec, Rules& rules) {
+  rules.Require(IsImageReference(spec.image), "image ", Quoted(spec.image),
+                " is not a reference such as docker.io/library/nginx:1.27");
+  rules.Text("entrypoint", spec.entrypoint.value_or(Words()));
+  rules.Text("command", spec.command);
+  rules.Text("health check", spec.health.command);
+  rules.Text("health check", spec.health.http_path);
+  rules.Text("user", spec.user);
+  rules.Text("working directory", spec.working_dir);
+  rules.Text("stop signal", spec.stop_signal);
+  rules.Text("capability", spec.cap_add);
+  rules.Text("capability", spec.cap_drop);
+  for (const auto& [name, value] : spec.environment) {
+    rules.Text("environment", Words{name, value});
+    rules.Require(!name.empty() && name.find('=') == std::string::npos, "environment variable ",
+                  Quoted(name), " needs a name without `=`");
+  }
+  for (const auto& [name, value] : spec.labels) {
+    rules.Text("label", Words{name, value});
+    rules.Require(!name.empty() && !name.starts_with("stele."), "label ", Quoted(name),
+                  " needs a name that does not start with `stele.`");
+  }
+}
+
+void CheckPorts(const ContainerSpec& spec, Rules& rules) {
+  std::set<std::string> published;
+  for (const Port& port : spec.ports) {
+    rules.Text("protocol", port.protocol);
+    rules.Require(port.container >= 1 && port.container <= kMaxPort && port.host >= 0 &&
+                      port.host <= kMaxPort,
+                  "a port must be between 1 and 65535");
+    rules.Require(port.protocol == "tcp" || port.protocol == "udp", "protocol ",
+                  Quoted(port.protocol), " must be tcp or udp");
+    rules.Require(port.address.empty() || IsIpAddress(port.address), "the address of a port, ",
+                  Quoted(port.address), ", must be an IP address");
+    const std::string name = absl::StrCat(port.address, ":", port.host, "/", port.protocol);
+    rules.Require(port.host == 0 || published.insert(name).second, "host port ", port.host,
+                  " is given twice");
+  }
+}
+
+void CheckMounts(const ContainerSpec& spec, Rules& rules) {
+  constexpr char kPathRule[] = " must be an absolute path without `..`, `:` or `,`";
+  for (const Mount& mount : spec.mounts) {
+    rules.Text("mount", Words{mount.source, mount.target});
+    rules.Require(IsMountPath(mount.target), "mount target ", Quoted(mount.target), kPathRule);
+    rules.Require(!mount.target.starts_with("/.stele"), "mount target /.stele is reserved");
+    rules.Require(mount.type != Mount::Type::kBind || IsMountPath(mount.source), "mount source ",
+                  Quoted(mount.source), kPathRule);
+    rules.Require(mount.type != Mount::Type::kVolume || IsName(mount.source, "._-", kMaxLabel),
+                  "volume name ", Quoted(mount.source),
+                  " must have 1 to 63 letters, digits, `.`, `-` or `_`");
+  }
+}
+
+void CheckResources(const Resources& resources, Rules& rules) {
+  rules.Require(resources.memory_bytes >= 0 && resources.memory_bytes <= kMaxResources.memory_bytes,
+                "memory must be at most 64 TiB");
+  rules.Require(resources.cpu_millis >= 0 && resources.cpu_millis <= kMaxResources.cpu_millis,
+                "CPUs must be at most 100000");
+}
+
+void CheckHealth(const ContainerSpec& spec, Rules& rules) {
+  const HealthCheck& check = spec.health;
+  rules.Require(check.interval >= kMinCheckInterval && check.timeout >= kMinCheckInterval,
+                "the interval and the timeout of a health check must be at least 100ms");
+  rules.Require(check.retries >= 1, "a health check needs at least 1 retry");
+  if (check.http_path.empty()) return;
+  rules.Require(
+      check.http_path.starts_with('/') && std::ranges::all_of(check.http_path, absl::ascii_isgraph),
+      "the path of an HTTP health check must start with / and have no spaces");
+  rules.Require(std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0,
+                "an HTTP health check needs a TCP port");
+}
+
+void CheckContainer(const ContainerSpec& spec, Rules& rules) {
+  CheckTexts(spec, rules);
+  CheckPorts(spec, rules);
+  CheckMounts(spec, rules);
+  CheckResources(spec.limits, rules);
+  CheckResources(spec.reservations, rules);
+  CheckHealth(spec, rules);
+  rules.Require(spec.limits.memory_bytes == 0 || spec.limits.memory_bytes >= kMinMemoryLimit,
+                "a memory limit must be at least 6m; a number without a unit is bytes");
+  rules.Require(spec.limits.cpu_millis == 0 || spec.limits.cpu_millis >= kMinCpuLimit,
+                "a CPU limit must be at least 0.01");
+  rules.Require(
+      std::min({spec.pids_limit, spec.restart.max_attempts}) >= 0 &&
+          std::min({spec.restart.delay, spec.ready_timeout, spec.health.start_period,
+                    spec.stop_grace.value_or(absl::ZeroDuration())}) >= absl::ZeroDuration(),
+      "limits and durations must not be negative");
+}
+
+void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
+  const size_t before = rules.bytes();
+  CheckContainer(spec.container, rules);
+  const Placement& placement = spec.placement;
+  constexpr char kAttributeRule[] = " must be host, os, arch or label.KEY";
+  for (const Constraint& constraint : placement.constraints) {
+    rules.Text("constraint", Words{constraint.attribute, constraint.value});
+    rules.Require(IsAttribute(constraint.attribute), Quoted(constraint.attribute), kAttributeRule);
+  }
+  rules.Text("spread", placement.spread_by);
+  rules.Require(placement.spread_by.empty() || IsAttribute(placement.spread_by),
+                Quoted(placement.spread_by), kAttributeRule);
+  for (const Words* jobs : {&placement.beside, &placement.not_beside}) {
+    rules.Text("job name", *jobs);
+    for (const std::string& job : *jobs) rules.Add(ValidateJobName(job));
+  }
+  rules.Require(std::min({placement.max_per_host, spec.update.parallelism,
+                          spec.update.max_failure_percent}) >= 0 &&
+                    std::min(spec.update.monitor, spec.update.delay) >= absl::ZeroDuration(),
+                "counts and durations must not be negative");
+  rules.Require(spec.update.max_failure_percent <= 100, "a failure ratio must be at most 1");
+  rules.Require(count >= 0 && count <= kMaxCount, "the count must be between 0 and ", kMaxCount);
+  const size_t bytes = rules.bytes() - before;
+  rules.Require(bytes <= kMaxSpecBytes, "the job has ", bytes,
+                " bytes of text, and the limit is 128 KiB; put large data into the image");
+  rules.Require(bytes * static_cast<size_t>(count) <= kMaxJobBytes,
+                "the job's size times its count is over the limit of 256 MiB");
+}
+
+void CheckName(const std::string& name, const JobSpec& spec, Rules& rules) {
+  rules.Add(ValidateJobName(name));
+  rules.Require(std::ranges::count(spec.placement.beside, name) == 0,
+                "a job cannot be placed beside itself");
+}
+
+}  // namespace
+
+absl::Status ValidateJobName(const std::string& name) {
+  if (IsLowerCaseLabel(name, kMaxJobName)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("name ", Quoted(name), " must have 1 to ", kMaxJobName,
+                   " lower-case letters, digits, `-` or `_`, and start with a letter or digit"));
+}
+
+absl::Status ValidateHostName(const std::string& name) {
+  if (IsName(name, "._-", kMaxName)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("host name ", Quoted(name), " must have 1 to ", kMaxName,
+                   " letters, digits, `.`, `-` or `_`, and start with a letter or digit"));
+}
+
+bool IsIpAddress(const std::string& text) {
+  in6_addr parsed = {};
+  return text.find('\0') == std::string::npos && (inet_pton(AF_INET, text.c_str(), &parsed) == 1 ||
+                                                  inet_pton(AF_INET6, text.c_str(), &parsed) == 1);
+}
+
+absl::Status Validate(const ContainerSpec& spec) {
+  Rules rules;
+  CheckContainer(spec, rules);
+  return rules.status();
+}
+
+absl::Status Validate(const JobSpec& spec) {
+  Rules rules;
+  CheckSpec(spec, 1, rules);
+  return rules.status();
+}
+
+absl::Status Validate(const JobRequest& request) {
+  Rules rules;
+  CheckName(request.name, request.spec, rules);
+  CheckSpec(request.spec, request.count.value_or(1), rules);
+  rules.Require(!request.duration || *request.duration > absl::ZeroDuration(),
+                "the duration must be more than 0");
+  rules.Require(!request.global || !request.count, "a global job has no count");
+  return rules.status();
+}
+
+absl::Status Validate(const Job& job) {
+  Rules rules;
+  CheckName(job.name, job.current.spec, rules);
+  CheckSpec(job.current.spec, job.count, rules);
+  if (job.temporary) CheckSpec(job.current.spec, job.temporary->count, rules);
+  if (job.previous) CheckSpec(job.previous->spec, job.count, rules);
+  return rules.status();
+}
+
+absl::Status Validate(const Host& host) {
+  Rules rules;
+  rules.Add(ValidateHostName(host.name));
+  rules.Require(IsIpAddress(host.address), "address ", Quoted(host.address),
+                " must be an IP address");
+  for (const auto& [name, value] : host.labels) rules.Text("label", Words{name, value});
+  CheckResources(host.capacity, rules);
+  return rules.status();
+}
+
+absl::Status Validate(const Assignment& assignment) {
+  Rules rules;
+  rules.Add(ValidateHostName(assignment.host));
+  rules.Add(ValidateJobName(assignment.job));
+  rules.Require(IsLowerCaseLabel(assignment.id, kMaxLabel), "the instance ID must be a DNS label");
+  rules.Require(assignment.slot >= 1, "the slot must be at least 1");
+  CheckContainer(assignment.container, rules);
+  return rules.status();
+}
+
+}  // namespace stele::fleet

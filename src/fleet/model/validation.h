@@ -1,0 +1,31 @@
+// The rules that records must follow. An error names the field and says what is allowed.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "src/fleet/model/host.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+inline constexpr int64_t kMaxCount = 100'000;
+// Leaves room for the slot and the suffix of an instance ID in one DNS label.
+inline constexpr size_t kMaxJobName = 40;
+
+// For jobs and services: lower-case letters, digits, `-` and `_`.
+absl::Status ValidateJobName(const std::string& name);
+// Letters, digits, `.`, `-` and `_`.
+absl::Status ValidateHostName(const std::string& name);
+
+bool IsIpAddress(const std::string& text);
+
+absl::Status Validate(const ContainerSpec& spec);
+absl::Status Validate(const JobSpec& spec);
+absl::Status Validate(const JobRequest& request);
+absl::Status Validate(const Job& job);
+absl::Status Validate(const Host& host);
+absl::Status Validate(const Assignment& assignment);
+
+}  // namespace stele::fleet

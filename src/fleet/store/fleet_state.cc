@@ -1,0 +1,106 @@
+#include "src/fleet/store/fleet_state.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::fleet {
+namespace {
+
+template <typename Record>
+absl::Status Keep(absl::StatusOr<Record> decoded, std::optional<Record>& target) {
+  target.reset();
+  if (!decoded.ok()) return decoded.status();
+  target = *std::move(decoded);
+  return absl::OkStatus();
+}
+
+absl::Status ApplyJob(FleetState& state, const std::string& name, const Entry& entry) {
+  state.jobs.erase(name);
+  if (!entry.value) return absl::OkStatus();
+  StoredJob& stored = state.jobs[name] = {{}, entry.mod_revision};
+  return Keep(DecodeJob(name, *entry.value), stored.job);
+}
+
+absl::Status ApplyHost(FleetState& state, const std::string& name, const Entry& entry) {
+  state.hosts.erase(name);
+  if (!entry.value) return absl::OkStatus();
+  StoredHost& stored = state.hosts[name] = {{}, entry.mod_revision, entry.lease};
+  return Keep(DecodeHost(name, *entry.value), stored.host);
+}
+
+absl::Status ApplyDrain(FleetState& state, const std::string& name, const Entry& entry) {
+  state.drains.erase(name);
+  if (!entry.value) return absl::OkStatus();
+  const absl::StatusOr<Drain> drain = DecodeDrain(*entry.value);
+  if (drain.ok()) state.drains[name] = *drain;
+  return drain.status();
+}
+
+absl::Status ApplyAssignment(FleetState& state, const InstanceName& name, const Entry& entry) {
+  Instance& instance = state.instances[name];
+  instance.assignment.reset();
+  state.malformed_assignments.erase(name);
+  absl::Status decoded;
+  if (entry.value) {
+    decoded = Keep(DecodeAssignment(name.second, name.first, *entry.value), instance.assignment);
+  }
+  if (!decoded.ok()) state.malformed_assignments.insert(name);
+  if (!instance.assignment && !instance.status) state.instances.erase(name);
+  return decoded;
+}
+
+absl::Status ApplyStatus(FleetState& state, const InstanceName& name, const Entry& entry) {
+  Instance& instance = state.instances[name];
+  instance.status.reset();
+  absl::Status decoded;
+  if (entry.value) decoded = Keep(DecodeStatus(*entry.value), instance.status);
+  if (!instance.assignment && !instance.status) state.instances.erase(name);
+  return decoded;
+}
+
+absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
+  const std::string& key = entry.key;
+  if (key == kSequenceKey) state.sequence = entry.value ? entry.version : 0;
+  if (key == kLeaderKey) {
+    state.scheduler = entry.value ? DecodeSchedulerName(*entry.value).value_or("?") : "";
+  }
+  if (!key.starts_with(kRoot)) return absl::OkStatus();
+  const Words path = absl::StrSplit(key.substr(sizeof(kRoot) - 1), '/');
+  if (key.starts_with(kJobsPrefix)) {
+    return ApplyJob(state, key.substr(sizeof(kJobsPrefix) - 1), entry);
+  }
+  if (key.starts_with(kDrainsPrefix) && path.size() == 2) return ApplyDrain(state, path[1], entry);
+  if (path.size() == 3 && key == HostKey(path[1])) return ApplyHost(state, path[1], entry);
+  if (path.size() == 3 && key.starts_with(kStatusPrefix)) {
+    return ApplyStatus(state, {path[2], path[1]}, entry);
+  }
+  if (path.size() == 4 && key == AssignmentKey(path[1], path[3])) {
+    return ApplyAssignment(state, {path[3], path[1]}, entry);
+  }
+  return absl::OkStatus();  // belongs to another part, or to a later release
+}
+
+}  // namespace
+
+Words FleetState::Apply(const Changes& changes) {
+  if (changes.is_snapshot) *this = {};
+  Words messages;
+  for (const Entry& entry : changes.entries) {
+    malformed.erase(entry.key);
+    const absl::Status applied = ApplyEntry(*this, entry);
+    if (applied.ok()) continue;
+    malformed[entry.key] = std::string(applied.message());
+    messages.push_back(MalformedMessage(entry.key, malformed[entry.key]));
+  }
+  revision = changes.revision;
+  return messages;
+}
+
+std::string MalformedMessage(const std::string& key, const std::string& reason) {
+  return absl::StrCat("skipping the malformed record ", Quoted(key), ": ", Printable(reason));
+}
+
+}  // namespace stele::fleet

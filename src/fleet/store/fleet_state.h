@@ -1,0 +1,56 @@
+// The decoded records under /stele/fleet/, or under a part of it. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "src/fleet/model/host.h"
+#include "src/fleet/model/job.h"
+#include "src/fleet/store/store.h"
+
+namespace stele::fleet {
+
+struct StoredJob {
+  std::optional<Job> job;  // none: the record is malformed
+  int64_t mod_revision = 0;
+};
+
+struct StoredHost {
+  std::optional<Host> host;  // none: the record is malformed, but the host is up
+  int64_t mod_revision = 0;
+  int64_t lease = 0;
+};
+
+struct Instance {
+  std::optional<Assignment> assignment;
+  std::optional<InstanceStatus> status;
+};
+
+// The instance ID and the host.
+using InstanceName = std::pair<std::string, std::string>;
+
+struct FleetState {
+  int64_t revision = 0;  // 0 until the first snapshot
+  std::map<std::string, StoredJob> jobs;
+  std::map<std::string, StoredHost> hosts;
+  std::map<std::string, Drain> drains;
+  std::map<InstanceName, Instance> instances;
+  // These instances may be running, but nothing else is known about them.
+  std::set<InstanceName> malformed_assignments;
+  std::string scheduler;  // the host that is elected, if any
+  int64_t sequence = 0;   // the version of kSequenceKey
+  // The reason for each key whose record is skipped.
+  std::map<std::string, std::string> malformed;
+
+  // Returns a message for each malformed record among the changes.
+  Words Apply(const Changes& changes);
+};
+
+// A line for logs and terminals about an entry of FleetState::malformed.
+std::string MalformedMessage(const std::string& key, const std::string& reason);
+
+}  // namespace stele::fleet

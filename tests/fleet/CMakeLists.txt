@@ -1,0 +1,1 @@
+# The fleet: unit tests, its simulator, and tests with real processes and containers.
