@@ -5,4 +5,7 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.88)
 
 add_subdirectory(model)
 add_subdirectory(store)
+add_subdirectory(scheduler)
+add_subdirectory(fence)
+add_subdirectory(agent)
 add_subdirectory(cli)

@@ -1,5 +1,6 @@
 stele_library(stele_fleet_model
-  SOURCES deployment.cc host.cc job.cc json_record.cc records.cc service.cc text.cc validation.cc
+  SOURCES deployment.cc host.cc job.cc json_record.cc log_ticket.cc records.cc service.cc text.cc
+          validation.cc
   LIBS absl::status absl::statusor absl::strings absl::str_format absl::time
-       nlohmann_json::nlohmann_json)
+       nlohmann_json::nlohmann_json OpenSSL::Crypto)
 stele_optimize(1 stele_fleet_model)

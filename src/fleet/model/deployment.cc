@@ -9,10 +9,10 @@ namespace stele::fleet {
 namespace {
 
 void StartRollout(Job& job, JobSpec spec) {
-  // A version that never finished its rollout is nothing to return to.
-  const bool unfinished =
-      job.rollout == Job::Rollout::kInProgress || job.rollout == Job::Rollout::kPaused;
-  if (!unfinished || !job.previous) job.previous = job.current;
+  // The last version that worked stays the one to return to.
+  if (job.current.completed || !job.previous || !job.previous->completed) {
+    job.previous = job.current;
+  }
   job.last_version = std::max(job.last_version, job.current.number) + 1;
   job.current = {job.last_version, std::move(spec)};
   job.rollout = Job::Rollout::kInProgress;
@@ -26,6 +26,7 @@ Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::
   JobSpec spec = request.spec;
   spec.container.generation = job.current.spec.container.generation;
   if (spec != job.current.spec) StartRollout(job, std::move(spec));
+  if (job.rollout == Job::Rollout::kPaused) job = Restart(std::move(job));
   if (request.count && *request.count != job.count) {
     job.count = *request.count;
     job.temporary.reset();

@@ -12,6 +12,7 @@
 namespace stele::fleet {
 
 // The same request again changes nothing, and does not extend a duration that is still running.
+// It only retries a rollout that is paused.
 Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::Time now);
 
 // With a duration, the job returns to its own count afterwards.

@@ -62,6 +62,8 @@ struct Assignment {
   bool operator==(const Assignment&) const = default;
 };
 
+inline constexpr char kPullingMessage[] = "getting the image";
+
 // Written by the agent on its lease.
 struct InstanceStatus {
   enum class State {

@@ -84,7 +84,7 @@ struct ContainerSpec {
   int64_t pids_limit = 0;
   HealthCheck health = {};
   RestartPolicy restart = {};
-  // An instance that is not ready this long after its start counts as failed.
+  // Without a health check, an instance whose port is still closed after this time has failed.
   absl::Duration ready_timeout = absl::Minutes(2);
   // From the stop signal to SIGKILL. None: 10 s, or 1 s at the end of a job's duration.
   std::optional<absl::Duration> stop_grace = {};
@@ -161,6 +161,7 @@ struct JobRequest {
 struct JobVersion {
   int64_t number = 1;
   JobSpec spec;
+  bool completed = false;  // its rollout succeeded once
 
   bool operator==(const JobVersion&) const = default;
 };

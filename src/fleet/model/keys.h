@@ -22,6 +22,8 @@ inline std::string DrainKey(const std::string& host) { return kDrainsPrefix + ho
 // A host's record and its assignments share a prefix, so one watch shows them in order.
 inline std::string HostPrefix(const std::string& host) { return kHostsPrefix + host + "/"; }
 inline std::string HostKey(const std::string& host) { return HostPrefix(host) + "agent"; }
+// Every report of an agent compares this key's revision and writes it.
+inline std::string ReportKey(const std::string& host) { return HostPrefix(host) + "report"; }
 inline std::string AssignmentKey(const std::string& host, const std::string& id) {
   return HostPrefix(host) + "instances/" + id;
 }

@@ -129,6 +129,7 @@ template <typename Visitor>
 void Fields(Visitor& field, JobVersion& version) {
   field("number", version.number);
   field("spec", version.spec);
+  field("completed", version.completed);
 }
 
 template <typename Visitor>

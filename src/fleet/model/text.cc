@@ -211,6 +211,10 @@ absl::StatusOr<Constraint> ParseConstraint(const std::string& text) {
   return Constraint{AttributeNamed(name), Trimmed(value), negated};
 }
 
+std::string ClockText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S", time, absl::LocalTimeZone());
+}
+
 std::string HostAndPort(const std::string& host, int64_t port) {
   const bool is_ipv6 = host.find(':') != std::string::npos;
   return absl::StrCat(is_ipv6 ? "[" : "", host, is_ipv6 ? "]:" : ":", port);

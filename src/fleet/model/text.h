@@ -43,6 +43,9 @@ absl::StatusOr<Constraint> ParseConstraint(const std::string& text);
 // The left side of a constraint, as an attribute (see Constraint).
 std::string AttributeNamed(const std::string& name);
 
+// In the local time zone: `2026-12-24 14:00:00`.
+std::string ClockText(absl::Time time);
+
 // `10.0.0.1:80`, `[fd00::1]:80`.
 std::string HostAndPort(const std::string& host, int64_t port);
 

@@ -253,6 +253,8 @@ absl::Status Validate(const JobRequest& request) {
   rules.Require(!request.duration || *request.duration > absl::ZeroDuration(),
                 "the duration must be more than 0");
   rules.Require(!request.global || !request.count, "a global job has no count");
+  rules.Require(!request.global || !request.spec.container.exclusive,
+                "a global job cannot be exclusive");
   return rules.status();
 }
 

@@ -14,7 +14,6 @@
 namespace stele::fleet {
 namespace {
 
-// Bounds the size of one response, although a job record can have some hundred kilobytes.
 constexpr int64_t kPageSize = 1000;
 
 Entry EntryOf(const mvccpb::KeyValue& kv) {
@@ -37,7 +36,7 @@ Changes ChangesOf(const etcdserverpb::WatchResponse& response) {
   return changes;
 }
 
-class PrefixFollower final : public Subscription {
+class PrefixFollower final : public Follower {
  public:
   PrefixFollower(client::Client& client, std::string prefix,
                  std::function<void(Changes)> on_changes,
@@ -56,6 +55,11 @@ class PrefixFollower final : public Subscription {
     }
     wake_.notify_all();
     thread_.join();
+  }
+
+  void Reconnect() override {
+    const std::lock_guard lock(mutex_);
+    if (watcher_ != nullptr) watcher_->Cancel();
   }
 
  private:
@@ -88,8 +92,8 @@ class PrefixFollower final : public Subscription {
     on_changes_(*std::move(snapshot));
     while (true) {
       const auto response = watcher_->Next(absl::Now() + absl::Seconds(3));
-      if (watcher_->reopened_count() > 0) return absl::OkStatus();
-      if (absl::IsDeadlineExceeded(response.status()) && !watcher_->cancelled()) continue;
+      if (watcher_->reopened_count() > 0 || watcher_->cancelled()) return absl::OkStatus();
+      if (absl::IsDeadlineExceeded(response.status())) continue;
       if (!response.ok()) return response.status();
       if (response->compact_revision() != 0) return absl::OkStatus();
       if (response->canceled()) return absl::AbortedError(response->cancel_reason());
@@ -143,9 +147,9 @@ absl::StatusOr<Outcome> CommitTransaction(client::Client& client, const Transact
   return Outcome{response->succeeded(), response->header().revision()};
 }
 
-std::unique_ptr<Subscription> FollowPrefix(client::Client& client, std::string prefix,
-                                           std::function<void(Changes)> on_changes,
-                                           std::function<void(const absl::Status&)> on_error) {
+std::unique_ptr<Follower> FollowPrefix(client::Client& client, std::string prefix,
+                                       std::function<void(Changes)> on_changes,
+                                       std::function<void(const absl::Status&)> on_error) {
   return std::make_unique<PrefixFollower>(client, std::move(prefix), std::move(on_changes),
                                           std::move(on_error));
 }

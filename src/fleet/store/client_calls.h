@@ -21,10 +21,16 @@ absl::StatusOr<Entry> ReadEntry(client::Client& client, const std::string& key);
 
 absl::StatusOr<Outcome> CommitTransaction(client::Client& client, const Transaction& transaction);
 
+class Follower : public Subscription {
+ public:
+  // Reads the keys and opens the watch again, because its connection may be dead. Thread-safe.
+  virtual void Reconnect() = 0;
+};
+
 // Like Store::Follow, but the callbacks run on a thread of the subscription's own. `on_error` hears
 // of each failed attempt, after which there is another.
-std::unique_ptr<Subscription> FollowPrefix(client::Client& client, std::string prefix,
-                                           std::function<void(Changes)> on_changes,
-                                           std::function<void(const absl::Status&)> on_error);
+std::unique_ptr<Follower> FollowPrefix(client::Client& client, std::string prefix,
+                                       std::function<void(Changes)> on_changes,
+                                       std::function<void(const absl::Status&)> on_error);
 
 }  // namespace stele::fleet

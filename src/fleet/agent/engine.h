@@ -1,0 +1,54 @@
+// What the agent needs from a container engine.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/fleet/model/host.h"
+
+namespace stele::fleet {
+
+struct Container {
+  enum class State { kCreated, kRunning, kExited };
+
+  std::string instance;
+  State state = State::kCreated;
+  int64_t exit_code = 0;
+  std::vector<Port> ports = {};  // as published
+  std::string address = {};      // on the engine's network; empty if it has none
+  // What it was created with, for a container whose assignment is gone.
+  Resources reserved = {};
+  Words fixed_ports = {};
+};
+
+// The ports of `spec` in its order, each with the host port that the container has for it.
+std::vector<Port> PublishedPorts(const ContainerSpec& spec, const Container& container);
+
+// No method waits. Callbacks run later, on the agent's thread. Unavailable means that the engine
+// did not answer; the operation may have happened all the same.
+class Engine {
+ public:
+  using Done = std::function<void(absl::Status)>;
+
+  virtual ~Engine() = default;
+
+  // The containers of this agent, running or not.
+  virtual void List(std::function<void(absl::StatusOr<std::vector<Container>>)> done) = 0;
+  // Gets the image, as the specification's pull policy says.
+  virtual void Pull(const ContainerSpec& spec, Done done) = 0;
+  // Creates the container unless it exists, and starts it.
+  virtual void Run(const Assignment& assignment,
+                   std::function<void(absl::StatusOr<Container>)> done) = 0;
+  // Stop and Remove succeed if there is no such container. Remove stops it first.
+  virtual void Stop(const std::string& instance, absl::Duration grace, Done done) = 0;
+  virtual void Remove(const std::string& instance, absl::Duration grace, Done done) = 0;
+  // Runs the health check once.
+  virtual void Check(const ContainerSpec& spec, const Container& container, Done done) = 0;
+};
+
+}  // namespace stele::fleet

@@ -1,0 +1,54 @@
+#include "src/fleet/agent/health.h"
+
+#include <algorithm>
+
+namespace stele::fleet {
+namespace {
+
+constexpr absl::Duration kPortInterval = absl::Seconds(2);
+constexpr int64_t kPortRetries = 2;
+constexpr absl::Duration kFirstCheckPause = absl::Milliseconds(100);
+constexpr absl::Duration kMaxStartInterval = absl::Seconds(2);
+
+}  // namespace
+
+Health::Health(const ContainerSpec& spec, Uptime started_at)
+    : is_explicit_(!spec.health.command.empty() || !spec.health.http_path.empty()),
+      interval_(is_explicit_ ? spec.health.interval : kPortInterval),
+      retries_(is_explicit_ ? spec.health.retries : kPortRetries),
+      start_interval_(kFirstCheckPause),
+      start_deadline_(started_at + (is_explicit_ ? spec.health.start_period + retries_ * interval_
+                                                 : spec.ready_timeout)),
+      check_at_(started_at),
+      ready_since_(started_at) {
+  const bool has_port = std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0;
+  if (spec.health.disabled || !(is_explicit_ || has_port)) {
+    check_at_ = kNever;
+    verdict_ = Verdict::kReady;
+  }
+}
+
+void Health::EndCheck(const absl::Status& result, Uptime now) {
+  check_at_ = now + interval_;
+  if (result.ok()) {
+    if (verdict_ != Verdict::kReady) ready_since_ = now;
+    verdict_ = Verdict::kReady;
+    failed_checks_ = 0;
+    message_.clear();
+    return;
+  }
+  const bool is_starting = verdict_ == Verdict::kUnknown || verdict_ == Verdict::kStarting;
+  if (is_starting) {
+    check_at_ = now + std::min(start_interval_, interval_);
+    start_interval_ = std::min(2 * start_interval_, kMaxStartInterval);
+  }
+  // An engine that does not answer says nothing about the container.
+  if (absl::IsUnavailable(result)) return;
+  if (is_starting) verdict_ = Verdict::kStarting;
+  if (is_starting ? now >= start_deadline_ : ++failed_checks_ >= retries_) {
+    verdict_ = is_explicit_ ? Verdict::kFailing : Verdict::kClosed;
+  }
+  if (verdict_ != Verdict::kReady) message_ = std::string(result.message());
+}
+
+}  // namespace stele::fleet

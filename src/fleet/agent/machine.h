@@ -1,0 +1,51 @@
+// What the agent needs from its host, apart from the store and the container engine.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/fleet/model/host.h"
+
+namespace stele::fleet {
+
+// A point in time on CLOCK_BOOTTIME, which nobody can set.
+using Uptime = absl::Duration;
+inline constexpr Uptime kNever = absl::InfiniteDuration();
+
+// The present during one step of the agent, and when the next step is due.
+struct Tick {
+  absl::Time wall;
+  Uptime uptime;
+  Uptime next = kNever;
+
+  // Whether `time` has come. If not, there will be a step then.
+  bool Reached(Uptime time) {
+    if (uptime >= time) return true;
+    next = std::min(next, time);
+    return false;
+  }
+  bool Reached(absl::Time time) { return Reached(uptime + (time - wall)); }
+};
+
+class Machine {
+ public:
+  virtual ~Machine() = default;
+
+  virtual Tick Now() = 0;
+
+  // The container of an exclusive instance ends by itself at its deadline (see fence/protocol.h).
+  virtual absl::Status SetDeadline(const std::string& instance, Uptime deadline) = 0;
+  virtual void RemoveDeadline(const std::string& instance) = 0;
+
+  // For an agent that starts while the store is away.
+  virtual void SaveAssignments(const std::vector<Assignment>& assignments) = 0;
+  virtual std::vector<Assignment> LoadAssignments() = 0;
+
+  virtual void Info(const std::string& message) = 0;
+  virtual void Warn(const std::string& message) = 0;
+};
+
+}  // namespace stele::fleet

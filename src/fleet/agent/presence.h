@@ -1,0 +1,54 @@
+// Keeps the host's lease and its record.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "src/fleet/agent/machine.h"
+#include "src/fleet/store/fleet_state.h"
+#include "src/fleet/store/store.h"
+
+namespace stele::fleet {
+
+// The lease is never given up, however long the store is away: a store that returns extends every
+// lease, so nothing that depends on it has to change.
+class Presence {
+ public:
+  // `view` follows the host's prefix.
+  Presence(Store& store, Machine& machine, const FleetState& view, Host host, int64_t ttl_seconds);
+
+  void Step(Tick& tick);
+
+  void set_problem(const std::string& problem) { host_.problem = problem; }
+
+  // The lease that `view` shows on the host's record, if it is this agent's; otherwise 0.
+  int64_t registered_lease() const;
+  // While the host is registered, the scheduler cannot take it for lost before this time.
+  Uptime certain_until() const { return certain_until_; }
+  // From this time on, other hosts have had time to recover from this host's last loss of contact.
+  Uptime settled_at() const { return settled_at_; }
+
+ private:
+  void Grant(Uptime now);
+  void Renew(Uptime now);
+  void Confirm(Uptime sent_at);
+  void Fail(const absl::Status& status);
+  void Register(Tick& tick);
+  void Complain(const std::string& message);
+
+  Store& store_;
+  Machine& machine_;
+  const FleetState& view_;
+  Host host_;
+  const int64_t ttl_seconds_;
+  const absl::Duration ttl_;
+  int64_t lease_ = 0;
+  Uptime renew_at_ = absl::ZeroDuration();  // kNever while a call is under way
+  Uptime register_at_ = absl::ZeroDuration();
+  Uptime certain_until_ = -absl::InfiniteDuration();
+  Uptime settled_at_ = kNever;
+  bool was_registered_ = false;
+  std::string complaint_;  // the last warning, which is not repeated
+};
+
+}  // namespace stele::fleet

@@ -1,0 +1,124 @@
+#include "src/fleet/agent/supervisor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet {
+namespace {
+
+// After a reboot most saved assignments have moved, so the store gets time to say so.
+constexpr absl::Duration kStorePatience = absl::Seconds(5);
+constexpr absl::Duration kListPause = absl::Milliseconds(100);
+constexpr absl::Duration kListRetry = absl::Seconds(1);
+// In case an event of the engine was missed.
+constexpr absl::Duration kListInterval = absl::Seconds(10);
+constexpr absl::Duration kEnginePatience = absl::Seconds(5);
+
+}  // namespace
+
+Supervisor::Supervisor(Engine& engine, Machine& machine, Reporter& reporter, const Host& host)
+    : engine_(engine),
+      machine_(machine),
+      reporter_(reporter),
+      host_(host),
+      saved_(machine.LoadAssignments()),
+      use_saved_at_(machine.Now().uptime + kStorePatience) {
+  for (const Assignment& assignment : saved_) RunnerOf(assignment.id).Assign(assignment);
+}
+
+void Supervisor::Assign(const FleetState& view) {
+  has_heard_store_ = true;
+  malformed_.clear();
+  for (const auto& [id, host] : view.malformed_assignments) malformed_.insert(id);
+  for (const auto& [name, instance] : view.instances) {
+    if (instance.assignment) RunnerOf(name.first).Assign(instance.assignment);
+  }
+  std::vector<Assignment> assignments;
+  for (const auto& [id, runner] : runners_) {
+    // An instance with a malformed record goes on as it was last told.
+    if (!view.instances.contains({id, host_.name}) && !malformed_.contains(id)) runner->Assign({});
+    if (runner->assignment()) assignments.push_back(*runner->assignment());
+  }
+  if (assignments == saved_) return;
+  saved_ = std::move(assignments);
+  machine_.SaveAssignments(saved_);
+}
+
+void Supervisor::Step(Tick& tick, Uptime permit) {
+  if (has_listed_ && (has_heard_store_ || tick.Reached(use_saved_at_))) {
+    for (const auto& [id, runner] : runners_) {
+      const std::optional<Assignment>& assignment = runner->assignment();
+      if (!assignment && (!has_heard_store_ || malformed_.contains(id))) continue;
+      runner->Step(tick, {reporter_.MayBeInDiscovery(id), permit,
+                          [&] { return HasRoomFor(assignment->container); }});
+      const std::optional<InstanceStatus> status = runner->status();
+      if (assignment && status) reporter_.Set(*assignment, *status);
+      if (!assignment) reporter_.Forget(id);
+      if (runner->NeedsListing()) ListSoon();
+    }
+    std::erase_if(runners_, [](const auto& each) { return each.second->IsDone(); });
+  }
+  ListIfDue(tick);
+}
+
+InstanceRunner& Supervisor::RunnerOf(const std::string& instance) {
+  std::shared_ptr<InstanceRunner>& runner = runners_[instance];
+  if (runner == nullptr) {
+    runner = std::make_shared<InstanceRunner>(engine_, machine_, host_.allows, instance);
+  }
+  return *runner;
+}
+
+void Supervisor::ListIfDue(Tick& tick) {
+  if (!(is_listing_wanted_ || tick.Reached(list_by_)) || !tick.Reached(list_not_before_)) return;
+  is_listing_wanted_ = false;
+  list_not_before_ = kNever;
+  std::map<std::string, int64_t> operations;
+  for (const auto& [id, runner] : runners_) operations[id] = runner->operations();
+  engine_.List([this, operations](const absl::StatusOr<std::vector<Container>>& containers) {
+    const Uptime now = machine_.Now().uptime;
+    list_not_before_ = now + (containers.ok() ? kListPause : kListRetry);
+    list_by_ = containers.ok() ? now + kListInterval : now;
+    failing_since_ = containers.ok() ? kNever : std::min(failing_since_, now);
+    if (containers.ok()) {
+      if (!std::exchange(problem_, "").empty()) machine_.Info("the container engine is back");
+      TakeListing(*containers, operations);
+    } else if (problem_.empty() && (!has_listed_ || now >= failing_since_ + kEnginePatience)) {
+      problem_ = std::string(containers.status().message());
+      machine_.Warn(problem_);
+    }
+  });
+}
+
+void Supervisor::TakeListing(const std::vector<Container>& containers,
+                             const std::map<std::string, int64_t>& operations) {
+  has_listed_ = true;
+  std::map<std::string, const Container*> listed;
+  for (const Container& container : containers) {
+    listed[container.instance] = &container;
+    // One that had a runner when the listing began, and has none now, was removed since.
+    if (!operations.contains(container.instance)) RunnerOf(container.instance);
+  }
+  for (const auto& [id, runner] : runners_) {
+    const auto then = operations.find(id);
+    runner->Observe(listed[id], then == operations.end() ? 0 : then->second);
+  }
+}
+
+bool Supervisor::HasRoomFor(const ContainerSpec& spec) const {
+  Resources used = Reserved(spec);
+  const Words ports = FixedPorts(spec);
+  for (const auto& [id, runner] : runners_) {
+    const Container* other = runner->occupant();
+    if (other == nullptr) continue;
+    used.memory_bytes += other->reserved.memory_bytes;
+    used.cpu_millis += other->reserved.cpu_millis;
+    if (std::ranges::find_first_of(ports, other->fixed_ports) != ports.end()) return false;
+  }
+  return used.memory_bytes <= host_.capacity.memory_bytes &&
+         used.cpu_millis <= host_.capacity.cpu_millis;
+}
+
+}  // namespace stele::fleet

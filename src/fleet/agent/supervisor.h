@@ -1,0 +1,60 @@
+// Makes the host's containers match its assignments, with or without the store.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/fleet/agent/engine.h"
+#include "src/fleet/agent/instance_runner.h"
+#include "src/fleet/agent/machine.h"
+#include "src/fleet/agent/reporter.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+
+class Supervisor {
+ public:
+  // `host` must outlive the supervisor.
+  Supervisor(Engine& engine, Machine& machine, Reporter& reporter, const Host& host);
+
+  // Takes the assignments in `view`, which follows the host's prefix.
+  void Assign(const FleetState& view);
+  // Call it when a container may have changed by itself.
+  void ListSoon() { is_listing_wanted_ = true; }
+
+  // Exclusive instances may run until `permit`.
+  void Step(Tick& tick, Uptime permit);
+
+  bool has_listed() const { return has_listed_; }
+  // Why containers cannot be started here; empty if they can.
+  const std::string& problem() const { return problem_; }
+
+ private:
+  InstanceRunner& RunnerOf(const std::string& instance);
+  void ListIfDue(Tick& tick);
+  void TakeListing(const std::vector<Container>& containers,
+                   const std::map<std::string, int64_t>& operations);
+  bool HasRoomFor(const ContainerSpec& spec) const;
+
+  Engine& engine_;
+  Machine& machine_;
+  Reporter& reporter_;
+  const Host& host_;
+  std::map<std::string, std::shared_ptr<InstanceRunner>> runners_;  // by instance
+  std::vector<Assignment> saved_;
+  // Only the store can tell that a container has no assignment.
+  bool has_heard_store_ = false;
+  std::set<std::string> malformed_;  // instances whose assignment cannot be read
+  Uptime use_saved_at_;
+  bool has_listed_ = false;
+  bool is_listing_wanted_ = true;
+  Uptime list_not_before_ = absl::ZeroDuration();  // kNever while a listing is under way
+  Uptime list_by_ = absl::ZeroDuration();
+  Uptime failing_since_ = kNever;
+  std::string problem_;
+};
+
+}  // namespace stele::fleet

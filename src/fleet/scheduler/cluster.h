@@ -1,0 +1,87 @@
+// The scheduler's working copy of the fleet: what each host holds, and whether it can take more.
+// It points into the FleetState that it was made from.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+
+struct JobPresence {
+  int64_t all = 0;
+  int64_t staying = 0;  // neither stopping nor being replaced
+};
+
+struct HostLoad {
+  const Host* host = nullptr;
+  const Drain* drain = nullptr;
+  Resources used = {};
+  std::map<std::string, int64_t> ports = {};  // how many instances hold each fixed port
+  absl::flat_hash_map<std::string, JobPresence> jobs = {};
+  int64_t staying = 0;
+
+  JobPresence Of(const std::string& job) const;
+};
+
+// An assignment and what is known about it.
+struct Placed {
+  const Assignment* assignment = nullptr;
+  const InstanceStatus* status = nullptr;
+  HostLoad* load = nullptr;  // null if the host's record is missing or malformed
+  bool staying = false;
+
+  bool IsStable() const { return status != nullptr ? status->stable : assignment->finished; }
+  bool IsFailing() const { return status != nullptr && status->failures > 0; }
+  bool Is(InstanceStatus::State state) const { return status != nullptr && status->state == state; }
+};
+
+// What one instance of a job asks of a host.
+struct Demand {
+  const std::string& job;
+  const JobSpec& spec;
+  Resources reserved;
+  Words ports;
+  Words conflicts;  // the jobs that it must not be beside, by its rules or theirs
+  int64_t max_per_host;
+};
+
+class Cluster {
+ public:
+  explicit Cluster(const FleetState& state);
+
+  // In the order of their names.
+  std::vector<HostLoad>& hosts() { return hosts_; }
+  // Also has the jobs whose record is gone.
+  std::map<std::string, std::vector<Placed>>& instances() { return instances_; }
+
+  Demand DemandOf(const std::string& job, const JobSpec& spec) const;
+  // Whether another job wants to be beside this one.
+  bool IsFollowed(const std::string& job) const { return followed_.contains(job); }
+
+ private:
+  std::vector<HostLoad> hosts_;
+  std::map<std::string, std::vector<Placed>> instances_;
+  std::map<std::string, Words> shunned_by_;
+  std::set<std::string> followed_;
+};
+
+// Adds an instance to its host's load, or with a `sign` of -1 takes it off. It is not staying.
+void Occupy(HostLoad* load, const Assignment& assignment, int64_t sign);
+void SetStaying(Placed& placed, bool staying);
+
+// Each of these returns a reason for people, or an empty string.
+// Why the host is not meant for the job at all.
+std::string Mismatch(const HostLoad& load, const Demand& demand);
+// Why an instance that is on the host must leave.
+std::string ReasonToLeave(const HostLoad& load, const Demand& demand);
+// Why the host cannot take one more instance now.
+std::string Obstacle(const HostLoad& load, const Demand& demand);
+
+}  // namespace stele::fleet

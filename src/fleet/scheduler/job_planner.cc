@@ -1,0 +1,256 @@
+#include "src/fleet/scheduler/job_planner.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/fleet/scheduler/host_picker.h"
+#include "src/fleet/scheduler/slot.h"
+
+namespace stele::fleet {
+namespace {
+
+class JobPlanner {
+ public:
+  JobPlanner(Planning& planning, const Job& job, std::map<int64_t, Slot> slots)
+      : planning_(planning),
+        job_(job),
+        spec_(TargetOf(job).spec),
+        demand_(planning.cluster.DemandOf(job.name, spec_)),
+        slots_(std::move(slots)) {}
+
+  JobProgress Run() {
+    if (job_.global) {
+      ChooseSlotsByHost();
+    } else {
+      ChooseSlotsByCount();
+    }
+    for (auto& [number, slot] : slots_) {
+      if (!slot.live.empty()) Review(slot);
+    }
+    for (auto& [number, slot] : slots_) {
+      if (slot.live.empty()) Fill(number, slot);
+    }
+    ReplaceUnfit();
+    for (auto& [number, slot] : slots_) {
+      for (const Placed* placed : slot.live) Refresh(*placed);
+    }
+    return progress_;
+  }
+
+ private:
+  void ChooseSlotsByCount() {
+    const int64_t count = CountAt(job_, planning_.timing.now);
+    for (auto extra = slots_.upper_bound(count); extra != slots_.end();) {
+      extra->second.Close(planning_, "the count was lowered");
+      extra = slots_.erase(extra);
+    }
+    for (int64_t number = 1; number <= count; ++number) slots_.try_emplace(slots_.end(), number);
+  }
+
+  // A slot of a global job stays with its host.
+  void ChooseSlotsByHost() {
+    std::set<const HostLoad*> covered;
+    int64_t unused = slots_.empty() ? 1 : slots_.rbegin()->first + 1;
+    for (auto each = slots_.begin(); each != slots_.end();) {
+      Slot& slot = each->second;
+      std::string reason = slot.home == nullptr ? "" : Mismatch(*slot.home, demand_);
+      if (reason.empty() && slot.home != nullptr && !covered.insert(slot.home).second) {
+        reason = "its host has another instance";
+      }
+      if (!reason.empty()) slot.Close(planning_, reason);
+      each = reason.empty() ? std::next(each) : slots_.erase(each);
+    }
+    for (HostLoad& load : planning_.cluster.hosts()) {
+      if (!covered.contains(&load) && Mismatch(load, demand_).empty())
+        slots_[unused++].home = &load;
+    }
+  }
+
+  bool IsOutdated(const Placed& placed) const {
+    return job_.rollout != Job::Rollout::kPaused && placed.assignment->container != spec_.container;
+  }
+
+  std::string ReasonToMove(const Placed& placed) const {
+    if (placed.load == nullptr || placed.assignment->finished || job_.global) return "";
+    if (!placed.load->host->problem.empty() && !placed.Is(InstanceStatus::State::kReady)) {
+      return "the container engine is down";
+    }
+    return ReasonToLeave(*placed.load, demand_);
+  }
+
+  static bool IsEvicted(const Placed& placed) {
+    return placed.load != nullptr && placed.load->drain != nullptr && placed.load->drain->force;
+  }
+
+  // Ends a replacement that has succeeded or is no longer wanted, and notes what is left to do.
+  void Review(Slot& slot) {
+    slot.RemoveGone(planning_, /*also_lost=*/true);
+    while (slot.live.size() > 1) {
+      Placed& older = *slot.live.front();
+      Placed& newer = *slot.live.back();
+      if (IsOutdated(newer) || !ReasonToMove(newer).empty()) {
+        slot.Stop(planning_, newer, "it is no longer wanted as a replacement");
+        SetStaying(*slot.live.back(), true);
+      } else if (newer.IsStable() || (newer.IsFailing() && IsEvicted(older))) {
+        slot.Stop(planning_, older, absl::StrCat(newer.assignment->id, " replaces it"));
+      } else {
+        progress_.is_moving = progress_.is_moving || !newer.IsFailing();
+        has_outdated_ = has_outdated_ || IsOutdated(older);
+        return CountUnstable(newer);
+      }
+    }
+    const Placed& only = *slot.live.front();
+    if (IsOutdated(only) || !ReasonToMove(only).empty()) {
+      progress_.is_settled = false;
+      has_outdated_ = has_outdated_ || IsOutdated(only);
+      unfit_.push_back(&slot);
+    } else if (!only.IsStable()) {
+      CountUnstable(only);
+    }
+  }
+
+  void CountUnstable(const Placed& placed) {
+    progress_.is_settled = false;
+    ++(placed.IsFailing() ? failing_ : in_flight_);
+  }
+
+  void Fill(int64_t number, Slot& slot) {
+    if (spec_.container.exclusive && MayBeMalformed(number)) {
+      slot.RemoveGone(planning_, /*also_lost=*/false);
+      return Note(planning_.plan.unplaced, "it has a malformed assignment; delete that key");
+    }
+    HostLoad* load = slot.MustWait(spec_) ? nullptr : Choose(slot.home);
+    if (load == nullptr) {
+      slot.RemoveGone(planning_, /*also_lost=*/false);
+      if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, slot.home);
+      // The room that it needs may be that of its predecessor.
+      progress_.is_settled = false;
+      ++in_flight_;
+      return;
+    }
+    Action action = Start(number, *load, nullptr);
+    slot.MoveGoneTo(action);
+    planning_.plan.actions.push_back(std::move(action));
+  }
+
+  bool MayBeMalformed(int64_t slot) const {
+    const std::string prefix = absl::StrCat(job_.name, "-", slot, "-");
+    const auto next = planning_.state.malformed_assignments.lower_bound({prefix, ""});
+    return next != planning_.state.malformed_assignments.end() && next->first.starts_with(prefix);
+  }
+
+  void ReplaceUnfit() {
+    // Without a version to return to, failures halt an update only while they last.
+    const bool failures_halt = has_outdated_ && job_.rollout == Job::Rollout::kInProgress &&
+                               spec_.update.on_failure != UpdatePolicy::OnFailure::kContinue &&
+                               !(job_.previous && job_.previous->completed);
+    if (failures_halt) in_flight_ += failing_;
+    has_stopping_ =
+        std::ranges::any_of(slots_, [](const auto& each) { return each.second.IsEmptying(); });
+    for (Slot* slot : unfit_) {
+      Placed& placed = *slot->live.front();
+      const bool is_useless = placed.IsFailing() || placed.Is(InstanceStatus::State::kWaiting);
+      const bool is_due = spec_.update.parallelism == 0 || in_flight_ < spec_.update.parallelism;
+      if (is_due || is_useless) Replace(*slot, placed);
+    }
+  }
+
+  void Replace(Slot& slot, Placed& placed) {
+    const Assignment& old = *placed.assignment;
+    if (placed.load == nullptr && !old.finished) return;  // its host may be about to return
+    const std::string reason = ReasonToMove(placed);
+    HostLoad* home = reason.empty() ? placed.load : nullptr;
+    const bool stops_first = StopsFirst(spec_) || old.container.exclusive || old.finished;
+    SetStaying(placed, false);
+    // An update must not take an instance away from its files.
+    const bool is_bound = home != nullptr && KeepsData(spec_.container) && KeepsData(old.container);
+    HostLoad* load = Choose(home);
+    if (is_bound && load != home) load = nullptr;
+    if (load != nullptr && !stops_first) {
+      planning_.plan.actions.push_back(Start(old.slot, *load, &placed));
+      progress_.is_moving = true;
+      return;
+    }
+    // Room that is about to be free is better than an interruption.
+    if (!stops_first && has_stopping_) return SetStaying(placed, true);
+    Occupy(placed.load, old, -1);
+    const bool fits = load != nullptr || (home != nullptr && Obstacle(*home, demand_).empty());
+    if (!fits && !IsEvicted(placed)) NoteNoRoom(planning_.plan.unmoved, home);
+    Occupy(placed.load, old, 1);
+    if (!fits && !IsEvicted(placed)) return SetStaying(placed, true);
+    slot.Stop(planning_, placed, reason.empty() ? "it is outdated" : reason);
+    ++in_flight_;
+  }
+
+  // Prefers `home`, which has the slot's image and volumes.
+  HostLoad* Choose(HostLoad* home) {
+    if (home != nullptr && Obstacle(*home, demand_).empty()) return home;
+    if (job_.global) return nullptr;
+    if (!picker_) picker_.emplace(planning_.cluster.hosts(), demand_);
+    return picker_->Best();
+  }
+
+  Action Start(int64_t slot, HostLoad& load, const Placed* replaces) {
+    progress_.is_settled = false;
+    ++in_flight_;
+    if (picker_) picker_->Count(load);
+    return StartAction(planning_, job_, slot, load, replaces);
+  }
+
+  // Writes what changes in an assignment without a new container.
+  void Refresh(const Placed& placed) {
+    const Assignment& assignment = *placed.assignment;
+    const absl::Time ends_at = EndOfSlot(job_, assignment.slot);
+    const bool finished = assignment.finished || placed.Is(InstanceStatus::State::kExited);
+    if (ends_at == assignment.ends_at && finished == assignment.finished) return;
+    Assignment changed = assignment;
+    changed.ends_at = ends_at;
+    changed.finished = finished;
+    planning_.plan.actions.push_back(
+        {absl::StrCat(assignment.id, finished ? " has finished" : " has a new duration"), changed});
+  }
+
+  void Note(std::map<std::string, Shortfall>& shortfalls, const std::string& reason) {
+    Shortfall& shortfall = shortfalls[job_.name];
+    if (shortfall.count++ == 0) shortfall.reason = reason;
+  }
+
+  void NoteNoRoom(std::map<std::string, Shortfall>& shortfalls, const HostLoad* home) {
+    if (job_.global && home == nullptr) return;  // its host is missing
+    if (shortfalls.contains(job_.name)) return Note(shortfalls, "");
+    Note(shortfalls, job_.global ? absl::StrCat(home->host->name, ": ", Obstacle(*home, demand_))
+                                 : ExplainNoRoom(planning_.cluster.hosts(), demand_));
+  }
+
+  Planning& planning_;
+  const Job& job_;
+  const JobSpec& spec_;
+  const Demand demand_;
+  std::map<int64_t, Slot> slots_;  // those that are wanted, after the first step
+  std::optional<HostPicker> picker_;
+  std::vector<Slot*> unfit_;
+  int64_t in_flight_ = 0;  // slots that count against the update's parallelism
+  int64_t failing_ = 0;
+  bool has_outdated_ = false;
+  bool has_stopping_ = false;
+  JobProgress progress_;
+};
+
+}  // namespace
+
+JobProgress PlanJob(Planning& planning, const Job* job, std::vector<Placed>& instances) {
+  std::map<int64_t, Slot> slots = SlotsOf(planning, instances);
+  if (job != nullptr && planning.timing.now < job->ends_at) {
+    return JobPlanner(planning, *job, std::move(slots)).Run();
+  }
+  for (auto& [number, slot] : slots) {
+    slot.Close(planning, job == nullptr ? "its job was stopped" : "its duration is over");
+  }
+  return {};
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,20 @@
+// Plans one job: fills its slots, and replaces the instances that are outdated or must move.
+#pragma once
+
+#include <vector>
+
+#include "src/fleet/scheduler/planning.h"
+
+namespace stele::fleet {
+
+struct JobProgress {
+  // Every instance is up to date, stable and where it belongs.
+  bool is_settled = true;
+  // A replacement is starting.
+  bool is_moving = false;
+};
+
+// `job` is null if its record was deleted.
+JobProgress PlanJob(Planning& planning, const Job* job, std::vector<Placed>& instances);
+
+}  // namespace stele::fleet

@@ -1,0 +1,147 @@
+#include "src/fleet/scheduler/plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/scheduler/job_planner.h"
+#include "src/fleet/scheduler/planning.h"
+#include "src/fleet/scheduler/rebalance.h"
+#include "src/fleet/scheduler/rollout.h"
+
+namespace stele::fleet {
+namespace {
+
+// When most hosts vanish at once, the network is the likelier cause.
+constexpr size_t kMassLossHosts = 3;
+constexpr absl::Duration kMassLossWait = absl::Minutes(1);
+constexpr absl::Duration kForgetAfter = absl::Minutes(10);
+
+void PlanAgainBy(Planning& planning, absl::Time time) {
+  if (time > planning.timing.now) planning.plan.next_plan = std::min(planning.plan.next_plan, time);
+}
+
+void JudgeMissingHosts(Planning& planning) {
+  std::set<std::string>& missing = planning.plan.missing_hosts;
+  for (const auto& [job, instances] : planning.cluster.instances()) {
+    for (const Placed& placed : instances) {
+      const std::string& host = placed.assignment->host;
+      if (placed.load == nullptr && !planning.state.hosts.contains(host)) missing.insert(host);
+    }
+  }
+  if (!planning.timing.settled) return;
+  const auto absence_of = [&](const std::string& host) {
+    const auto found = planning.timing.missing_for.find(host);
+    return found == planning.timing.missing_for.end() ? absl::ZeroDuration() : found->second;
+  };
+  const auto recent = static_cast<size_t>(std::ranges::count_if(
+      missing, [&](const std::string& host) { return absence_of(host) < kMassLossWait; }));
+  const bool is_mass_loss = recent >= kMassLossHosts && recent > planning.state.hosts.size();
+  for (const std::string& host : missing) {
+    const absl::Duration absence = absence_of(host);
+    if (!is_mass_loss || absence >= kMassLossWait) planning.lost_hosts.insert(host);
+    if (absence >= kForgetAfter) planning.forgotten_hosts.insert(host);
+    PlanAgainBy(planning, planning.timing.now - absence + kMassLossWait);
+    PlanAgainBy(planning, planning.timing.now - absence + kForgetAfter);
+  }
+}
+
+struct JobToPlan {
+  const Job* job;
+  std::vector<Placed>* instances;
+};
+
+// Stopped jobs come first, because they free room, and jobs that follow others come last. A job
+// with a malformed record is left exactly as it is.
+std::vector<JobToPlan> JobsInOrder(Planning& planning) {
+  std::vector<JobToPlan> jobs;
+  for (auto& [name, instances] : planning.cluster.instances()) {
+    const auto stored = planning.state.jobs.find(name);
+    if (stored == planning.state.jobs.end()) {
+      jobs.push_back({nullptr, &instances});
+    } else if (stored->second.job) {
+      jobs.push_back({&*stored->second.job, &instances});
+    }
+  }
+  std::ranges::stable_sort(jobs, {}, [](const JobToPlan& each) {
+    if (each.job == nullptr) return 0;
+    if (!each.job->current.spec.placement.beside.empty()) return 3;
+    return each.job->global ? 1 : 2;
+  });
+  return jobs;
+}
+
+Transaction TransactionOf(const Action& action, const FleetState& state) {
+  Transaction transaction;
+  for (const auto& [id, host] : action.stopped) {
+    transaction.writes.push_back({AssignmentKey(host, id), std::nullopt});
+  }
+  for (const auto& [id, host] : action.lost) {
+    transaction.guards.push_back({HostKey(host), Guard::Field::kModRevision, 0});
+    transaction.writes.push_back({AssignmentKey(host, id), std::nullopt});
+  }
+  if (action.write) {
+    transaction.writes.push_back(
+        {AssignmentKey(action.write->host, action.write->id), Encode(*action.write)});
+  }
+  if (action.job) {
+    const std::string key = JobKey(action.job->name);
+    transaction.guards.push_back(
+        {key, Guard::Field::kModRevision, state.jobs.at(action.job->name).mod_revision});
+    transaction.writes.push_back({key, Encode(*action.job)});
+  }
+  return transaction;
+}
+
+}  // namespace
+
+Plan Schedule(const FleetState& state, const Timing& timing) {
+  Planning planning = {state, timing, Cluster(state)};
+  std::vector<Action>& actions = planning.plan.actions;
+  JudgeMissingHosts(planning);
+  std::vector<JobToPlan> settled;
+  bool is_moving = false;
+  for (const auto& [job, instances] : JobsInOrder(planning)) {
+    if (job == nullptr) {
+      PlanJob(planning, nullptr, *instances);
+      continue;
+    }
+    PlanAgainBy(planning, job->ends_at);
+    if (job->temporary) PlanAgainBy(planning, job->temporary->until);
+    if (std::optional<Action> halt = HaltFailedRollout(*job, *instances)) {
+      actions.push_back(*std::move(halt));
+      continue;
+    }
+    const JobProgress progress = PlanJob(planning, job, *instances);
+    is_moving = is_moving || progress.is_moving;
+    if (!progress.is_settled) continue;
+    settled.push_back({job, instances});
+    const bool runs = std::ranges::any_of(*instances, &Placed::staying);
+    if (job->rollout == Job::Rollout::kInProgress && runs) actions.push_back(CompleteRollout(*job));
+  }
+  if (timing.may_rebalance && timing.settled && !is_moving && actions.empty()) {
+    for (const auto& [job, instances] : settled) {
+      if (Rebalance(planning, *job, *instances)) break;
+    }
+  }
+  return std::move(planning.plan);
+}
+
+std::vector<Transaction> TransactionsOf(const Plan& plan, const FleetState& state,
+                                        const std::string& scheduler, int64_t lease) {
+  std::vector<Transaction> chain;
+  for (const Action& action : plan.actions) {
+    Transaction step = TransactionOf(action, state);
+    if (chain.empty() || !chain.back().HasRoomFor(step)) {
+      const int64_t version = state.sequence + std::ssize(chain);
+      chain.push_back({{{kLeaderKey, Guard::Field::kLease, lease},
+                        {kSequenceKey, Guard::Field::kVersion, version}},
+                       {{kSequenceKey, EncodeSchedulerName(scheduler)}}});
+    }
+    chain.back().Append(std::move(step));
+  }
+  return chain;
+}
+
+}  // namespace stele::fleet

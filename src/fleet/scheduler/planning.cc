@@ -1,0 +1,63 @@
+#include "src/fleet/scheduler/planning.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet {
+namespace {
+
+// For an instance that replaces nothing: long enough to notice a program that fails at its start.
+constexpr absl::Duration kFirstMonitor = absl::Seconds(1);
+
+std::string Base36(int64_t number) {
+  std::string digits;
+  do {
+    digits.insert(digits.begin(), "0123456789abcdefghijklmnopqrstuvwxyz"[number % 36]);
+    number /= 36;
+  } while (number > 0);
+  return digits;
+}
+
+}  // namespace
+
+const JobVersion& TargetOf(const Job& job) {
+  return job.rollout == Job::Rollout::kPaused && job.previous ? *job.previous : job.current;
+}
+
+bool StopsFirst(const JobSpec& spec) {
+  return spec.container.exclusive || spec.update.order == UpdatePolicy::Order::kStopFirst ||
+         (spec.update.order == UpdatePolicy::Order::kAuto && KeepsData(spec.container));
+}
+
+absl::Time EndOfSlot(const Job& job, int64_t slot) {
+  const bool is_extra = !job.global && job.temporary && slot > job.count;
+  return is_extra ? std::min(job.temporary->until, job.ends_at) : job.ends_at;
+}
+
+Action StartAction(Planning& planning, const Job& job, int64_t slot, HostLoad& load,
+                   const Placed* replaces) {
+  const JobVersion& target = TargetOf(job);
+  const UpdatePolicy& update = target.spec.update;
+  const bool is_update = job.rollout == Job::Rollout::kInProgress && job.previous;
+  // A plan starts at most one instance in a slot, and the next plan has a higher revision.
+  Assignment assignment = {
+      .host = load.host->name,
+      .id = absl::StrCat(job.name, "-", slot, "-", Base36(planning.state.revision)),
+      .job = job.name,
+      .slot = slot,
+      .version = target.number,
+      .container = target.spec.container,
+      .monitor = is_update || replaces != nullptr ? update.monitor + update.delay
+                                                  : std::min(update.monitor, kFirstMonitor),
+      .ends_at = EndOfSlot(job, slot),
+      .replaces = replaces == nullptr ? "" : replaces->assignment->id};
+  Placed placed = {&assignment, nullptr, &load};
+  Occupy(&load, assignment, 1);
+  SetStaying(placed, true);
+  std::string description = absl::StrCat("starting ", assignment.id, " on ", assignment.host);
+  if (replaces != nullptr) absl::StrAppend(&description, " to replace ", assignment.replaces);
+  return {std::move(description), std::move(assignment)};
+}
+
+}  // namespace stele::fleet

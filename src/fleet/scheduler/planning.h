@@ -1,0 +1,34 @@
+// What the parts of the scheduler share while they make one plan.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "src/fleet/scheduler/cluster.h"
+#include "src/fleet/scheduler/plan.h"
+
+namespace stele::fleet {
+
+struct Planning {
+  const FleetState& state;
+  const Timing& timing;
+  Cluster cluster;
+  std::set<std::string> lost_hosts = {};       // their instances may start elsewhere
+  std::set<std::string> forgotten_hosts = {};  // their assignments are deleted in any case
+  Plan plan = {};
+};
+
+// The version that new instances get.
+const JobVersion& TargetOf(const Job& job);
+
+// Whether an instance must be gone before its successor starts.
+bool StopsFirst(const JobSpec& spec);
+
+absl::Time EndOfSlot(const Job& job, int64_t slot);
+
+// Makes a new assignment, and adds it to the host's load.
+Action StartAction(Planning& planning, const Job& job, int64_t slot, HostLoad& load,
+                   const Placed* replaces);
+
+}  // namespace stele::fleet

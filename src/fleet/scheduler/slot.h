@@ -1,0 +1,39 @@
+// One of a job's numbered places, and the instances that are in it. It has one instance, and two
+// while one replaces the other.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "src/fleet/scheduler/planning.h"
+
+namespace stele::fleet {
+
+struct Slot {
+  std::vector<Placed*> live;  // the replaced one first
+  std::vector<Placed*> stopping;
+  std::vector<Placed*> stopped;  // confirmed by the agent; no longer in their host's load
+  // On a lost host. They stay until a successor is placed: if there is no room for one, the host
+  // that returns goes on with the container it has.
+  std::vector<Placed*> lost;
+  std::vector<Placed*> abandoned;  // on a lost host, and not to be resumed
+  HostLoad* home = nullptr;        // the host of its last instance, if that is up
+
+  void Stop(Planning& planning, Placed& placed, const std::string& reason);
+  // Stops and removes everything.
+  void Close(Planning& planning, const std::string& reason);
+  void RemoveGone(Planning& planning, bool also_lost);
+  // Removes all that are gone in the same step as `action`.
+  void MoveGoneTo(Action& action);
+
+  // Whether an instance with `spec` may not start before those that are stopping are gone.
+  bool MustWait(const JobSpec& spec) const;
+  // Whether an instance is stopping that can be expected to be gone soon.
+  bool IsEmptying() const;
+};
+
+std::map<int64_t, Slot> SlotsOf(const Planning& planning, std::vector<Placed>& instances);
+
+}  // namespace stele::fleet
