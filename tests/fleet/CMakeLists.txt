@@ -1,1 +1,2 @@
 # The fleet: unit tests, its simulator, and tests with real processes and containers.
+add_subdirectory(compose)

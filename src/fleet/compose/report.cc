@@ -1,0 +1,36 @@
+#include "src/fleet/compose/report.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::fleet::compose {
+
+void Report::Error(const Location& where, const std::string& message) {
+  errors_.emplace(where.file, where.line, message);
+}
+
+void Report::Warn(const Location& where, const std::string& message) {
+  warnings_.emplace(where.file, where.line, message);
+}
+
+absl::Status Report::status() const {
+  if (errors_.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrJoin(Lines(errors_), "\n"));
+}
+
+Words Report::Lines(const Messages& messages) {
+  constexpr size_t kMaxLines = 100;
+  Words lines;
+  for (const auto& [file, line, message] : messages) {
+    if (lines.size() == kMaxLines) {
+      lines.push_back(absl::StrCat("and ", messages.size() - kMaxLines, " more"));
+      break;
+    }
+    const std::string number = line == 0 ? "" : absl::StrCat(":", line);
+    lines.push_back(Printable(absl::StrCat(file, number, ": ", message)));
+  }
+  return lines;
+}
+
+}  // namespace stele::fleet::compose

@@ -1,0 +1,38 @@
+// Collects the errors and warnings about a Compose file and the files that it names.
+#pragma once
+
+#include <set>
+#include <string>
+#include <tuple>
+
+#include "absl/status/status.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet::compose {
+
+struct Location {
+  std::string file;
+  int line = 0;  // 0: the file as a whole
+};
+
+// Messages come out in the order of files and lines, without repetitions, and cut to a number that
+// a person can read.
+class Report {
+ public:
+  void Error(const Location& where, const std::string& message);
+  void Warn(const Location& where, const std::string& message);
+
+  // OK if there is no error.
+  absl::Status status() const;
+  Words warnings() const { return Lines(warnings_); }
+
+ private:
+  using Messages = std::set<std::tuple<std::string, int, std::string>>;
+
+  static Words Lines(const Messages& messages);
+
+  Messages errors_;
+  Messages warnings_;
+};
+
+}  // namespace stele::fleet::compose

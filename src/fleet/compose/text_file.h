@@ -1,0 +1,14 @@
+// Reads text files in the encodings that editors save them in.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace stele::fleet::compose {
+
+// Returns UTF-8 with LF line ends and without a byte order mark. The file may be UTF-8, UTF-16 or
+// UTF-32, and at most 1 MiB. "-" is the standard input. NotFound: there is no such file.
+absl::StatusOr<std::string> ReadTextFile(const std::string& path);
+
+}  // namespace stele::fleet::compose

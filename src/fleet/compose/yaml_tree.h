@@ -1,0 +1,28 @@
+// A YAML text as a tree in which aliases, merge keys and variables are resolved. Scalars stay text,
+// so `no` and `010` are not reinterpreted.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/fleet/compose/report.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet::compose {
+
+struct Node {
+  enum class Kind { kNull, kScalar, kList, kMap };
+
+  Kind kind = Kind::kNull;
+  int line = 0;          // of the key, if it has one
+  std::string key = {};  // in its parent, if that is a map
+  std::string text = {};
+  std::vector<Node> children = {};
+};
+
+// The documents that are not empty. None after an error that leaves no tree to examine.
+std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
+                                           const StringMap& variables, Report& report);
+
+}  // namespace stele::fleet::compose
