@@ -30,6 +30,9 @@ std::optional<Words> ReadCommand(const Setting& setting) {
     setting.Warn(
         "no shell runs this, so ; & | < > are plain arguments; for a shell, use sh -c '...'");
   }
+  if (line->find("\xc2\xa0") != std::string::npos) {
+    setting.Warn("has a no-break space, which does not separate words");
+  }
   return split->words;
 }
 

@@ -175,6 +175,8 @@ class TreeBuilder final : public YAML::EventHandler {
     const Location where = {file_, key.line};
     if (key.kind != Node::Kind::kScalar) {
       report_.Error(where, "a key must be text; put it in quotes");
+    } else if (key.text.find("\xc2\xa0") != std::string::npos) {
+      report_.Error(where, "the key has a no-break space; replace it with a plain space");
     } else if (key.text == "<<") {
       if (value.kind != Node::Kind::kList) return Merge(map, std::move(value), where);
       for (Node& source : value.children) Merge(map, std::move(source), where);
@@ -222,6 +224,7 @@ std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::s
     if (message == YAML::ErrorMsg::MAP_VALUE || message == YAML::ErrorMsg::END_OF_MAP) {
       message += "; check the indentation, and put values that contain \": \" in quotes";
     }
+    if (text.starts_with("```")) message = "remove the Markdown fence (```) around the file";
     if (builder.IsBadlyIndented(error.mark)) message = kIndentWithSpaces;
     report.Error({file, error.mark.line + 1}, "invalid YAML: " + message);
     return std::nullopt;

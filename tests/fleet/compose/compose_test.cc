@@ -282,16 +282,17 @@ services:
     build: .
     depends_on: [db]
     devices: []
-    command: a && b
+    command: "a &&\u00a0b"
     x-steel: {}
     x-other: 1
 )");
   EXPECT_EQ(file.jobs[0].name, "my-app");
-  EXPECT_THAT(file.warnings,
-              ElementsAre(HasSubstr(":1: version: ignored"), HasSubstr("are \"my-app\""),
-                          HasSubstr(":5: services.My.App.build: ignored"),
-                          HasSubstr(":6: services.My.App.depends_on: ignored"),
-                          HasSubstr("no shell runs this"), HasSubstr("did you mean x-stele?")));
+  EXPECT_THAT(
+      file.warnings,
+      ElementsAre(HasSubstr(":1: version: ignored"), HasSubstr("are \"my-app\""),
+                  HasSubstr(":5: services.My.App.build: ignored"),
+                  HasSubstr(":6: services.My.App.depends_on: ignored"), HasSubstr("no-break space"),
+                  HasSubstr("no shell runs this"), HasSubstr("did you mean x-stele?")));
 }
 
 TEST_F(ComposeTest, ReportsAllErrorsWithTheirLines) {
@@ -327,6 +328,7 @@ TEST_F(ComposeTest, RefusesWhatWouldRunDifferently) {
       {"    user: \"open\n    init: true", "quote above is never closed"},
       {"    user: a\x04\n    pid: host", "control character in line 4"},
       {"    user: caf\xe9", "must be UTF-8"},
+      {"    labels: {a:\xc2\xa0x}", "the key has a no-break space"},
       {"    user: !reset a", "tags are not supported"},
       {"    user: ${WHO:?say who}", "c.yaml:4: variable \"WHO\" is required: say who"},
       {"    environment:\n      - A: b", "must be NAME=VALUE"},
