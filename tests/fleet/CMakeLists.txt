@@ -1,2 +1,3 @@
 # The fleet: unit tests, its simulator, and tests with real processes and containers.
 add_subdirectory(compose)
+add_subdirectory(sim)

@@ -23,7 +23,11 @@ Agent::Agent(AgentOptions options, Store& store, Engine& engine, Machine& machin
   subscription_ = store.Follow(HostPrefix(options_.host.name), [this](const Changes& changes) {
     for (const std::string& message : view_.Apply(changes)) machine_.Warn(message);
     reporter_.Observe(changes);
-    supervisor_.Assign(view_);
+    // The assignments of a name that another host holds are not this host's.
+    const auto record = view_.hosts.find(options_.host.name);
+    const bool is_foreign = record != view_.hosts.end() && record->second.host &&
+                            record->second.host->address != options_.host.address;
+    if (!is_foreign) supervisor_.Assign(view_);
   });
 }
 

@@ -89,7 +89,9 @@ void SchedulerLoop::PlanIfDue(Tick& tick, bool is_settled) {
       machine_.Warn(absl::StrCat("host ", host, " is down"));
     }
   }
-  term.has_news = false;
+  // The next plan knows since when a host is missing, and so when to forget it.
+  term.has_news = term.missing_since.size() > timing.missing_for.size();
+  if (term.has_news) tick.next = tick.uptime;
   term.was_settled = is_settled;
   term.may_be_unbalanced = !timing.may_rebalance;
   if (timing.may_rebalance) term.rebalance_not_before = tick.uptime + kRebalancePause;

@@ -13,9 +13,6 @@
 namespace stele::fleet {
 namespace {
 
-// When most hosts vanish at once, the network is the likelier cause.
-constexpr size_t kMassLossHosts = 3;
-constexpr absl::Duration kMassLossWait = absl::Minutes(1);
 constexpr absl::Duration kForgetAfter = absl::Minutes(10);
 
 void PlanAgainBy(Planning& planning, absl::Time time) {
@@ -31,18 +28,9 @@ void JudgeMissingHosts(Planning& planning) {
     }
   }
   if (!planning.timing.settled) return;
-  const auto absence_of = [&](const std::string& host) {
-    const auto found = planning.timing.missing_for.find(host);
-    return found == planning.timing.missing_for.end() ? absl::ZeroDuration() : found->second;
-  };
-  const auto recent = static_cast<size_t>(std::ranges::count_if(
-      missing, [&](const std::string& host) { return absence_of(host) < kMassLossWait; }));
-  const bool is_mass_loss = recent >= kMassLossHosts && recent > planning.state.hosts.size();
-  for (const std::string& host : missing) {
-    const absl::Duration absence = absence_of(host);
-    if (!is_mass_loss || absence >= kMassLossWait) planning.lost_hosts.insert(host);
+  planning.lost_hosts = missing;
+  for (const auto& [host, absence] : planning.timing.missing_for) {
     if (absence >= kForgetAfter) planning.forgotten_hosts.insert(host);
-    PlanAgainBy(planning, planning.timing.now - absence + kMassLossWait);
     PlanAgainBy(planning, planning.timing.now - absence + kForgetAfter);
   }
 }

@@ -1,0 +1,55 @@
+// STELE_FLEET_SEED=N runs one history and prints its trace.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <iostream>
+
+#include "tests/fleet/sim/random_history.h"
+
+namespace stele::fleet::sim {
+namespace {
+
+void ExpectNoViolation(uint64_t first, uint64_t count) {
+  int64_t starts = 0;
+  for (uint64_t seed = first; seed < first + count; ++seed) {
+    const HistoryResult result = RunHistory(seed);
+    EXPECT_EQ(result.violation, "") << "STELE_FLEET_SEED=" << seed;
+    starts += result.starts;
+  }
+  std::cout << count << " histories, " << starts << " container starts\n";
+  EXPECT_GT(starts, 10 * static_cast<int64_t>(count));
+}
+
+std::string FirstViolation(PlantedBug bug) {
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    HistoryResult result = RunHistory(seed, bug);
+    if (!result.violation.empty()) return std::move(result.violation);
+  }
+  return "";
+}
+
+TEST(FleetHistories, Short) {
+  const char* seed = std::getenv("STELE_FLEET_SEED");
+  if (seed == nullptr) return ExpectNoViolation(1, 50);
+  const HistoryResult result = RunHistory(std::strtoull(seed, nullptr, 10));
+  std::cout << result.trace;
+  EXPECT_EQ(result.violation, "");
+}
+
+TEST(FleetHistories, Long) { ExpectNoViolation(1, 2000); }
+
+TEST(FleetHistories, ASeedDecidesEverything) {
+  EXPECT_EQ(RunHistory(7).trace, RunHistory(7).trace);
+}
+
+TEST(FleetHistories, AMissingFenceIsFound) {
+  EXPECT_THAT(FirstViolation(PlantedBug::kNoFence), testing::HasSubstr("exclusive"));
+}
+
+TEST(FleetHistories, UnguardedTransactionsAreFound) {
+  EXPECT_NE(FirstViolation(PlantedBug::kNoGuards), "");
+}
+
+}  // namespace
+}  // namespace stele::fleet::sim

@@ -1,0 +1,20 @@
+// A random history of a fleet: users' commands among crashes, partitions and pauses. Then the
+// faults stop, and the fleet must converge and fall silent.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace stele::fleet::sim {
+
+enum class PlantedBug { kNone, kNoFence, kNoGuards };
+
+struct HistoryResult {
+  std::string violation;  // empty if there is none
+  std::string trace;
+  int64_t starts = 0;
+};
+
+HistoryResult RunHistory(uint64_t seed, PlantedBug bug = PlantedBug::kNone);
+
+}  // namespace stele::fleet::sim

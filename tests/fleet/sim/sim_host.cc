@@ -1,0 +1,73 @@
+#include "tests/fleet/sim/sim_host.h"
+
+#include "src/fleet/fence/protocol.h"
+
+namespace stele::fleet::sim {
+
+absl::Duration SimHost::Delay(int64_t low_ms, int64_t high_ms) {
+  return is_slow && time.Chance(20) ? time.Millis(1000, 25'000) : time.Millis(low_ms, high_ms);
+}
+
+void SimHost::Create(const Assignment& assignment) {
+  const ContainerSpec& spec = assignment.container;
+  Container seen = {.instance = assignment.id,
+                    .ports = spec.ports,
+                    .reserved = Reserved(spec),
+                    .fixed_ports = FixedPorts(spec)};
+  for (Port& port : seen.ports) port.host = port.host != 0 ? port.host : 30'000 + starts;
+  containers.try_emplace(assignment.id, SimContainer{assignment, seen});
+}
+
+absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
+  if (!containers.contains(instance)) return absl::UnknownError("no such container");
+  SimContainer& container = containers.at(instance);
+  if (container.IsRunning()) return container.seen;
+  const ContainerSpec& spec = container.assignment.container;
+  container.seen.state = Container::State::kRunning;
+  container.run = ++starts;
+  container.serves_from =
+      spec.image == "deaf" ? absl::InfiniteDuration() : time.now() + time.Millis(0, 600);
+  if (spec.exclusive && !has_no_fence) {
+    if (uptime() >= deadlines[instance] - absl::Milliseconds(fence::kGraceMs)) {
+      Exit(instance, fence::kExitCode);
+      return container.seen;
+    }
+    Fence(instance, container.run);
+  }
+  if (spec.image == "crashes") ExitLater(container, time.Millis(10, 700), 1);
+  if (spec.image == "batch") ExitLater(container, absl::Seconds(3), 0);
+  on_start(*this, container);
+  return container.seen;
+}
+
+// The worst case: the command ignores SIGTERM, and runs until the deadline.
+void SimHost::Fence(const std::string& instance, int64_t run) {
+  if (!containers.contains(instance) || containers.at(instance).run != run) return;
+  const absl::Duration left = deadlines[instance] - uptime();
+  const absl::Duration grace = absl::Milliseconds(fence::kGraceMs);
+  if (left <= grace) return ExitLater(containers.at(instance), left, fence::kExitCode);
+  time.After(left - grace, [this, instance, run] { Fence(instance, run); });
+}
+
+void SimHost::ExitLater(const SimContainer& container, absl::Duration delay, int64_t code) {
+  time.After(delay, [this, id = container.assignment.id, run = container.run, code] {
+    if (containers.contains(id) && containers.at(id).run == run) Exit(id, code);
+  });
+}
+
+void SimHost::Exit(const std::string& instance, int64_t code) {
+  if (!containers.contains(instance) || !containers.at(instance).IsRunning()) return;
+  SimContainer& container = containers.at(instance);
+  container.seen.state = Container::State::kExited;
+  container.seen.exit_code = code;
+  container.run = 0;
+  if (on_exit && is_engine_up) on_exit();
+}
+
+bool SimHost::Serves(const std::string& instance) const {
+  const auto found = containers.find(instance);
+  return found != containers.end() && found->second.IsRunning() &&
+         time.now() >= found->second.serves_from;
+}
+
+}  // namespace stele::fleet::sim

@@ -1,0 +1,55 @@
+// A simulated host: what outlives its agent's process.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "src/fleet/agent/engine.h"
+#include "src/fleet/agent/machine.h"
+#include "tests/fleet/sim/timeline.h"
+
+namespace stele::fleet::sim {
+
+// Images behave as their names say: `crashes` exits with 1 after a moment, `batch` exits with 0
+// after three seconds, `deaf` never passes a check, and `missing` cannot be pulled.
+struct SimContainer {
+  Assignment assignment;
+  Container seen;
+  int64_t run = 0;
+  absl::Duration serves_from = absl::InfiniteDuration();
+
+  bool IsRunning() const { return seen.state == Container::State::kRunning; }
+};
+
+struct SimHost {
+  Timeline& time;
+  Host host;
+  absl::Duration wall_skew = absl::ZeroDuration();
+  absl::Duration booted_at = absl::ZeroDuration();
+  bool is_cut_off = false;
+  bool is_engine_up = true;
+  bool is_slow = false;       // some of its calls are delayed for many seconds
+  bool has_no_fence = false;  // a planted bug
+  std::map<std::string, SimContainer> containers = {};
+  std::map<std::string, Uptime> deadlines = {};
+  std::vector<Assignment> saved = {};
+  int64_t starts = 0;
+  std::function<void(const SimHost&, const SimContainer&)> on_start = nullptr;
+  std::function<void()> on_exit = nullptr;
+
+  Uptime uptime() const { return time.now() - booted_at; }
+  absl::Duration Delay(int64_t low_ms, int64_t high_ms);
+
+  void Create(const Assignment& assignment);
+  absl::StatusOr<Container> Start(const std::string& instance);
+  void Exit(const std::string& instance, int64_t code);
+  bool Serves(const std::string& instance) const;
+
+ private:
+  void ExitLater(const SimContainer& container, absl::Duration delay, int64_t code);
+  void Fence(const std::string& instance, int64_t run);
+};
+
+}  // namespace stele::fleet::sim
