@@ -1,3 +1,4 @@
 # The fleet: unit tests, its simulator, and tests with real processes and containers.
 add_subdirectory(compose)
 add_subdirectory(sim)
+add_subdirectory(discovery)

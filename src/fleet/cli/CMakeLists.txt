@@ -1,2 +1,4 @@
 stele_library(stele_fleet_cli SOURCES commands.cc listing.cc LIBS stele_cli_core stele_fleet_client)
 stele_optimize(0 stele_fleet_cli)
+target_sources(stele_fleet_cli PRIVATE service_commands.cc service_registration.cc supervisor.cc)
+target_link_libraries(stele_fleet_cli PUBLIC stele_fleet_catalog)

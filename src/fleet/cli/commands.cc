@@ -2,6 +2,6 @@
 
 namespace stele::fleet {
 
-std::vector<cli::Command> Commands() { return {}; }
+std::vector<cli::Command> Commands() { return ServiceCommands(); }
 
 }  // namespace stele::fleet

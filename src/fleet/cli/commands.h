@@ -9,4 +9,6 @@ namespace stele::fleet {
 
 std::vector<cli::Command> Commands();
 
+std::vector<cli::Command> ServiceCommands();  // service ...
+
 }  // namespace stele::fleet

@@ -1,0 +1,38 @@
+// What the DNS server says to a query. Pure. Messages are in wire format.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "src/fleet/discovery/catalog.h"
+
+namespace stele::fleet::dns {
+
+struct Query {
+  std::string wire;
+  bool over_tcp = false;
+  bool may_forward = false;  // there is an upstream, and this client may use it
+  // Chooses the first answer and the ID of a forwarded query. A counter would not rotate evenly,
+  // because clients alternate between A and AAAA.
+  uint64_t random = 0;
+};
+
+struct Decision {
+  std::string reply = {};    // empty: the message gets no reply
+  std::string forward = {};  // if not empty, ask an upstream this; `reply` is for when none answers
+};
+
+Decision Answer(const Catalog& catalog, const Query& query);
+
+enum class UpstreamReply {
+  kUnrelated,  // not a reply to the forwarded query
+  kFailure,    // another upstream may do better
+  kUsable,
+};
+
+UpstreamReply JudgeUpstreamReply(const std::string& forwarded, const std::string& reply);
+
+// The reply for the client, from a usable reply to `decision.forward`.
+std::string Relay(const Query& query, const Decision& decision, const std::string& upstream_reply);
+
+}  // namespace stele::fleet::dns

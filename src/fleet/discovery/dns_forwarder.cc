@@ -1,0 +1,65 @@
+#include "src/fleet/discovery/dns_forwarder.h"
+
+#include <algorithm>
+
+#include "src/fleet/discovery/dns_answer.h"
+
+namespace stele::fleet::dns {
+namespace {
+
+constexpr size_t kMaxPendingForwards = 256;
+// With two upstreams, the client hears before its own timeout, which is usually 5 s.
+constexpr std::chrono::milliseconds kAttemptTimeout(1500);
+constexpr std::chrono::milliseconds kLastAttemptTimeout(3000);
+
+}  // namespace
+
+void Forwarder::Ask(std::string query, bool over_tcp, Done done) {
+  if (exchanges_.size() == kMaxPendingForwards) return done(std::nullopt);
+  Exchange exchange = {std::move(query), over_tcp, std::move(done), preferred_};
+  if (TryNextUpstream(exchange)) exchanges_.push_back(std::move(exchange));
+}
+
+void Forwarder::Prepare(std::vector<pollfd>& waits, Clock::time_point& deadline) const {
+  for (const Exchange& exchange : exchanges_) {
+    waits.push_back({exchange.channel->fd(), exchange.channel->events(), 0});
+    deadline = std::min(deadline, exchange.deadline);
+  }
+}
+
+void Forwarder::Process(std::span<const pollfd> waits) {
+  auto exchange = exchanges_.begin();
+  for (const pollfd& wait : waits) {
+    exchange = Advance(*exchange, wait.revents) ? std::next(exchange) : exchanges_.erase(exchange);
+  }
+}
+
+bool Forwarder::TryNextUpstream(Exchange& exchange) {
+  while (exchange.attempts < upstreams_.size()) {
+    if (exchange.attempts++ > 0) exchange.upstream = (exchange.upstream + 1) % upstreams_.size();
+    const bool is_last = exchange.attempts == upstreams_.size();
+    exchange.deadline = Clock::now() + (is_last ? kLastAttemptTimeout : kAttemptTimeout);
+    exchange.channel = MessageChannel::Connect(upstreams_[exchange.upstream], exchange.over_tcp);
+    exchange.channel->Send(exchange.query);
+    if (!exchange.channel->failed()) return true;
+  }
+  exchange.done(std::nullopt);
+  return false;
+}
+
+bool Forwarder::Advance(Exchange& exchange, short ready) {
+  MessageChannel& channel = *exchange.channel;
+  channel.OnReady(ready);
+  while (const std::optional<std::string> reply = channel.TakeMessage()) {
+    const UpstreamReply verdict = JudgeUpstreamReply(exchange.query, *reply);
+    if (verdict == UpstreamReply::kUnrelated) continue;
+    if (verdict == UpstreamReply::kFailure) return TryNextUpstream(exchange);
+    preferred_ = exchange.upstream;
+    exchange.done(reply);
+    return false;
+  }
+  const bool waiting = !channel.failed() && !channel.ended() && Clock::now() < exchange.deadline;
+  return waiting || TryNextUpstream(exchange);
+}
+
+}  // namespace stele::fleet::dns

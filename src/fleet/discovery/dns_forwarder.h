@@ -1,0 +1,55 @@
+// Asks upstream DNS servers, one after the other, as part of its owner's poll loop.
+#pragma once
+
+#include <poll.h>
+
+#include <functional>
+#include <list>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "src/fleet/discovery/dns_socket.h"
+
+namespace stele::fleet::dns {
+
+class Forwarder {
+ public:
+  // Gets the usable reply, or none. May be called before Ask returns.
+  using Done = std::function<void(const std::optional<std::string>&)>;
+
+  explicit Forwarder(std::vector<SocketAddress> upstreams) : upstreams_(std::move(upstreams)) {}
+
+  bool has_upstreams() const { return !upstreams_.empty(); }
+
+  // Fails at once if too many queries are pending.
+  void Ask(std::string query, bool over_tcp, Done done);
+
+  // Appends what to wait for, and lowers `deadline` to the next timeout.
+  void Prepare(std::vector<pollfd>& waits, Clock::time_point& deadline) const;
+  // `waits` are those that Prepare appended, with no Ask in between.
+  void Process(std::span<const pollfd> waits);
+
+ private:
+  struct Exchange {
+    std::string query;
+    bool over_tcp = false;
+    Done done;
+    size_t upstream = 0;
+    size_t attempts = 0;
+    // A new socket for each attempt, so that its source port is hard to guess.
+    std::optional<MessageChannel> channel = {};
+    Clock::time_point deadline = {};
+  };
+
+  // These two return false when the exchange is over.
+  bool TryNextUpstream(Exchange& exchange);
+  bool Advance(Exchange& exchange, short ready);
+
+  const std::vector<SocketAddress> upstreams_;
+  size_t preferred_ = 0;  // the upstream that answered last
+  std::list<Exchange> exchanges_;
+};
+
+}  // namespace stele::fleet::dns

@@ -1,0 +1,34 @@
+// Serves a catalog over UDP and TCP, and forwards other names for local clients. One thread.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/fleet/discovery/catalog.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+struct DnsOptions {
+  std::string listen;  // IP:PORT; port 0 picks a free one
+  // IP[:PORT]. Those that are this server itself are dropped. Without any, other names are refused.
+  Words upstreams = {};
+};
+
+class DnsServer {
+ public:
+  // `catalog` must outlive the server, which runs until it is destroyed.
+  static absl::StatusOr<std::unique_ptr<DnsServer>> Start(const Catalog& catalog,
+                                                          const DnsOptions& options);
+
+  virtual ~DnsServer() = default;
+
+  // IP:PORT, as bound.
+  virtual std::string address() const = 0;
+};
+
+// The valid addresses in the `nameserver` lines of a resolv.conf.
+Words UpstreamsIn(const std::string& resolv_conf_text);
+
+}  // namespace stele::fleet
