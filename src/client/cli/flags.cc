@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -95,6 +96,19 @@ void FlagSet::Add(const std::string& name, std::vector<std::string>* target,
     return absl::OkStatus();
   };
   flags_.push_back({name, '\0', false, absl::StrJoin(*target, ","), description, set});
+}
+
+void FlagSet::AddRepeated(const std::string& name, std::vector<std::string>* target,
+                          const std::string& description) {
+  const auto set = [target](const std::string& text) {
+    target->push_back(text);
+    return absl::OkStatus();
+  };
+  flags_.push_back({name, '\0', false, "", description, set});
+}
+
+void FlagSet::Remove(const std::string& name) {
+  std::erase_if(flags_, [&name](const Flag& flag) { return flag.name == name; });
 }
 
 Flag* FlagSet::Find(const std::string& name) {
@@ -200,6 +214,19 @@ absl::Status FlagSet::SetDefault(const std::string& name, const std::string& val
   absl::Status assigned = Assign(*flag, value);
   flag->given = false;
   return assigned;
+}
+
+std::string FlagLines(const FlagSet& flags) {
+  std::string text;
+  for (const Flag& flag : flags.flags()) {
+    const std::string shorthand =
+        flag.shorthand == '\0' ? "    " : absl::StrCat("-", std::string(1, flag.shorthand), ", ");
+    const std::string name = absl::StrCat("--", flag.name, flag.is_bool ? "" : "=...");
+    absl::StrAppendFormat(&text, "  %s%-28s %s", shorthand, name, flag.description);
+    if (!flag.default_text.empty()) absl::StrAppend(&text, " (default ", flag.default_text, ")");
+    text += "\n";
+  }
+  return text;
 }
 
 }  // namespace stele::cli

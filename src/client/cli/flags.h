@@ -37,6 +37,10 @@ class FlagSet {
   void Add(const std::string& name, absl::Duration* target, const std::string& description);
   void Add(const std::string& name, std::vector<std::string>* target,
            const std::string& description);
+  // May be given several times. Unlike a list, each value is kept whole, commas included.
+  void AddRepeated(const std::string& name, std::vector<std::string>* target,
+                   const std::string& description);
+  void Remove(const std::string& name);
   // Gives the flag added last a one-letter form.
   void Shorthand(char letter) { flags_.back().shorthand = letter; }
 
@@ -67,5 +71,8 @@ class FlagSet {
   std::vector<Flag> flags_;
   std::optional<size_t> arguments_before_dash_;
 };
+
+// One line of help for each flag.
+std::string FlagLines(const FlagSet& flags);
 
 }  // namespace stele::cli

@@ -11,19 +11,6 @@
 namespace stele::cli {
 namespace {
 
-std::string FlagLines(const FlagSet& flags) {
-  std::string text;
-  for (const Flag& flag : flags.flags()) {
-    const std::string shorthand =
-        flag.shorthand == '\0' ? "    " : absl::StrCat("-", std::string(1, flag.shorthand), ", ");
-    const std::string name = absl::StrCat("--", flag.name, flag.is_bool ? "" : "=...");
-    absl::StrAppendFormat(&text, "  %s%-28s %s", shorthand, name, flag.description);
-    if (!flag.default_text.empty()) absl::StrAppend(&text, " (default ", flag.default_text, ")");
-    text += "\n";
-  }
-  return text;
-}
-
 struct HelpSubject {
   const char* title;
   const char* first_words;  // of its commands, separated by spaces

@@ -87,6 +87,13 @@ void GlobalFlags::Register(FlagSet& flags) {
   flags.Shorthand('w');
 }
 
+void GlobalFlags::RegisterConnection(FlagSet& flags) {
+  Register(flags);
+  for (const char* name : {"debug", "hex", "max-recv-bytes", "max-request-bytes", "write-out"}) {
+    flags.Remove(name);
+  }
+}
+
 absl::Status GlobalFlags::ReadEnvironment(const FlagSet& global, FlagSet& flags) {
   for (const Flag& flag : global.flags()) {
     const char* value = FromEnvironment(flag.name);

@@ -42,6 +42,8 @@ struct GlobalFlags {
   std::string discovery_srv_name;
 
   void Register(FlagSet& flags);
+  // Only those that say how to reach the store.
+  void RegisterConnection(FlagSet& flags);
 
   // Fills flags that were not given from STELE_* and, behind them, ETCDCTL_* in the environment.
   static absl::Status ReadEnvironment(const FlagSet& global, FlagSet& flags);

@@ -1,0 +1,50 @@
+// The flags of stele-agent, and the settings that follow from them and from this machine.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/client/cli/flags.h"
+#include "src/fleet/agent/agent.h"
+
+namespace stele::fleet {
+
+struct ListenAddress {
+  std::string address;
+  int port = 0;
+  bool is_default = false;  // the agent may do without it, or take another port
+};
+
+struct AgentSettings {
+  AgentOptions agent;
+  std::string engine_socket;
+  std::string state_directory;
+  std::optional<ListenAddress> dns;
+  Words dns_upstreams;
+  std::optional<ListenAddress> http;
+};
+
+struct AgentFlags {
+  std::string name;
+  std::string address;
+  std::string engine;
+  Words labels;
+  std::string memory;
+  std::string cpus;
+  std::string state_dir;
+  std::string cgroup_parent;
+  absl::Duration ttl = absl::Seconds(10);
+  std::string dns_listen;
+  std::string dns_domain = std::string(kDefaultDomain);
+  Words dns_upstreams;
+  std::string http_listen;
+  std::string http_cert;
+  std::string http_key;
+  Allowances allows;
+
+  void Register(cli::FlagSet& flags);
+  absl::StatusOr<AgentSettings> Resolve() const;
+};
+
+}  // namespace stele::fleet

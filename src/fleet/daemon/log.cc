@@ -1,0 +1,22 @@
+#include "src/fleet/daemon/log.h"
+
+#include <cstdio>
+
+#include "absl/time/clock.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::fleet {
+namespace {
+
+void LogLine(const char* level, const std::string& message) {
+  const std::string time =
+      absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
+  std::fprintf(stderr, "%s %s %s\n", time.c_str(), level, Printable(message).c_str());
+}
+
+}  // namespace
+
+void LogInfo(const std::string& message) { LogLine("info", message); }
+void LogWarning(const std::string& message) { LogLine("warn", message); }
+
+}  // namespace stele::fleet

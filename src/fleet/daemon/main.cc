@@ -1,0 +1,169 @@
+// stele-agent: runs the fleet's containers on one host. This file connects its parts.
+#include <curl/curl.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "src/client/cli/interrupt.h"
+#include "src/client/cli/session.h"
+#include "src/fleet/agent/agent.h"
+#include "src/fleet/daemon/agent_flags.h"
+#include "src/fleet/daemon/http_api.h"
+#include "src/fleet/daemon/local_machine.h"
+#include "src/fleet/daemon/log.h"
+#include "src/fleet/daemon/threaded_engine.h"
+#include "src/fleet/discovery/dns_server.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/runtime/client_store.h"
+
+namespace stele::fleet {
+namespace {
+
+constexpr int kUsageError = 2;
+
+constexpr char kUsage[] =
+    "stele-agent - runs the containers of a Stele fleet on this host\n\n"
+    "Usage:\n  stele-agent [flags]\n\n"
+    "Containers keep running when the agent ends. Each flag can also be set in the environment,\n"
+    "as STELE_ENDPOINTS and so on.\n\nFlags:\n";
+
+// The address under which others reach a server that may listen on all addresses.
+std::string Reachable(const ListenAddress& listen, const Host& host) {
+  return listen.address == "0.0.0.0" || listen.address == "::" ? host.address : listen.address;
+}
+
+// Returns null without an error if there is to be no server.
+absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& settings,
+                                                    const Catalog& catalog,
+                                                    ContainerDefaults& defaults) {
+  if (!settings.dns) return nullptr;
+  auto server = DnsServer::Start(
+      catalog, {HostAndPort(settings.dns->address, settings.dns->port), settings.dns_upstreams});
+  if (!server.ok() && !settings.dns->is_default) return server;
+  const std::string address = Reachable(*settings.dns, settings.agent.host);
+  constexpr char kNoNames[] = "containers will not resolve service names: ";
+  if (!server.ok()) {
+    LogWarning(absl::StrCat(kNoNames, server.status().message()));
+    return nullptr;
+  }
+  if (settings.dns->port != 53 || address.starts_with("127.") || address == "::1") {
+    LogWarning(absl::StrCat(kNoNames, "that needs --dns-listen on port 53, and not on loopback"));
+  } else {
+    defaults.dns_server = address;
+    defaults.dns_domain = settings.agent.domain;
+  }
+  return server;
+}
+
+absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi& api) {
+  if (!settings.http) return absl::OkStatus();
+  const ListenAddress& listen = *settings.http;
+  auto port = api.Listen(listen.address, listen.port, flags.http_cert, flags.http_key);
+  if (absl::IsUnavailable(port.status()) && listen.is_default) {
+    LogWarning(absl::StrCat(port.status().message(), "; taking a free port"));
+    port = api.Listen(listen.address, 0, flags.http_cert, flags.http_key);
+  }
+  if (!port.ok()) return port.status();
+  Host& host = settings.agent.host;
+  host.url = absl::StrCat(flags.http_cert.empty() ? "http://" : "https://",
+                          HostAndPort(Reachable(listen, host), *port));
+  return absl::OkStatus();
+}
+
+// Returns only if the agent cannot start.
+absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Client& client) {
+  const Host& host = settings.agent.host;
+  auto machine = LocalMachine::Open(settings.state_directory, host.name);
+  if (!machine.ok()) return machine.status();
+  ContainerDefaults defaults = {.host = host.name,
+                                .cgroup_parent = flags.cgroup_parent,
+                                .fence_directory = (*machine)->fence_directory()};
+  Catalog catalog(settings.agent.domain);
+  const auto dns = StartDns(settings, catalog, defaults);
+  if (!dns.ok()) return dns.status();
+  const DockerEngine docker(settings.engine_socket, defaults);
+  HttpApi api(client, catalog, docker);
+  if (absl::Status listening = StartHttp(flags, settings, api); !listening.ok()) return listening;
+
+  LogInfo(absl::StrCat("stele-agent ", STELE_VERSION, " on ", host.name, " (", host.address,
+                       "), with the engine at ", settings.engine_socket));
+  EventLoop loop;
+  Workers store_calls(16);
+  ClientStore store(client, loop, store_calls, absl::Seconds(settings.agent.ttl_seconds) / 5,
+                    LogWarning);
+  const auto services = store.Follow(ServicePrefix(settings.agent.domain), [&](const auto& news) {
+    for (const std::string& message : catalog.Apply(news)) LogWarning(message);
+  });
+  std::optional<Agent> agent;
+  ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
+  agent.emplace(settings.agent, store, engine, **machine);
+  const cli::Interrupt interrupt([&loop](int /*signal*/) {
+    loop.Stop();
+    return true;
+  });
+  loop.Run([&] {
+    const Uptime next = agent->Step();
+    api.set_healthy(agent->IsHealthy());
+    return next;
+  });
+  // The lease is left to run, so that a restart moves nothing. Nothing is lost by not waiting for
+  // a pull or a stop that is under way: the next agent takes it up.
+  LogInfo("exiting; the containers keep running");
+  _exit(0);
+}
+
+int Complain(const absl::Status& status, int exit_code) {
+  std::fprintf(stderr, "stele-agent: %s\n", Printable(std::string(status.message())).c_str());
+  return exit_code;
+}
+
+int Main(const Words& words) {
+  AgentFlags own;
+  cli::GlobalFlags global;
+  cli::FlagSet flags;
+  own.Register(flags);
+  global.RegisterConnection(flags);
+  const cli::FlagSet from_environment = flags;
+  bool help = false;
+  bool version = false;
+  flags.Add("version", &version, "Print the version");
+  flags.Add("help", &help, "Show this text");
+  flags.Shorthand('h');
+  const absl::StatusOr<Words> arguments = flags.Parse(words);
+  if (!arguments.ok() || !arguments->empty()) {
+    const std::string problem = arguments.ok() ? "unexpected argument " + Quoted(arguments->front())
+                                               : std::string(arguments.status().message());
+    return Complain(absl::InvalidArgumentError(problem + "; see stele-agent --help"), kUsageError);
+  }
+  if (help || version) {
+    cli::Session::Write(help ? kUsage + cli::FlagLines(flags)
+                             : "stele-agent version: " STELE_VERSION "\n");
+    return EXIT_SUCCESS;
+  }
+  absl::Status status = cli::GlobalFlags::ReadEnvironment(from_environment, flags);
+  if (status.ok()) status = global.Check();
+  if (!status.ok()) return Complain(status, kUsageError);
+  absl::StatusOr<AgentSettings> settings = own.Resolve();
+  if (!settings.ok()) return Complain(settings.status(), kUsageError);
+  if (status = global.PrepareForServers(); !status.ok()) return Complain(status, EXIT_FAILURE);
+  cli::Interrupt::Block();
+  cli::Session session(global);
+  const absl::StatusOr<client::Client*> client = session.client();
+  if (!client.ok()) return Complain(client.status(), kUsageError);
+  return Complain(Serve(own, *std::move(settings), **client), EXIT_FAILURE);
+}
+
+}  // namespace
+}  // namespace stele::fleet
+
+int main(int argc, char** argv) {
+  setenv("GRPC_VERBOSITY", "NONE", 0);
+  std::signal(SIGPIPE, SIG_IGN);
+  curl_global_init(CURL_GLOBAL_DEFAULT);
+  return stele::fleet::Main({argv + 1, argv + argc});
+}

@@ -1,0 +1,52 @@
+// The operations of Engine (agent/engine.h) as blocking calls of the Docker API. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/fleet/agent/engine.h"
+#include "src/fleet/engine/docker_json.h"
+#include "src/fleet/engine/http_call.h"
+
+namespace stele::fleet {
+
+class DockerEngine {
+ public:
+  // See HttpCall::on_data.
+  using OnData = std::function<bool(std::string_view)>;
+
+  DockerEngine(std::string socket, ContainerDefaults defaults);
+
+  absl::StatusOr<std::vector<Container>> List() const;
+  absl::Status Pull(const ContainerSpec& spec) const;
+  absl::StatusOr<Container> Run(const Assignment& assignment) const;
+  absl::Status Stop(const std::string& instance, absl::Duration grace) const;
+  absl::Status Remove(const std::string& instance, absl::Duration grace) const;
+  // Runs a command in the container. OK if it exits with 0.
+  absl::Status Exec(const std::string& instance, const Words& command,
+                    absl::Duration timeout) const;
+
+  // NotFound unless the instance is on this host and belongs to the job.
+  absl::Status CheckOwner(const std::string& instance, const std::string& job) const;
+  // A negative `tail` means all lines.
+  absl::Status Logs(const std::string& instance, int64_t tail, bool follow,
+                    const OnData& on_data) const;
+  // Delivers data whenever a container ends or is removed, until the connection is lost.
+  absl::Status WatchExits(const OnData& on_data) const;
+
+ private:
+  // `call.url` is a path of the API. A 404 is NotFound, and no answer is Unavailable.
+  absl::StatusOr<Json> Call(HttpCall call) const;
+  absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
+  absl::Status Create(const Assignment& assignment) const;
+  std::string NameOf(const std::string& instance) const;
+  std::string PathOf(const std::string& instance) const;
+
+  const std::string socket_;
+  const ContainerDefaults defaults_;
+};
+
+}  // namespace stele::fleet

@@ -1,0 +1,48 @@
+// The bodies of the Docker API (version 1.41), which podman also serves. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/fleet/agent/engine.h"
+#include "src/fleet/model/host.h"
+#include "src/fleet/model/json_record.h"
+
+namespace stele::fleet {
+
+inline constexpr char kHostLabel[] = "stele.host";
+inline constexpr char kJobLabel[] = "stele.job";
+inline constexpr char kInstanceLabel[] = "stele.instance";
+
+// What all containers of an agent get.
+struct ContainerDefaults {
+  std::string host = {};
+  std::string dns_server = {};  // empty: the engine's own choice
+  std::string dns_domain = {};
+  std::string cgroup_parent = {};
+  std::string fence_directory = {};  // on the host
+};
+
+// `image` is the engine's description of the image. Only an exclusive instance needs it.
+Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults, const Json& image);
+
+// From an entry of /containers/json. None if it has no instance label.
+std::optional<Container> ContainerOf(const Json& entry);
+
+// The member at a path such as `/State/ExitCode`; null if there is none.
+const Json& MemberAt(const Json& json, const char* path);
+std::string TextAt(const Json& json, const char* path);
+int64_t NumberAt(const Json& json, const char* path);
+
+// Removes the 8-byte headers with which the engine separates stdout from stderr.
+class OutputFrames {
+ public:
+  std::string Take(std::string_view bytes);
+
+ private:
+  std::string header_;
+  size_t payload_left_ = 0;
+};
+
+}  // namespace stele::fleet
