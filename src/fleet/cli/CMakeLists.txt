@@ -1,4 +1,7 @@
-stele_library(stele_fleet_cli SOURCES commands.cc listing.cc LIBS stele_cli_core stele_fleet_client)
+stele_library(stele_fleet_cli
+  SOURCES commands.cc fleet_access.cc host_commands.cc job_commands.cc listing.cc logs_command.cc
+          overview.cc ps_command.cc run_flags.cc service_commands.cc service_registration.cc
+          supervisor.cc
+  LIBS stele_cli_core stele_fleet_catalog stele_fleet_client stele_fleet_compose
+       stele_fleet_scheduler PkgConfig::HTTPLIB)
 stele_optimize(0 stele_fleet_cli)
-target_sources(stele_fleet_cli PRIVATE service_commands.cc service_registration.cc supervisor.cc)
-target_link_libraries(stele_fleet_cli PUBLIC stele_fleet_catalog)

@@ -2,6 +2,12 @@
 
 namespace stele::fleet {
 
-std::vector<cli::Command> Commands() { return ServiceCommands(); }
+std::vector<cli::Command> Commands() {
+  std::vector<cli::Command> commands;
+  for (auto* group : {JobCommands, PsCommands, LogsCommands, HostCommands, ServiceCommands}) {
+    for (cli::Command& command : group()) commands.push_back(std::move(command));
+  }
+  return commands;
+}
 
 }  // namespace stele::fleet
