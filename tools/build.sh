@@ -36,6 +36,11 @@ bootstrap_with_references() {
   export PATH=$PWD/build/reference/bin:$PATH
 }
 
+bootstrap_engine() {
+  install_listed packages-fleet.txt
+  [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_engine
+}
+
 configure() {
   # CMake configures again by itself when its files change. A tree that has the tests keeps them.
   if [[ -f build/$preset/build.ninja ]]; then

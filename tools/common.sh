@@ -41,3 +41,32 @@ download_packages() {
   apt-get "${private[@]}" update || echo "apt-get update failed; going on with the lists it fetched"
   apt-get "${private[@]}" download "$@"
 }
+
+# `step` calls this with errexit off, so every command is checked.
+unpack_into() (
+  local staging=$1 finish=$2 package
+  shift 2
+  mkdir -p "$staging/download" && cd "$staging/download" && download_packages "$@" && cd .. || exit
+  for package in download/*.deb; do
+    dpkg-deb --extract "$package" root || exit
+  done
+  rm -rf download && "$finish"
+)
+
+# unpack_packages DIRECTORY SCRIPT FINISH PACKAGE...: unpacks the packages in DIRECTORY/root and
+# runs the command FINISH in DIRECTORY. Does so again only when the list or SCRIPT has changed.
+unpack_packages() {
+  local target=$1 script=$2 finish=$3 version
+  shift 3
+  mkdir -p build
+  # Two ./dev commands may run in one tree at the same time.
+  exec 9>"$target.lock"
+  flock 9
+  version=$(echo "$*" | cat - "$script" | sha256sum)
+  [[ ! -f $target/version || $(<"$target/version") != "$version" ]] || return 0
+  rm -rf "$target.new"
+  step "Unpacking in $target: $*" unpack_into "$target.new" "$finish" "$@"
+  echo "$version" >"$target.new/version"
+  rm -rf "$target"
+  mv "$target.new" "$target"
+}

@@ -39,6 +39,7 @@ run_tests() {
     esac
   done
   bootstrap_with_references
+  bootstrap_engine
   if [[ $tier == long ]]; then
     bootstrap_long_tests
     build all stele_benchmarks

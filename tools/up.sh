@@ -78,8 +78,22 @@ demonstrate() {
   "${stele[@]}" del "$key" || fail "del failed"
 }
 
+# up_fleet PORT ONCE
+up_fleet() {
+  local as_root=()
+  if ((EUID != 0)); then
+    command -v sudo >/dev/null || fail "up --fleet creates namespaces and containers; run it as root"
+    as_root=(sudo)
+  fi
+  bootstrap_engine
+  programs_only=ON build steled stele stele-agent
+  check_ports "$1"
+  say "Starting a store and three hosts"
+  exec "${as_root[@]}" /usr/bin/python3 -B tools/fleet_up.py "build/$preset/bin" "$1" ${2:+--once}
+}
+
 up() {
-  local members=1 port=$DEFAULT_PORT once=
+  local members=1 port=$DEFAULT_PORT once='' fleet=''
   while [[ $# -gt 0 ]]; do
     case $1 in
       --members) members=${2:-}; shift 2 || fail "--members needs a number" ;;
@@ -87,15 +101,18 @@ up() {
       --port) port=${2:-}; shift 2 || fail "--port needs a number" ;;
       --port=*) port=${1#*=}; shift ;;
       --once) once=yes; shift ;;
+      --fleet) fleet=yes; shift ;;
       *) fail "up: unknown option '$1'; see ./dev help" ;;
     esac
   done
   [[ $members == 1 || $members == 3 ]] || fail "up: --members is 1 or 3, not '$members'"
+  [[ -z $fleet || $members == 1 ]] || fail "up: --fleet runs a store of one member"
   validate_port "$port" "$members"
   local clients peers=() names=(m1 m2 m3) directories=() cluster='' endpoints='' i
   mapfile -t clients < <(client_ports "$port" "$members")
   check_ports "${clients[@]}"
   install_listed packages.txt
+  if [[ -n $fleet ]]; then up_fleet "$port" "$once"; fi
   programs_only=ON build steled stele
   # Again, because a build can take many minutes.
   check_ports "${clients[@]}"

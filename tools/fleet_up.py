@@ -1,0 +1,75 @@
+"""./dev up --fleet: a store and three hosts with real containers, until Ctrl-C.
+
+usage: fleet_up.py PROGRAM_DIRECTORY PORT [--once]
+"""
+
+import pathlib
+import signal
+import subprocess
+import sys
+
+from fleet_lab import IMAGE, Lab, die_with_parent, run, wait_until
+
+ZONES = ["a", "a", "b"]
+
+
+def start_store(lab: Lab, port: int) -> "subprocess.Popen[bytes]":
+    # The agents use a Unix socket, so that the store listens on no network but loopback.
+    lab.endpoints = f"unix://{lab.directory}/store.sock"
+    client, peer = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}"
+    with open(lab.directory / "steled.log", "wb") as log:
+        return subprocess.Popen(
+            [lab.programs / "steled", f"--data-dir={lab.directory}/store",
+             f"--listen-client-urls={client},{lab.endpoints}", f"--advertise-client-urls={client}",
+             f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
+             f"--initial-cluster=default={peer}"],
+            stdout=log, stderr=log, start_new_session=True, preexec_fn=die_with_parent)
+
+
+def serve(lab: Lab, port: int, once: bool) -> None:
+    stele = [str(lab.programs / "stele"), f"--endpoints=127.0.0.1:{port}", "fleet"]
+    for zone in ZONES:
+        host = lab.add_host([f"--label=zone={zone}"])
+        print(f"{host.name} is at {host.address}", flush=True)
+    wait_until(f"all agents have registered; see the logs in {lab.directory}",
+               lambda: run([*stele, "hosts"]).count(" up ") == len(ZONES))
+    if once:
+        run([*stele, "run", "web", f"--image={IMAGE}", "--count=3", "--port=8000"])
+        print(run([*stele, "ps"]), end="")
+        return
+    print(f"""
+The fleet is up at 127.0.0.1:{port} (logs in {lab.directory}). Try, in another terminal:
+
+  {' '.join(stele)} run web --image {IMAGE} --count 5 --port 8000
+  {' '.join(stele)} ps
+
+To see a host die: sudo kill -KILL {lab.hosts[-1].namespaces.pid}
+Ctrl-C stops everything, and deletes the store and the containers.""", flush=True)
+    signal.pause()
+
+
+def main() -> int:
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    lab = Lab(pathlib.Path(sys.argv[1]).resolve())
+    store = start_store(lab, int(sys.argv[2]))
+    try:
+        lab.start()
+        serve(lab, int(sys.argv[2]), "--once" in sys.argv)
+    except KeyboardInterrupt:
+        print("Stopping")
+    except (RuntimeError, TimeoutError) as error:
+        for log in sorted(lab.directory.glob("*.log")) + sorted(lab.directory.glob("*/*.log")):
+            print(f"--- {log}", *log.read_text().splitlines()[-10:], sep="\n", file=sys.stderr)
+        print(f"dev: {error}", file=sys.stderr)
+        return 1
+    finally:
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        store.kill()
+        store.wait()
+        lab.close()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
