@@ -2,6 +2,6 @@
 stele_library(stele_member
   SOURCES boot_record.cc current_store.cc data_dir.cc disk.cc disk_size.cc founding.cc identity.cc
           listed_urls.cc member_ids.cc new_member.cc offline_backup.cc replay_log.cc restore_backup.cc set_aside.cc
-          stored_history.cc
+          stored_history.cc wal_dir.cc
   LIBS stele_base stele_backup stele_engine_rocks stele_etcd_data stele_file_system stele_log
        stele_proto stele_store OpenSSL::Crypto)

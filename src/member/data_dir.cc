@@ -19,21 +19,6 @@
 namespace stele::server {
 namespace {
 
-// With those above it, as etcd does. What is durable in a directory is lost with the directory's
-// own name, so each name is made durable, too.
-absl::Status MakeDirs(storage::FileSystem* fs, const std::string& path) {
-  const std::string parent = std::filesystem::path(path).parent_path();
-  absl::Status status;
-  if (!parent.empty() && !fs->Exists(parent)) status = MakeDirs(fs, parent);
-  if (status.ok()) status = fs->CreateDir(path);
-  if (!status.ok()) return status;
-  status = fs->SyncDir(parent.empty() ? "." : parent);
-  // Who may use a directory but not list it cannot sync it either, and a file system that is never
-  // written has nothing to sync.
-  const bool cannot = absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status);
-  return cannot ? absl::OkStatus() : status;
-}
-
 absl::Status Explain(const std::string& path, const absl::Status& status) {
   return absl::Status(status.code(),
                       fmt::format("data directory {}: {}", path, std::string(status.message())));
@@ -89,6 +74,21 @@ std::string WithoutLink(const std::string& path) {
 }
 
 }  // namespace
+
+// With those above it, as etcd does. What is durable in a directory is lost with the directory's
+// own name, so each name is made durable, too.
+absl::Status MakeDirs(storage::FileSystem* fs, const std::string& path) {
+  const std::string parent = std::filesystem::path(path).parent_path();
+  absl::Status status;
+  if (!parent.empty() && !fs->Exists(parent)) status = MakeDirs(fs, parent);
+  if (status.ok()) status = fs->CreateDir(path);
+  if (!status.ok()) return status;
+  status = fs->SyncDir(parent.empty() ? "." : parent);
+  // Who may use a directory but not list it cannot sync it either, and a file system that is never
+  // written has nothing to sync.
+  const bool cannot = absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status);
+  return cannot ? absl::OkStatus() : status;
+}
 
 // The directory itself may be root's, as the volumes of containers are, and root may be given
 // anybody's: benchmarks want /var/lib/etcd to be etcd's where a container's root runs it.

@@ -1,7 +1,7 @@
 // The data directory: made with the right modes, locked, and checked to be ours.
 //
 //   <dir>/LOCK           held while the daemon runs
-//   <dir>/member/wal/    the write-ahead log (docs/internals/wal_format.md)
+//   <dir>/member/wal/    the write-ahead log (docs/internals/wal_format.md), or a link (wal_dir.h)
 //   <dir>/member/reserve space for the day the disk is full (disk_space.h)
 //   <dir>/member/store/  the store in force and its successor (current_store.h)
 //   <dir>/member/boot    what the member remembers of itself (boot_record.h)
@@ -26,6 +26,9 @@ namespace stele::server {
 // Below store(): the file that names the store in force, and the first store.
 inline constexpr char kStorePointerName[] = "CURRENT";
 inline constexpr char kFirstStoreName[] = "store-0";
+
+// Creates the directory and its parents, durably.
+absl::Status MakeDirs(storage::FileSystem* fs, const std::string& path);
 
 class DataDir {
  public:

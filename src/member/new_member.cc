@@ -5,6 +5,7 @@
 
 #include "src/member/boot_record.h"
 #include "src/member/data_dir.h"
+#include "src/member/wal_dir.h"
 #include "src/storage/engine/rocks_options.h"
 #include "src/storage/log_store.h"
 #include "src/storage/replace_file.h"
@@ -25,12 +26,13 @@ absl::StatusOr<raft::EntryId> RewriteStore(Disk* disk, const std::string& dir,
 
 absl::StatusOr<storage::LogEnd> MakeLog(Disk* disk, const std::string& member_dir,
                                         const NewMember& member, raft::EntryId last) {
+  if (absl::Status made = MakeWalDir(disk->files(), member.wal_dir); !made.ok()) return made;
   storage::LogStoreOptions options = disk->LogOptions(member_dir);
   options.segment_bytes = std::min(options.segment_bytes, kSegmentBytes);
-  const auto log =
-      storage::LogStore::Create(disk->files(), member_dir + "/wal",
-                                {member.plan.identity.cluster_id, member.plan.identity.self.value},
-                                {last, member.plan.conf_state}, options);
+  const auto log = CreateWal(disk->files(), member_dir, member.wal_dir,
+                             {{member.plan.identity.cluster_id, member.plan.identity.self.value},
+                              {last, member.plan.conf_state},
+                              options});
   if (!log.ok()) return log.status();
   return (*log)->end();
 }

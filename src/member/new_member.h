@@ -16,6 +16,7 @@ struct NewMember {
   std::string id_salt;  // see BootRecord
   bool forced = false;
   storage::RevisionJump jump;
+  std::string wal_dir;  // from SeparateWalDir
 };
 
 // Where the store's files have to be before.

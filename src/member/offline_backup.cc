@@ -12,6 +12,7 @@
 #include "src/member/data_dir.h"
 #include "src/member/replay_log.h"
 #include "src/member/stored_history.h"
+#include "src/member/wal_dir.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/log_store.h"
 
@@ -128,6 +129,11 @@ absl::StatusOr<OfflineBackup> OpenOfflineBackup(storage::FileSystem* fs, const s
   if (absl::IsAborted(lock.status())) {
     return absl::AbortedError(fmt::format("{}: stop the member, or save it through --endpoints",
                                           std::string(lock.status().message())));
+  }
+  absl::StatusOr<std::unique_ptr<storage::FileLock>> wal_lock = nullptr;
+  if (!layout->wal.empty()) wal_lock = LockLinkedWal(fs, layout->member);
+  if (!wal_lock.ok() && (absl::IsAborted(wal_lock.status()) || !fs->List(layout->wal).ok())) {
+    return wal_lock.status();
   }
   stelepb::BootRecord boot;
   if (!layout->member.empty()) {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/member/data_dir.h"
 #include "src/member/new_member.h"
+#include "src/member/wal_dir.h"
 #include "src/storage/backup/backup_file.h"
 #include "src/storage/backup/sha256.h"
 #include "src/storage/engine/rocks_options.h"
@@ -120,6 +121,7 @@ absl::StatusOr<RestoredMember> Restore(Disk* disk, DataDir* data_dir, const Rest
   member.id_salt = SaltOf(unpacked->hash, request.jump);
   member.plan = PlanFounding(request.members, request.name, request.token, member.id_salt);
   member.jump = request.jump;
+  member.wal_dir = SeparateWalDir(request.wal_dir, request.data_dir);
   status = MakeNewMember(disk, dir, member);
   if (status.ok()) status = data_dir->PutRestoredInPlace();
   if (!status.ok()) return status;
@@ -137,7 +139,7 @@ absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& r
   absl::StatusOr<RestoredMember> restored = Restore(disk, data_dir->get(), request, moved);
   if (!restored.ok()) {
     const std::string leftover = (*data_dir)->restoring();
-    if (fs->Exists(leftover)) fs->RemoveTree(leftover).IgnoreError();
+    if (fs->Exists(leftover)) RemoveWithWal(fs, leftover).IgnoreError();
     if (!was_there) fs->RemoveTree(request.data_dir).IgnoreError();
     return restored;
   }

@@ -14,8 +14,9 @@
 namespace stele::server {
 
 struct RestoreRequest {
-  std::string backup;    // the file: ours, or a snapshot of etcd
-  std::string data_dir;  // new or empty
+  std::string backup;        // the file: ours, or a snapshot of etcd
+  std::string data_dir;      // new or empty
+  std::string wal_dir = {};  // may be empty
   std::vector<InitialMember> members;
   std::string name;  // of the one that is restored; one of `members`
   std::string token;

@@ -99,7 +99,7 @@ struct RestoreFlags {
     set.Add("initial-advertise-peer-urls", &initial_advertise_peer_urls,
             "This member's peer URLs, as in --initial-cluster");
     set.Add("data-dir", &data_dir, "A new or empty directory (default <name>.stele)");
-    set.Add("wal-dir", &wal_dir, "Ignored, as by steled: the WAL is in <data-dir>/member/wal");
+    set.Add("wal-dir", &wal_dir, "A separate directory for the WAL, as for steled");
     set.Add("skip-hash-check", &skip_hash_check, "Accept a file that has no trailing SHA-256");
     set.Add("bump-revision", &bump_revision, "How much to add to the revision");
     set.Add("mark-compacted", &mark_compacted,
@@ -126,6 +126,7 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   server::RestoreRequest request;
   request.backup = Resolved(path);
   request.data_dir = flags.data_dir;
+  request.wal_dir = flags.wal_dir;
   auto members = server::ParseInitialCluster(flags.initial_cluster);
   if (!members.ok()) return members.status();
   request.members = *std::move(members);
@@ -157,10 +158,6 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
       &disk, *request, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
   progress.Clear();
   if (!restored.ok()) return restored.status();
-  if (!flags.wal_dir.empty() && flags.wal_dir != flags.data_dir + "/member/wal") {
-    absl::FPrintF(stderr, "Warning: --wal-dir is ignored: the WAL is in %s/member/wal\n",
-                  flags.data_dir);
-  }
   // Scripts look for etcd's words.
   for (const server::InitialMember& member : request->members) {
     absl::FPrintF(stderr, "added member %s [%s]\n", member.name,

@@ -22,6 +22,7 @@ namespace stele::server {
 struct Options {
   std::string name;
   std::string data_dir;  // default: <name>.stele
+  std::string wal_dir;   // empty: the WAL is in the data directory
   std::vector<std::string> listen_client_urls;
   std::vector<std::string> listen_client_http_urls;
   std::vector<std::string> advertise_client_urls;

@@ -18,7 +18,9 @@ FlagGroup MemberFlags() {
                 "URLs to listen on for client traffic, with gRPC and HTTP on the same port."),
           Works("listen-client-http-urls", FlagKind::kUrls, "", &Options::listen_client_http_urls,
                 "URLs to listen on for HTTP clients; --listen-client-urls then serve only gRPC."),
-          Ignored("wal-dir", FlagKind::kText, "", "the WAL is in <data-dir>/member/wal"),
+          Works("wal-dir", FlagKind::kText, "", &Options::wal_dir,
+                "A separate directory for the WAL, usually on a disk of its own. A WAL that "
+                "already exists is not moved."),
       },
   };
 }

@@ -158,8 +158,15 @@ void DiskSpace::GiveUpReserve() {
 }
 
 void DiskSpace::Publish(Level level, std::uint64_t available) {
+  const bool wal_disk_is_full = wal_disk_is_full_;
+  if (wal_disk_is_full) {
+    level = Level::kExhausted;
+    has_room_ = false;
+  }
   if (level_.exchange(level) == level) return;
-  if (level == Level::kEnough) {
+  if (wal_disk_is_full) {
+    spdlog::error("the disk of the WAL is full: rejecting all writes until space is freed");
+  } else if (level == Level::kEnough) {
     spdlog::info("{} ({} bytes available)", NameOf(level), available);
   } else {
     spdlog::error("{} ({} bytes available)", NameOf(level), available);

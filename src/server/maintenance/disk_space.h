@@ -56,6 +56,9 @@ class DiskSpace final : public Pump {
   void CompactionLacksRoom() { compaction_lacks_room_ = true; }
   // Gives the reserve up before it returns, if there is one.
   void MakeRoom();
+  // For a WAL on another disk, whose segments are allocated ahead: that disk is exhausted when the
+  // WAL has no room left and cannot get its next segment. Any thread.
+  void set_wal_disk_is_full(bool is_full) { wal_disk_is_full_ = is_full; }
   Level level() const { return level_.load(std::memory_order_relaxed); }
   // `changed` hears every new level, on the pump's thread. REQUIRES: before the pump runs.
   void set_changed(std::function<void(Level)> changed) { changed_ = std::move(changed); }
@@ -80,6 +83,7 @@ class DiskSpace final : public Pump {
   std::uint64_t reserve_bytes_ = 0;            // what a whole reserve has on this disk
   std::atomic<std::uint64_t> keeps_level_{0};  // bytes that must be available for that
   std::atomic<bool> compaction_lacks_room_{false};
+  std::atomic<bool> wal_disk_is_full_{false};
   std::mutex reserve_mutex_;
   bool held_ = false;      // the reserve is there, whole
   bool has_room_ = false;  // for more than a second of writing

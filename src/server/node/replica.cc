@@ -82,7 +82,13 @@ void Replica::MakeRaftLoop(Transport* transport) {
   // What may be under way when the next segment cannot be had: a pass of appends, and many votes.
   options.log_room_min =
       std::min(std::uint64_t{16} << 20U, storage_.LogOptions().segment_bytes / 2);
-  options.log_lacks_room = [this] { storage_.disk_space()->MakeRoom(); };
+  if (storage_.wal_location()->has_own_disk()) {
+    options.log_full_changed = [this](bool is_full) {
+      storage_.disk_space()->set_wal_disk_is_full(is_full);
+    };
+  } else {
+    options.log_lacks_room = [this] { storage_.disk_space()->MakeRoom(); };
+  }
   options.log_wants_release = [this] { apply_loop_->ReleaseLogSoon(); };
   options.disk_exhausted = [this] {
     return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;

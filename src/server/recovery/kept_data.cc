@@ -10,6 +10,7 @@
 #include "src/member/new_member.h"
 #include "src/member/set_aside.h"
 #include "src/member/stored_history.h"
+#include "src/member/wal_dir.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/history/history.h"
 
@@ -75,7 +76,7 @@ absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
   for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
     if (!ClusterHoldsAllOf(disk_, dir, cluster) && !Planted(Mutation::kRepairErases)) continue;
     spdlog::info("quarantine: removing the damaged data in {}: the cluster holds all of it", dir);
-    if (absl::Status removed = fs_->RemoveTree(dir); !removed.ok()) return removed;
+    if (absl::Status removed = RemoveWithWal(fs_, dir); !removed.ok()) return removed;
   }
   return absl::OkStatus();
 }
@@ -84,11 +85,17 @@ absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
 absl::Status KeptData::MakeRoom(const stelepb::History& cluster) {
   const auto is_short = [this] {
     std::uint64_t kept = 0;
+    std::uint64_t kept_in_wal_dir = 0;
     for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
       kept += BytesIn(fs_, dir);
+      if (!LinkedWal(dir).empty()) kept_in_wal_dir += BytesIn(fs_, dir + "/wal");
     }
-    const absl::StatusOr<DiskSize> disk = disk_->Measure(data_dir_->member());
-    return disk.ok() && disk->available < 2 * kept;
+    const auto lacks = [this](const std::string& path, std::uint64_t bytes) {
+      const absl::StatusOr<DiskSize> disk = disk_->Measure(path);
+      return disk.ok() && disk->available < 2 * bytes;
+    };
+    return lacks(data_dir_->member(), kept) ||
+           (kept_in_wal_dir > 0 && lacks(data_dir_->wal(), kept_in_wal_dir));
   };
   if (!is_short()) return absl::OkStatus();
   absl::Status status = RemoveRedundant(cluster);

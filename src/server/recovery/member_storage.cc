@@ -44,7 +44,8 @@ MemberStorage::MemberStorage(const Surroundings& around, Outputs outputs)
       boot_(*around.boot),
       bootstrapper_(*around.bootstrapper),
       outputs_(std::move(outputs)),
-      kept_data_(around.disk, around.data_dir) {}
+      kept_data_(around.disk, around.data_dir),
+      wal_location_(options_, around.disk, around.data_dir) {}
 
 absl::Status MemberStorage::WatchDisk(const std::function<bool()>& give_up) {
   disk_space_ = std::make_unique<DiskSpace>(
@@ -62,7 +63,8 @@ absl::Status MemberStorage::WatchDisk(const std::function<bool()>& give_up) {
 
 absl::Status MemberStorage::Recover() {
   Close();
-  absl::Status status = boot_.Open();
+  absl::Status status = wal_location_.Attach();
+  if (status.ok()) status = boot_.Open();
   if (status.ok()) status = data_dir_.HasLog() ? OpenLog() : Bootstrap();
   if (status.ok()) status = boot_.Check(identity_, log_->end());
   if (status.ok()) status = OpenStore();
@@ -95,9 +97,7 @@ absl::Status MemberStorage::Bootstrap() {
   identity_ = plan->identity;
   bootstrap_members_ = std::move(plan->members);
   if (absl::Status noted = boot_.Found(identity_, bootstrap_members_); !noted.ok()) return noted;
-  auto log = storage::LogStore::Create(&file_system_, data_dir_.wal(),
-                                       {identity_.cluster_id, identity_.self.value},
-                                       {raft::EntryId{}, plan->conf_state}, LogOptions());
+  auto log = wal_location_.Create(identity_, plan->conf_state);
   if (!log.ok()) return log.status();
   log_ = *std::move(log);
   return absl::OkStatus();
@@ -114,7 +114,7 @@ absl::Status MemberStorage::OpenStore() {
   engine.compaction_lacks_room = [this] { disk_space_->CompactionLacksRoom(); };
   engine.flush_lacks_room = [this] { disk_space_->MakeRoom(); };
   engine.open_files_max = StoreFiles(OpenFileLimit());
-  engine.table_file_bytes = LogOptions().segment_bytes / 2;
+  engine.table_file_bytes = disk_.LogOptions(data_dir_.member()).segment_bytes / 2;
   engine.block_cache_bytes = memory_budget_.block_cache_bytes;
   engine.memtable_bytes = memory_budget_.memtable_bytes;
   auto store = CurrentStore::Open(
@@ -196,6 +196,7 @@ absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up
   }
   NewMember member;
   member.forced = true;
+  member.wal_dir = wal_location_.wal_dir();
   member.id_salt = fmt::format(" forced {:016x}{:016x}", host_.RandomBits(), host_.RandomBits());
   const InitialMember self = OnlyMember();
   member.plan = PlanFounding({self}, self.name, options_.initial_cluster_token, member.id_salt);

@@ -19,6 +19,7 @@
 #include "src/server/recovery/bootstrapper.h"
 #include "src/server/recovery/kept_data.h"
 #include "src/server/recovery/lifecycle.h"
+#include "src/server/recovery/wal_location.h"
 #include "src/storage/file_system.h"
 #include "src/storage/log_store.h"
 
@@ -55,7 +56,8 @@ class MemberStorage {
   absl::Status ForceNewCluster(const std::function<bool()>& give_up);
   void Close();
 
-  storage::LogStoreOptions LogOptions() const { return disk_.LogOptions(data_dir_.member()); }
+  storage::LogStoreOptions LogOptions() const { return wal_location_.LogOptions(); }
+  WalLocation* wal_location() { return &wal_location_; }
   Disk* disk() const { return &disk_; }
   storage::FileSystem* file_system() const { return &file_system_; }
   const DataDir& data_dir() const { return data_dir_; }
@@ -90,6 +92,7 @@ class MemberStorage {
   Bootstrapper& bootstrapper_;
   const Outputs outputs_;
   KeptData kept_data_;
+  WalLocation wal_location_;
   std::unique_ptr<DiskSpace> disk_space_;
   PeerIdentity identity_;
   std::vector<stelepb::MemberRecord> bootstrap_members_;

@@ -161,9 +161,7 @@ absl::Status Repair::BecomeSuccessor(const JoinPlan& plan) {
   if (absl::Status moved = storage_.kept_data()->SetAsideDamaged(boot_.record()); !moved.ok()) {
     return moved;
   }
-  auto log = storage::LogStore::Create(storage_.file_system(), storage_.data_dir().wal(),
-                                       {plan.identity.cluster_id, plan.identity.self.value},
-                                       {raft::EntryId{}, plan.conf_state}, storage_.LogOptions());
+  auto log = storage_.wal_location()->Create(plan.identity, plan.conf_state);
   return log.ok() ? boot_.BecomeSuccessor(plan, (*log)->end()) : log.status();
 }
 

@@ -142,8 +142,11 @@ void RaftLoop::ReserveLog() {
       outputs_.fail_stop(status);
     }
   }
-  full_ = log_->room() < options_.log_room_min ||
-          (options_.disk_exhausted && options_.disk_exhausted());
+  const bool log_is_full = log_->room() < options_.log_room_min;
+  if (std::exchange(log_is_full_, log_is_full) != log_is_full) {
+    options_.log_full_changed(log_is_full);
+  }
+  full_ = log_is_full || (options_.disk_exhausted && options_.disk_exhausted());
 }
 
 // Whose client was told that it timed out is not proposed: it would happen over what was written

@@ -134,6 +134,8 @@ class RaftLoop final : public Pump {
     // older than that makes room, too.
     std::function<void()> log_wants_release = [] {};
     std::function<bool()> disk_exhausted = {};
+    // Called when the room in the log falls below `log_room_min`, and when it is back.
+    std::function<void(bool is_full)> log_full_changed = [](bool /*is_full*/) {};
   };
   struct RoleChange {
     raft::Role role;
@@ -237,6 +239,7 @@ class RaftLoop final : public Pump {
   std::map<raft::NodeId, std::uint64_t> hold_bytes_;  // of those that need more than one snapshot
   absl::Duration next_tick_;
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through
+  bool log_is_full_ = false;
   bool full_ = false;    // see log_room_min
   absl::Duration reserve_at_ = -absl::InfiniteDuration();
   // What it takes for the next segment, the less room there is in this one.

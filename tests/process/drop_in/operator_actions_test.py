@@ -116,7 +116,7 @@ class OperatorActionsTest(MembersTest):
         restored = self.stele("snapshot", "restore", "saved", "--data-dir=a", "--wal-dir=b")
         restored.check_returncode()
         self.assertIn("added member", restored.stderr)
-        self.assertIn("--wal-dir is ignored", restored.stderr)
+        self.assertTrue(list((self.root / "b").rglob("*.wal")))
         content = (self.root / "saved").read_bytes()
         (self.root / "saved").write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
         refused = self.stele("snapshot", "restore", "saved", "--data-dir=c")
