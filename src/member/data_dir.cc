@@ -107,6 +107,13 @@ absl::Status DataDir::CheckPath(const std::string& path) {
   return absl::OkStatus();
 }
 
+bool DataDir::IsBootstrapped(const std::string& path) {
+  const std::filesystem::path member = std::filesystem::path(path) / "member";
+  std::error_code ignored;
+  return std::filesystem::exists(member / "boot", ignored) &&
+         std::filesystem::exists(member / "store" / kStorePointerName, ignored);
+}
+
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(storage::FileSystem* fs,
                                                        const std::string& given) {
   absl::Status status = CheckPath(given);

@@ -35,6 +35,10 @@ class DataDir {
   // Whether there is, or can be, a data directory; changes nothing but closes it to other users.
   static absl::Status CheckPath(const std::string& path);
 
+  // Whether the data directory has both a boot record and a store. Until it has, a start may need
+  // the initial members.
+  static bool IsBootstrapped(const std::string& path);
+
   // The error is one line that names the path and the cause.
   static absl::StatusOr<std::unique_ptr<DataDir>> Open(storage::FileSystem* fs,
                                                        const std::string& path);

@@ -18,6 +18,7 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
+#include "src/member/data_dir.h"
 #include "src/member/listed_urls.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/srv_discovery.h"
@@ -139,7 +140,7 @@ constexpr absl::Duration kStopPatience = absl::Seconds(20);
 // The names of a new member may appear some time after it has started, as those of a pod do.
 void ResolveOwnPeerUrls(stele::server::Options* options) {
   std::vector<std::string>& urls = options->initial_advertise_peer_urls;
-  const bool is_new = access((options->data_dir + "/member/boot").c_str(), F_OK) != 0;
+  const bool is_new = !stele::server::DataDir::IsBootstrapped(options->data_dir);
   const stele::server::BootTimeClock clock;
   const absl::Duration until = clock.Now() + kOwnNamePatience;
   for (bool has_told = false; is_new && clock.Now() < until; has_told = true) {

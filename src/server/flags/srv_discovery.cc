@@ -1,8 +1,6 @@
 #include "src/server/flags/srv_discovery.h"
 
-#include <filesystem>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -16,12 +14,6 @@
 
 namespace stele::server {
 namespace {
-
-bool HasBootstrappedStore(const Options& options) {
-  const std::filesystem::path member = std::filesystem::path(options.data_dir) / "member";
-  std::error_code ignored;
-  return std::filesystem::exists(member / "store" / kStorePointerName, ignored);
-}
 
 // The member whose URL is one of `advertised`, or resolves to the same address; null if none does.
 const InitialMember* FindByAdvertisedUrl(const std::vector<InitialMember>& members,
@@ -78,7 +70,7 @@ absl::Status DiscoverMembers(Options* options, absl::Duration timeout,
   // is not filled, the member does not bootstrap a cluster of its own.
   const std::string origin = options->Origin("discovery-srv");
   options->origins["initial-cluster"] = origin;
-  if (HasBootstrappedStore(*options)) return absl::OkStatus();
+  if (DataDir::IsBootstrapped(options->data_dir)) return absl::OkStatus();
   constexpr absl::Duration kRetryInterval = absl::Milliseconds(500);
   const auto deadline = MonotonicNow() + timeout;
   absl::Status logged;
