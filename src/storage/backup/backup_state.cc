@@ -42,6 +42,23 @@ class HeaderSink final : public BackupSink {
   std::uint64_t head_bytes_ = 0;
 };
 
+// The store of a backup, read in place.
+struct StoreInBackup {
+  std::unique_ptr<rocksdb::Env> env;  // outlives the engine
+  std::unique_ptr<Engine> engine;
+};
+
+absl::StatusOr<StoreInBackup> OpenStoreInBackup(const std::string& path, const HeaderSink& head) {
+  absl::StatusOr<std::unique_ptr<rocksdb::Env>> env =
+      OpenBackupEnv(path, head.header(), head.head_bytes());
+  if (!env.ok()) return env.status();
+  RocksEngineOptions options;
+  options.read_only_env = env->get();
+  absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(kBackupEnvDir, options);
+  if (!engine.ok()) return engine.status();
+  return StoreInBackup{*std::move(env), *std::move(engine)};
+}
+
 absl::StatusOr<std::uint64_t> Count(const EngineSnapshot& snapshot, Family family) {
   const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(family, "");
   std::uint64_t records = 0;
@@ -51,15 +68,10 @@ absl::StatusOr<std::uint64_t> Count(const EngineSnapshot& snapshot, Family famil
 }
 
 absl::StatusOr<BackupState> Look(const std::string& path, const HeaderSink& head) {
-  const absl::StatusOr<std::unique_ptr<rocksdb::Env>> env =
-      OpenBackupEnv(path, head.header(), head.head_bytes());
-  if (!env.ok()) return env.status();
-  RocksEngineOptions options;
-  options.read_only_env = env->get();
-  const absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(kBackupEnvDir, options);
-  if (!engine.ok()) return engine.status();
+  const absl::StatusOr<StoreInBackup> store = OpenStoreInBackup(path, head);
+  if (!store.ok()) return store.status();
   const absl::StatusOr<std::unique_ptr<StateMachine>> machine =
-      StateMachine::Open(engine->get(), {});
+      StateMachine::Open(store->engine.get(), {});
   if (!machine.ok()) return machine.status();
   const std::shared_ptr<const ReadView> view = (*machine)->View();
   BackupState state;
@@ -72,7 +84,7 @@ absl::StatusOr<BackupState> Look(const std::string& path, const HeaderSink& head
   state.hash = *hash;
   // Every version is the newest of a live key, or it is in the history.
   for (const Family family : {Family::kKey, Family::kHistory}) {
-    const absl::StatusOr<std::uint64_t> records = Count(*(*engine)->Snapshot(), family);
+    const absl::StatusOr<std::uint64_t> records = Count(*store->engine->Snapshot(), family);
     if (!records.ok()) return records.status();
     state.keys += *records;
   }
@@ -135,14 +147,9 @@ absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& pa
   const auto read =
       ReadBackupFile(fs, path, /*check_hash=*/true, &head, [](std::uint64_t /*bytes*/) {});
   if (!read.ok()) return read.status();
-  const absl::StatusOr<std::unique_ptr<rocksdb::Env>> env =
-      OpenBackupEnv(path, head.header(), head.head_bytes());
-  if (!env.ok()) return env.status();
-  RocksEngineOptions options;
-  options.read_only_env = env->get();
-  const absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(kBackupEnvDir, options);
-  if (!engine.ok()) return engine.status();
-  return HashOfStore(engine->get(), revision);
+  const absl::StatusOr<StoreInBackup> store = OpenStoreInBackup(path, head);
+  if (!store.ok()) return store.status();
+  return HashOfStore(store->engine.get(), revision);
 }
 
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,
