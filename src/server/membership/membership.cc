@@ -187,7 +187,10 @@ ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::
 void Membership::Conclude(const RequestPtr& request, const absl::Status& status,
                           const Verdict& verdict) {
   LeaveLead();
-  if (status.ok()) return request->Answer(around_.reader->Serializable()->Members());
+  if (status.ok()) {
+    CountPromotion(*request, status);
+    return request->Answer(around_.reader->Serializable()->Members());
+  }
   if (verdict.successor != raft::kNoNode) {
     request->handed_over = true;
     return HandOver(verdict.successor, [this, request](bool) { Step(request); });
@@ -196,7 +199,20 @@ void Membership::Conclude(const RequestPtr& request, const absl::Status& status,
   const absl::Duration now = around_.clock->Now();
   request->doubted_since = std::min(request->doubted_since, now);
   if (now - request->doubted_since < PatienceWith(status)) return Again(request);
+  CountPromotion(*request, status);
   request->Answer(status);
+}
+
+// Automatic promotions are left out: to clients, those members were voters all along.
+void Membership::CountPromotion(const Request& request, const absl::Status& status) {
+  if (!request.change.has_member_promote() || request.by_itself) return;
+  const std::lock_guard lock(promotions_mutex_);
+  ++(status.ok() ? promotions_.succeeded : promotions_.failed[std::string(status.message())]);
+}
+
+PromotionCounts Membership::promotions() const {
+  const std::lock_guard lock(promotions_mutex_);
+  return promotions_;
 }
 
 // How long a refusal may come of not knowing yet who is alive.

@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/server/api/member_rules.h"
+#include "src/server/metrics/room_meters.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
@@ -63,6 +65,9 @@ class Membership final : public MemberChanger {
   // The members as they are now, after every change of them.
   void Follow(std::vector<stelepb::MemberRecord> members);
 
+  // Any thread.
+  PromotionCounts promotions() const;
+
  private:
   struct Request;
   using RequestPtr = std::shared_ptr<Request>;
@@ -84,6 +89,7 @@ class Membership final : public MemberChanger {
   void LeaveLead();
   void HandOver(raft::NodeId target, std::function<void(bool)> done);
   void AwaitLeader(const std::shared_ptr<Transfer>& transfer);
+  void CountPromotion(const Request& request, const absl::Status& status);
   void PromoteLater();
   void PromoteTheReady();
 
@@ -94,6 +100,8 @@ class Membership final : public MemberChanger {
   std::deque<RequestPtr> waiting_;  // until it is not
   std::vector<std::uint64_t> voters_to_be_;
   bool promotes_ = false;  // as long as there are any, and a timer runs
+  mutable std::mutex promotions_mutex_;
+  PromotionCounts promotions_;
 };
 
 }  // namespace stele::server

@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
+#include <string>
 
 #include "src/server/metrics/meter.h"
 
@@ -32,8 +34,15 @@ struct ApplyMeters {
   Counter slow_batches;
   Histogram compaction_step_milliseconds{kCompactionPauseMilliseconds};
   Histogram compaction_milliseconds{kCompactionMilliseconds};
+  std::atomic<std::int64_t> compacted_at_unix_seconds{0};
   std::atomic<bool> compacting{false};
   std::atomic<bool> installing{false};
+};
+
+// The MemberPromote requests that this member concluded as the leader; a copy.
+struct PromotionCounts {
+  std::uint64_t succeeded = 0;
+  std::map<std::string, std::uint64_t> failed;  // by the text of the error
 };
 
 // Of the handlers: any thread.

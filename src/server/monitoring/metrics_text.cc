@@ -81,6 +81,14 @@ void AddProposals(const MetricValues& values, Families* families) {
   families->Counter("etcd_server_slow_apply_total",
                     "Batches that took --warning-apply-duration or longer to apply.",
                     values.apply->slow_batches.value());
+  families->Counter("etcd_server_learner_promote_successes",
+                    "Successful learner promotions while this member is the leader.",
+                    values.promotions.succeeded);
+  families->Begin(MetricType::Counter, "etcd_server_learner_promote_failures",
+                  "Failed learner promotions while this member is the leader.");
+  for (const auto& [reason, count] : values.promotions.failed) {
+    families->Sample(static_cast<double>(count), {{"Reason", reason}});
+  }
   // Timing every entry would cost more than applying a put, so there is one series, of batches.
   families->Begin(MetricType::Histogram, "etcd_server_apply_duration_seconds",
                   "Duration of applying one batch of entries.");
@@ -126,6 +134,9 @@ void AddStore(const MetricValues& values, Families* families) {
   families->Histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
                       "Total duration of a compaction.",
                       values.apply->compaction_milliseconds.Read());
+  families->Gauge("etcd_debugging_mvcc_db_compaction_last",
+                  "Unix time at which the last compaction finished; 0 after a start.",
+                  values.apply->compacted_at_unix_seconds.load());
 }
 
 void AddWatches(const MetricValues& values, Families* families) {

@@ -77,6 +77,7 @@ struct MetricValues {
   absl::Time peer_certificate_end = absl::InfiniteFuture();
   std::uint64_t answer_bytes = 0;
   const LimitHits* limit_hits = nullptr;
+  PromotionCounts promotions;
   std::vector<PeerValues> peers;
   const RaftMeters* raft = nullptr;
   const ApplyMeters* apply = nullptr;

@@ -113,6 +113,7 @@ MetricValues Node::Metrics() const {
   if (security_.peer_tls() != nullptr) {
     values.peer_certificate_end = security_.peer_tls()->CertificateEnd();
   }
+  values.promotions = member_->peers().membership().promotions();
   values.peers = member_->peers().transport().Values();
   values.raft = &replica.raft_loop().meters();
   values.apply = &replica.apply_loop().meters();

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
 
@@ -243,6 +244,7 @@ void ApplyLoop::CountCompaction(absl::Duration step_began, bool more) {
   meters_.compaction_step_milliseconds.Observe(absl::ToDoubleMilliseconds(now - step_began));
   if (more) return;
   meters_.compaction_milliseconds.Observe(absl::ToDoubleMilliseconds(now - compaction_began_));
+  meters_.compacted_at_unix_seconds = absl::ToUnixSeconds(absl::Now());
   compaction_began_ = absl::ZeroDuration();
   outputs_.compacted();
 }

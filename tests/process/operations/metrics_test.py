@@ -13,6 +13,7 @@ import urllib.error
 import urllib.request
 
 from etcdctl_cluster import Cluster, PATIENCE_S, etcdctl_environment
+from members import MembersTest
 from metrics_page import scrape
 from wire_client import WireClient, eventually
 
@@ -124,6 +125,8 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(self.ours.value("etcd_mvcc_hash_rev_duration_seconds_count"), 1)
         self.assertGreater(
             self.ours.value("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count"), 0)
+        self.assertLess(
+            abs(self.ours.value("etcd_debugging_mvcc_db_compaction_last") - time.time()), 600)
         self.assertGreater(self.ours.value("stele_log_entries_per_sync_count"), 0)
         self.assertEqual(self.ours.value("etcd_network_active_peers"), 2)
         self.assertGreater(self.ours.value("etcd_network_peer_sent_bytes_total"), 0)
@@ -154,6 +157,23 @@ class SnapshotMetricsTest(unittest.TestCase):
 
         eventually(lambda: counted("send", [0, 1]) == (0, 1, 1))
         self.assertEqual(counted("receive", [2]), (0, 1, 1))
+
+
+class PromotionMetricsTest(MembersTest):
+    def test_the_leader_counts_promotions(self):
+        (leader,) = self.bootstrap(1, binary=SERVER)
+        (learner,) = self.prepare(1, binary=SERVER)
+        added = leader.call("cluster/member/add", peerURLs=[learner.peer_url], isLearner=True)
+        self.assertIsNone(leader.try_call("cluster/member/promote", ID=added["member"]["ID"]))
+        reason = "etcdserver: can only promote a learner member which is in sync with leader"
+        self.assertEqual(
+            scrape(leader.address).value("etcd_server_learner_promote_failures", Reason=reason), 1)
+        self.assertEqual(leader.metric("etcd_server_learner_promote_successes"), 0)
+        learner.initial_cluster += f",{leader.initial_cluster}"
+        learner.state = "existing"
+        learner.start()
+        leader.call("cluster/member/promote", ID=added["member"]["ID"])
+        self.assertEqual(leader.metric("etcd_server_learner_promote_successes"), 1)
 
 
 class HealthTest(unittest.TestCase):
