@@ -1,7 +1,7 @@
 # The hot paths in one thread, for instruction counts and micro benchmarks.
 stele_library(stele_paths
   SOURCES one_member.cc runs.cc session_pair.cc
-  LIBS stele_lease stele_front stele_watch stele_engine_rocks stele_load)
+  LIBS stele_node stele_load)
 add_executable(hot_paths hot_paths.cc)
 target_link_libraries(hot_paths PRIVATE stele_paths)
 add_executable(paths_bench EXCLUDE_FROM_ALL paths_bench.cc)

@@ -1,123 +1,91 @@
 #include "bench/paths/one_member.h"
 
+#include <cstdlib>
 #include <utility>
 
+#include "spdlog/spdlog.h"
 #include "src/raft/check.h"
 #include "src/server/api/kv.h"
-#include "src/storage/engine/rocks_engine.h"
+#include "src/server/api/quota.h"
+#include "src/server/flags/command_line.h"
 
 namespace stele::paths {
 namespace {
 
-constexpr raft::NodeId kSelf{1};
+server::Options DefaultOptions(const std::string& dir) {
+  auto line = server::ParseCommandLine({"--data-dir=" + dir, "--disk-reserve-bytes=0"}, {});
+  STELE_CHECK(line.ok());
+  return std::move(line->options);
+}
+
+std::unique_ptr<server::DataDir> OpenDataDir(storage::FileSystem* fs, const std::string& dir) {
+  auto data_dir = server::DataDir::Open(fs, dir);
+  STELE_CHECK(data_dir.ok());
+  return *std::move(data_dir);
+}
+
+void MustNotFail(const absl::Status& status) { STELE_CHECK(status.ok()); }
 
 }  // namespace
 
-OneMember::OneMember(const std::string& dir) {
-  OpenStore(dir + "/store");
-  proposals_ = std::make_unique<server::Proposals>(server::Proposals::Options{}, this, 1);
-  reads_ = std::make_unique<server::Reads>(server::Reads::Options{}, this,
-                                           [this] { return store_->View(); });
-  MakeHub();
-  MakeApply();
-  MakeRaft(dir + "/log");
-  reads_->set_wakes([this] { raft_->Post(server::WakeInput{}); }, [] {});
-  reads_->OnApplied(store_->state_machine().applied_index());
-  proposals_->set_submit([this](std::uint64_t request_id, raft::Payload data) {
-    raft_->Post(server::ProposalInput{request_id, std::move(data)});
-  });
+OneMember::OneMember(const std::string& dir)
+    : options_(DefaultOptions(dir)),
+      data_dir_(OpenDataDir(&file_system_, dir)),
+      storage_({&options_, &common_.memory_budget, this, &disk_, data_dir_.get(), &lifecycle_,
+                &boot_, &bootstrapper_},
+               {.store_failed = MustNotFail, .damaged = MustNotFail, .disk_level = nullptr}) {
+  spdlog::set_level(spdlog::level::off);  // the standard output is for results
+  MustNotFail(storage_.WatchDisk(/*give_up=*/[] { return true; }));
+  MustNotFail(storage_.Recover());
+  MakeReplica();
   MakeMethods();
+  replica_->raft_loop().Post(server::CampaignInput{});
   RunRooms();
-  STELE_CHECK(raft_->facts().is_leader);
+  STELE_CHECK(replica_->facts().is_leader);
 }
 
 OneMember::~OneMember() {
-  proposals_->Shutdown();
-  reads_->Shutdown();
+  replica_->proposals().Shutdown();
+  replica_->reads().Shutdown();
 }
+
+void OneMember::Exit() { std::_Exit(1); }
 
 void OneMember::RunRooms() {
   for (bool worked = true; worked;) {
-    worked = raft_->RunOnce();
-    worked |= apply_->RunOnce();
-    worked |= reads_->RunOnce();
-    worked |= hub_->RunOnce();
+    worked = replica_->raft_loop().RunOnce();
+    worked |= replica_->apply_loop().RunOnce();
+    worked |= replica_->reads().RunOnce();
+    worked |= replica_->watch_hub().RunOnce();
   }
 }
 
-void OneMember::OpenStore(const std::string& dir) {
-  STELE_CHECK(file_system_.CreateDir(dir).ok());
-  auto store = server::CurrentStore::Open(&file_system_, dir, "", [](const std::string& path) {
-    return storage::OpenRocksEngine(path, {});
-  });
-  STELE_CHECK(store.ok());
-  store_ = *std::move(store);
+void OneMember::MakeReplica() {
+  server::Replica::Outputs outputs;
+  outputs.applied = [](storage::ApplyOutput* /*output*/) {};
+  outputs.compacted = [] {};
+  outputs.store_failed = MustNotFail;
+  outputs.log_failed = MustNotFail;
+  outputs.leader_known = [](bool /*known*/) {};
+  outputs.apply_here = [] {};
+  outputs.wake_watch = [] {};
+  replica_ = std::make_unique<server::Replica>(&common_, &storage_);
+  replica_->Connect(this, /*forwarder=*/nullptr, std::move(outputs));
+  replica_->reads().set_wakes([this] { replica_->raft_loop().Post(server::WakeInput{}); }, [] {});
 }
 
-void OneMember::MakeHub() {
-  server::WatchOptions options;
-  options.ids = {cluster_id(), member_id()};
-  options.current_revision = store_->View()->current_revision();
-  hub_ = std::make_unique<server::WatchHub>(
-      options, server::WatchSurroundings{.view = [this] { return store_->View(); },
-                                         .raft_term = [this] { return raft_term(); },
-                                         .now = [this] { return absl::UnixEpoch() + Now(); },
-                                         .random = [] { return 0.5; },
-                                         .wake = [] {}});
-  watches_ = std::make_unique<server::WatchService>(hub_.get());
-}
-
-void OneMember::MakeApply() {
-  server::ApplyLoop::Outputs outputs;
-  outputs.publish = [this](storage::ApplyOutput* output) {
-    if (output->events.empty()) return;
-    hub_->Publish(std::move(output->events), store_->View());
-  };
-  outputs.resolve = [this](std::vector<storage::CommandResult> results) {
-    proposals_->Resolve(std::move(results));
-  };
-  outputs.applied = [this](raft::Index index, bool /*soon*/) {
-    reads_->OnApplied(index);
-    raft_->Post(server::AppliedInput{index});
-  };
-  outputs.release_log = [this](const server::ReleaseInput& input) { raft_->Post(input); };
-  outputs.store_replaced = [] {};
-  outputs.fail_stop = [](const absl::Status& /*status*/) { STELE_CHECK(false); };
-  apply_ = std::make_unique<server::ApplyLoop>(server::ApplyLoop::Options{}, store_.get(), this,
-                                               std::move(outputs));
-}
-
-void OneMember::MakeRaft(const std::string& dir) {
-  raft::SnapshotMeta bootstrap;
-  bootstrap.conf_state.voters = {kSelf};
-  auto log = storage::LogStore::Create(&file_system_, dir, {cluster_id(), kSelf.value}, bootstrap,
-                                       storage::LogStoreOptions{});
-  STELE_CHECK(log.ok());
-  raft::Config config;
-  config.id = kSelf;
-  auto node = std::make_unique<raft::RawNode>(
-      config, **log, (*log)->hard_state(), (*log)->base_conf_state(),
-      store_->state_machine().applied_index(),
-      [this](std::uint64_t bound) { return random_() % bound; });
-  node->Campaign();
-  server::RaftLoop::Outputs outputs;
-  outputs.apply = [this](server::ApplyWork work, bool /*here*/) { apply_->Post(std::move(work)); };
-  outputs.role_changed = [](const server::RaftLoop::RoleChange& /*change*/) {};
-  outputs.fail_stop = [](const absl::Status& /*status*/) { STELE_CHECK(false); };
-  raft_ = std::make_unique<server::RaftLoop>(server::RaftLoop::Options{}, std::move(node),
-                                             *std::move(log), this, proposals_.get(), reads_.get(),
-                                             this, std::move(outputs));
-}
-
+// Without ports.in_background, the handlers answer on this thread.
 void OneMember::MakeMethods() {
   server::ClientPorts ports;
-  ports.facts = this;
-  ports.proposer = proposals_.get();
-  ports.reader = reads_.get();
-  ports.compaction = apply_.get();
+  ports.facts = replica_.get();
+  ports.proposer = &replica_->proposals();
+  ports.reader = &replica_->reads();
+  ports.compaction = &replica_->apply_loop();
   ports.random = [this] { return random_(); };
-  no_quota_ = std::make_shared<const server::Quota>(-1, this, proposals_.get(), reads_.get());
-  server::AddKvMethods({}, ports, no_quota_, &methods_);
+  const auto no_quota = std::make_shared<const server::Quota>(
+      -1, replica_.get(), &replica_->proposals(), &replica_->reads());
+  server::AddKvMethods({}, ports, no_quota, &methods_);
+  watches_ = std::make_unique<server::WatchService>(&replica_->watch_hub());
   methods_.Add(watches_->WatchMethod());
 }
 

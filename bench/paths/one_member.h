@@ -1,4 +1,4 @@
-// The rooms of a single member in one thread: Raft, log and store are the daemon's own, on real
+// The rooms of a single member in one thread: the daemon's own MemberStorage and Replica, on real
 // files, but nothing runs unless RunRooms is called. What a request costs from its handler to its
 // answer is then a number of instructions that hardly varies (bench/paths/count_instructions).
 //
@@ -10,27 +10,15 @@
 #include <string>
 #include <vector>
 
-#include "src/member/current_store.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/api/quota.h"
 #include "src/server/front/http_routes.h"
-#include "src/server/replication/apply_loop.h"
-#include "src/server/replication/proposals.h"
-#include "src/server/replication/raft_loop.h"
-#include "src/server/replication/reads.h"
-#include "src/server/replication/transport.h"
-#include "src/server/rpc/ports.h"
-#include "src/server/runtime/clock.h"
-#include "src/server/watch/watch_hub.h"
+#include "src/server/node/replica.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::paths {
 
-class OneMember final : public server::NodeFacts,
-                        public server::Transport,
-                        public server::Clock,
-                        public server::HttpRoutes {
+class OneMember final : public server::Transport, public server::Host, public server::HttpRoutes {
  public:
   // Begins with an empty log and store below `dir`, and leads at once.
   explicit OneMember(const std::string& dir);
@@ -42,38 +30,40 @@ class OneMember final : public server::NodeFacts,
   // Until no room has anything left to do.
   void RunRooms();
 
-  // NodeFacts.
-  std::uint64_t cluster_id() const override { return 7; }
-  std::uint64_t member_id() const override { return 1; }
-  std::uint64_t raft_term() const override { return raft_->facts().term; }
-  bool has_leader() const override { return raft_->facts().leader != 0; }
-  server::NodeStatus Status() const override { return {}; }
   // Transport: there is nobody else.
   void Send(std::vector<raft::Message> /*messages*/) override {}
-  // Clock: time stands still, so that nothing happens by itself.
+  // Host: time stands still and there are no threads, so that nothing happens by itself.
   absl::Duration Now() const override { return absl::Hours(1); }
+  void Sleep(absl::Duration /*time*/) override {}
+  void Wait(absl::Duration /*time*/) override {}
+  void Notify() override {}
+  std::uint64_t RandomBits() override { return random_(); }
+  std::unique_ptr<server::Runner> MakeRunner(server::Pump* /*pump*/,
+                                             std::string /*name*/) override {
+    return nullptr;
+  }
+  void Exit() override;
   // HttpRoutes.
   void Handle(const server::HttpRequest& /*request*/, server::HttpRespond respond) override {
     respond({});
   }
 
  private:
-  void OpenStore(const std::string& dir);
-  void MakeHub();
-  void MakeApply();
-  void MakeRaft(const std::string& dir);
+  void MakeReplica();
   void MakeMethods();
 
-  storage::PosixFileSystem file_system_;
   std::mt19937_64 random_{1};
-  std::unique_ptr<server::CurrentStore> store_;
-  std::unique_ptr<server::Proposals> proposals_;
-  std::unique_ptr<server::Reads> reads_;
-  std::unique_ptr<server::WatchHub> hub_;
+  const server::Options options_;
+  const server::Common common_{options_, *this};
+  storage::PosixFileSystem file_system_;
+  server::LocalDisk disk_{&file_system_};
+  const std::unique_ptr<server::DataDir> data_dir_;
+  server::Lifecycle lifecycle_{this};
+  server::BootState boot_{&file_system_, data_dir_.get(), &lifecycle_};
+  server::Bootstrapper bootstrapper_{&options_, /*network=*/nullptr, &boot_};
+  server::MemberStorage storage_;
+  std::unique_ptr<server::Replica> replica_;
   std::unique_ptr<server::WatchService> watches_;
-  std::unique_ptr<server::ApplyLoop> apply_;
-  std::unique_ptr<server::RaftLoop> raft_;
-  std::shared_ptr<const server::Quota> no_quota_;
   server::MethodRows methods_;
 };
 

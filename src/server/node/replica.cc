@@ -1,14 +1,12 @@
 #include "src/server/node/replica.h"
 
 #include <algorithm>
-#include <optional>
 #include <random>
 #include <utility>
 #include <vector>
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/server/front/loop_mailbox.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
@@ -20,9 +18,6 @@ constexpr int kTicksPerHeartbeat = 4;
 absl::Duration TickInterval(const Options& options) {
   return absl::Milliseconds(options.heartbeat_interval_ms) / kTicksPerHeartbeat;
 }
-
-// Answers that the applying thread sends itself, if the loops of their connections sleep.
-constexpr std::size_t kAnsweredHereMax = 8;
 
 }  // namespace
 
@@ -49,11 +44,7 @@ Replica::Replica(const Common* common, MemberStorage* storage)
 
 void Replica::Connect(Transport* transport, LeaseForwarder* forwarder, Outputs outputs) {
   outputs_ = std::move(outputs);
-  MakeWatchHub();
-  lease_keeper_ = std::make_unique<LeaseKeeper>(
-      LeaseKeeper::Options{RequestTimeout(options_), ElectionTimeout(options_)}, &common_.clock,
-      proposals_.get(), reads_.get(), forwarder);
-  MakeApplyLoop();
+  MakeStage(forwarder);
   MakeRaftLoop(transport);
   proposals_->set_submit([this](std::uint64_t request_id, raft::Payload data) {
     raft_loop_->Post(ProposalInput{request_id, std::move(data)});
@@ -89,18 +80,18 @@ void Replica::MakeRaftLoop(Transport* transport) {
   } else {
     options.log_lacks_room = [this] { storage_.disk_space()->MakeRoom(); };
   }
-  options.log_wants_release = [this] { apply_loop_->ReleaseLogSoon(); };
+  options.log_wants_release = [this] { apply_loop().ReleaseLogSoon(); };
   options.disk_exhausted = [this] {
     return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;
   };
   RaftLoop::Outputs outputs;
   outputs.apply = [this](ApplyWork work, bool here) {
-    if (!here || apply_loop_->compacting()) return apply_loop_->Post(std::move(work));
-    apply_loop_->PostWithoutWaking(std::move(work));
+    if (!here || apply_loop().compacting()) return apply_loop().Post(std::move(work));
+    apply_loop().PostWithoutWaking(std::move(work));
     outputs_.apply_here();
   };
   outputs.role_changed = [this](const RaftLoop::RoleChange& change) {
-    lease_keeper_->OnRoleChange(change);
+    lease_keeper().OnRoleChange(change);
     outputs_.leader_known(change.leader != raft::kNoNode);
     spdlog::info("{} in term {}, leader {:x}", RoleName(change.role), change.term.value,
                  change.leader.value);
@@ -113,71 +104,52 @@ void Replica::MakeRaftLoop(Transport* transport) {
                                           std::move(outputs));
 }
 
-void Replica::MakeApplyLoop() {
-  ApplyLoop::Options options;
-  options.snapshot_count = options_.snapshot_count;
-  options.unflushed_max = 5 * options_.snapshot_count;
-  options.slow_batch = options_.warning_apply_duration;
-  ApplyLoop::Outputs outputs;
-  outputs.publish = [this](storage::ApplyOutput* output) {
-    outputs_.applied(output);
-    const bool compacted = output->compact_revision != published_compact_revision_;
-    if (!output->events.empty() || compacted) {
-      published_compact_revision_ = output->compact_revision;
-      watch_hub_->Publish(std::move(output->events), View());
-    }
-    if (!output->lease_changes.empty()) {
-      lease_keeper_->OnLeaseChanges(std::move(output->lease_changes));
-    }
+ApplyStage::Options Replica::StageOptions() const {
+  ApplyStage::Options options;
+  options.apply.snapshot_count = options_.snapshot_count;
+  options.apply.unflushed_max = 5 * options_.snapshot_count;
+  options.apply.slow_batch = options_.warning_apply_duration;
+  options.watch.ids = {identity().cluster_id, identity().self.value};
+  options.watch.max_fragment_bytes = options_.max_request_bytes + (std::size_t{512} << 10U);
+  options.watch.progress_interval = options_.watch_progress_interval;
+  options.watch.stream_watches_max = options_.max_stream_watches;
+  options.watch.watcher_bytes_max = options_.watch_memory_bytes;
+  options.watch.large_response_bytes = common_.memory_budget.large_response_bytes;
+  options.watch.memory = common_.answer_memory;
+  options.watch.hits = common_.limit_hits;
+  options.lease = {RequestTimeout(options_), ElectionTimeout(options_)};
+  return options;
+}
+
+void Replica::MakeStage(LeaseForwarder* forwarder) {
+  ApplyStage::Surroundings around;
+  around.store = storage_.store();
+  around.clock = &common_.clock;
+  around.proposals = proposals_.get();
+  around.reads = reads_.get();
+  around.forwarder = forwarder;
+  around.raft_term = [this] { return raft_term(); };
+  around.random = [generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits())] {
+    return std::uniform_real_distribution<double>(0, 1)(*generator);
   };
-  outputs.resolve = [this](std::vector<storage::CommandResult> results) {
-    std::optional<RunSleepingLoops> answers_here;
-    if (results.size() <= kAnsweredHereMax) answers_here.emplace();
-    proposals_->Resolve(std::move(results), apply_loop_->batch_times());
+  ApplyStage::Outputs outputs;
+  outputs.post = [this](RaftInput input, bool wake) {
+    wake ? raft_loop_->Post(std::move(input)) : raft_loop_->PostForLater(std::move(input));
   };
-  outputs.applied = [this](raft::Index index, bool soon) {
-    reads_->OnApplied(index);
-    soon ? raft_loop_->Post(AppliedInput{index}) : raft_loop_->PostForLater(AppliedInput{index});
-  };
-  outputs.release_log = [this](ReleaseInput input) { raft_loop_->Post(input); };
+  outputs.applied = outputs_.applied;
   outputs.store_replaced = [this] {
     spdlog::info("installed snapshot of the leader: the store was replaced");
     outputs_.store_replaced();
-    watch_hub_->Reset(View()->current_revision());
-    lease_keeper_->OnStoreReplaced();
   };
   outputs.compacted = outputs_.compacted;
-  outputs.fail_stop = outputs_.store_failed;
-  apply_loop_ =
-      std::make_unique<ApplyLoop>(options, storage_.store(), &common_.clock, std::move(outputs));
-  reads_->OnApplied(storage_.store()->state_machine().applied_index());
-}
-
-void Replica::MakeWatchHub() {
-  WatchOptions options;
-  options.ids = {identity().cluster_id, identity().self.value};
-  options.current_revision = View()->current_revision();
-  options.max_fragment_bytes = options_.max_request_bytes + (std::size_t{512} << 10U);
-  options.progress_interval = options_.watch_progress_interval;
-  options.stream_watches_max = options_.max_stream_watches;
-  options.watcher_bytes_max = options_.watch_memory_bytes;
-  options.large_response_bytes = common_.memory_budget.large_response_bytes;
-  options.memory = common_.answer_memory;
-  options.hits = common_.limit_hits;
-  WatchSurroundings surroundings;
-  surroundings.view = [this] { return View(); };
-  surroundings.raft_term = [this] { return raft_term(); };
-  surroundings.now = [this] { return absl::UnixEpoch() + common_.clock.Now(); };
-  surroundings.random = [generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits())] {
-    return std::uniform_real_distribution<double>(0, 1)(*generator);
-  };
-  surroundings.wake = outputs_.wake_watch;
-  watch_hub_ = std::make_unique<WatchHub>(options, std::move(surroundings));
+  outputs.store_failed = outputs_.store_failed;
+  outputs.wake_watch = outputs_.wake_watch;
+  stage_ = std::make_unique<ApplyStage>(StageOptions(), std::move(around), std::move(outputs));
 }
 
 void Replica::AskRooms(std::function<void()> answered) const {
   raft_loop_->Post(NodeInput{[this, answered = std::move(answered)](const raft::RawNode&) {
-    apply_loop_->Ask(answered);
+    apply_loop().Ask(answered);
   }});
 }
 
@@ -192,8 +164,8 @@ std::string Replica::StatusLine() const {
 
 NodeStatus Replica::Status() const {
   const RaftFacts& facts = raft_loop_->facts();
-  const storage::EngineStats stats = apply_loop_->engine_stats();
-  apply_loop_->RefreshStats();  // for who asks again
+  const storage::EngineStats stats = apply_loop().engine_stats();
+  apply_loop().RefreshStats();  // for who asks again
   NodeStatus status;
   status.cluster_id = identity().cluster_id;
   status.member_id = identity().self.value;
@@ -201,7 +173,7 @@ NodeStatus Replica::Status() const {
   status.leader_id = facts.leader;
   status.raft_term = facts.term;
   status.last_index = facts.last_index;
-  status.applied_index = apply_loop_->applied_index();
+  status.applied_index = apply_loop().applied_index();
   status.bytes_on_disk = stats.bytes_on_disk + stats.memtable_bytes;
   status.bytes_in_use = stats.bytes_live_estimate + stats.memtable_bytes;
   status.keys_estimate = stats.keys_estimate;

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "src/server/lease/lease_keeper.h"
+#include "src/server/node/apply_stage.h"
 #include "src/server/node/common.h"
 #include "src/server/recovery/member_storage.h"
 #include "src/server/replication/apply_loop.h"
@@ -58,9 +59,9 @@ class Replica final : public NodeFacts {
   Proposals& proposals() const { return *proposals_; }
   Reads& reads() const { return *reads_; }
   RaftLoop& raft_loop() const { return *raft_loop_; }
-  ApplyLoop& apply_loop() const { return *apply_loop_; }
-  WatchHub& watch_hub() const { return *watch_hub_; }
-  LeaseKeeper& lease_keeper() const { return *lease_keeper_; }
+  ApplyLoop& apply_loop() const { return stage_->apply_loop(); }
+  WatchHub& watch_hub() const { return stage_->watch_hub(); }
+  LeaseKeeper& lease_keeper() const { return stage_->lease_keeper(); }
   const RaftFacts& facts() const { return raft_loop_->facts(); }
   const PeerIdentity& identity() const { return storage_.identity(); }
   std::shared_ptr<const storage::ReadView> View() const { return storage_.View(); }
@@ -79,13 +80,13 @@ class Replica final : public NodeFacts {
   bool has_leader() const override { return facts().leader != 0; }
   bool is_learner() const override { return is_learner_; }
   NodeStatus Status() const override;
-  std::uint64_t store_bytes() const override { return apply_loop_->store_bytes(); }
+  std::uint64_t store_bytes() const override { return apply_loop().store_bytes(); }
 
  private:
   std::unique_ptr<raft::RawNode> MakeRawNode() const;
   void MakeRaftLoop(Transport* transport);
-  void MakeApplyLoop();
-  void MakeWatchHub();
+  ApplyStage::Options StageOptions() const;
+  void MakeStage(LeaseForwarder* forwarder);
 
   const Common& common_;
   const Options& options_;
@@ -95,11 +96,8 @@ class Replica final : public NodeFacts {
   std::unique_ptr<raft::RawNode> raft_;  // until the raft loop owns it
   std::unique_ptr<Proposals> proposals_;
   std::unique_ptr<Reads> reads_;
-  std::unique_ptr<WatchHub> watch_hub_;
-  std::unique_ptr<LeaseKeeper> lease_keeper_;
+  std::unique_ptr<ApplyStage> stage_;
   std::unique_ptr<RaftLoop> raft_loop_;
-  std::unique_ptr<ApplyLoop> apply_loop_;
-  std::int64_t published_compact_revision_ = -1;  // apply thread
   std::atomic<bool> is_learner_ = false;
 };
 

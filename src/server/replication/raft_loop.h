@@ -240,7 +240,7 @@ class RaftLoop final : public Pump {
   absl::Duration next_tick_;
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through
   bool log_is_full_ = false;
-  bool full_ = false;    // see log_room_min
+  bool full_ = false;  // see log_room_min
   absl::Duration reserve_at_ = -absl::InfiniteDuration();
   // What it takes for the next segment, the less room there is in this one.
   enum class Need : std::uint8_t { kNothing, kRelease, kDiskSpace };

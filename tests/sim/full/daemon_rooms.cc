@@ -4,6 +4,7 @@
 #include <any>
 #include <array>
 #include <optional>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "src/server/api/kv.h"
@@ -74,75 +75,43 @@ void DaemonRooms::Start(Process process) {
   process_ = std::move(process);
   around_.witness->OnState(member_->id(), *store_->View());
   if (std::exchange(has_run_, true)) around_.counts->Reach(FullMark::kStoreReplayed);
-  MakeHub();
-  MakeLeases();
-  MakeApply();
+  MakeStage();
   MakeMethods();
   process_.wake_apply();  // a compaction may be unfinished
 }
 
-void DaemonRooms::MakeHub() {
+server::ApplyStage::Options DaemonRooms::StageOptions() const {
   const FullSwarm& swarm = *around_.full_swarm;
-  server::WatchOptions options;
-  options.ids = {cluster_id(), member_id()};
-  options.current_revision = store_->View()->current_revision();
-  options.stream_bytes_max = swarm.stream_bytes;
-  options.inbox_bytes_max = swarm.inbox_bytes;
-  options.response_bytes = swarm.response_bytes;
-  options.max_fragment_bytes = swarm.fragment_bytes;
-  options.slice_revisions = swarm.slice_revisions;
-  options.pass_inputs = swarm.pass_inputs;
-  options.progress_interval = absl::Seconds(2);
-  server::WatchSurroundings surroundings;
-  surroundings.view = [this] { return store_->View(); };
-  surroundings.raft_term = [this] { return raft_term(); };
-  surroundings.now = [this] { return absl::UnixEpoch() + member_->Now(); };
-  surroundings.random = [this] { return random_.Fraction(); };
-  surroundings.wake = [this] { hub_driver_->Wake(WakeDelay()); };
-  hub_ = std::make_unique<server::WatchHub>(options, std::move(surroundings));
-  hub_driver_ = std::make_unique<PumpDriver>(hub_.get(), around_.queue, member_);
-  watches_ = std::make_unique<server::WatchService>(hub_.get());
-  published_compact_revision_ = -1;
+  server::ApplyStage::Options options;
+  options.apply.snapshot_count = around_.swarm->snapshot_count;
+  options.apply.unflushed_max = around_.swarm->flush_every;
+  options.apply.entries_per_pass = swarm.entries_per_pass;
+  options.watch.ids = {cluster_id(), member_id()};
+  options.watch.stream_bytes_max = swarm.stream_bytes;
+  options.watch.inbox_bytes_max = swarm.inbox_bytes;
+  options.watch.response_bytes = swarm.response_bytes;
+  options.watch.max_fragment_bytes = swarm.fragment_bytes;
+  options.watch.slice_revisions = swarm.slice_revisions;
+  options.watch.pass_inputs = swarm.pass_inputs;
+  options.watch.progress_interval = absl::Seconds(2);
+  options.lease.election_timeout = ElectionTimeout();
+  return options;
 }
 
-void DaemonRooms::MakeLeases() {
-  server::LeaseKeeper::Options options;
-  options.election_timeout = ElectionTimeout();
-  leases_ = std::make_unique<server::LeaseKeeper>(options, member_, process_.proposals,
-                                                  process_.reads, this);
-  lease_driver_ = std::make_unique<PumpDriver>(leases_.get(), around_.queue, member_);
-  leases_->set_wake([this] { lease_driver_->Wake(WakeDelay()); });
-}
-
-void DaemonRooms::MakeApply() {
-  server::ApplyLoop::Options options;
-  options.snapshot_count = around_.swarm->snapshot_count;
-  options.unflushed_max = around_.swarm->flush_every;
-  options.entries_per_pass = around_.full_swarm->entries_per_pass;
-  server::ApplyLoop::Outputs outputs;
-  outputs.publish = [this](storage::ApplyOutput* output) {
+server::ApplyStage::Outputs DaemonRooms::StageOutputs() {
+  server::ApplyStage::Outputs outputs;
+  outputs.post = [this](server::RaftInput input, bool /*wake*/) {
+    if (std::holds_alternative<server::ReleaseInput>(input)) {
+      around_.journal->Reach(Mark::kLogReleased);
+    }
+    process_.post(std::move(input));
+  };
+  outputs.applied = [this](storage::ApplyOutput* output) {
     around_.witness->OnPublished(member_->id(), *output);
     if (watch_counters().slow_watchers > 0) around_.counts->Reach(FullMark::kWatcherLagged);
-    const bool compacted = output->compact_revision != published_compact_revision_;
-    if (!output->events.empty() || compacted) {
-      published_compact_revision_ = output->compact_revision;
-      hub_->Publish(std::move(output->events), store_->View());
-    }
-    if (!output->lease_changes.empty()) {
-      leases_->OnLeaseChanges(std::move(output->lease_changes));
-    }
   };
-  outputs.resolve = [this](std::vector<storage::CommandResult> results) {
+  outputs.resolving = [this](const std::vector<storage::CommandResult>& results) {
     around_.witness->OnResults(member_->id(), results);
-    process_.proposals->Resolve(std::move(results));
-  };
-  outputs.applied = [this](raft::Index index, bool /*soon*/) {
-    process_.reads->OnApplied(index);
-    process_.post(server::AppliedInput{index});
-  };
-  outputs.release_log = [this](const server::ReleaseInput& input) {
-    around_.journal->Reach(Mark::kLogReleased);
-    process_.post(input);
   };
   outputs.store_replaced = [this] {
     around_.journal->Reach(Mark::kSnapshotInstalled);
@@ -150,12 +119,27 @@ void DaemonRooms::MakeApply() {
     around_.counts->Reach(FullMark::kWatchSawSnapshot,
                           static_cast<std::uint64_t>(watch_counters().watchers.load()));
     around_.witness->OnState(member_->id(), *store_->View());
-    hub_->Reset(store_->View()->current_revision());
-    leases_->OnStoreReplaced();
   };
-  outputs.fail_stop = [](const absl::Status& /*status*/) { throw ProcessDeath{}; };
-  apply_ = std::make_unique<server::ApplyLoop>(options, store_.get(), member_, std::move(outputs));
-  apply_->set_wake([this] { process_.wake_apply(); });
+  outputs.store_failed = [](const absl::Status& /*status*/) { throw ProcessDeath{}; };
+  outputs.wake_watch = [this] { hub_driver_->Wake(WakeDelay()); };
+  return outputs;
+}
+
+void DaemonRooms::MakeStage() {
+  server::ApplyStage::Surroundings around;
+  around.store = store_.get();
+  around.clock = member_;
+  around.proposals = process_.proposals;
+  around.reads = process_.reads;
+  around.forwarder = this;
+  around.raft_term = [this] { return raft_term(); };
+  around.random = [this] { return random_.Fraction(); };
+  stage_ = std::make_unique<server::ApplyStage>(StageOptions(), std::move(around), StageOutputs());
+  hub_driver_ = std::make_unique<PumpDriver>(&stage_->watch_hub(), around_.queue, member_);
+  watches_ = std::make_unique<server::WatchService>(&stage_->watch_hub());
+  lease_driver_ = std::make_unique<PumpDriver>(leases(), around_.queue, member_);
+  leases()->set_wake([this] { lease_driver_->Wake(WakeDelay()); });
+  stage_->apply_loop().set_wake([this] { process_.wake_apply(); });
 }
 
 void DaemonRooms::MakeMethods() {
@@ -164,8 +148,8 @@ void DaemonRooms::MakeMethods() {
   ports.facts = this;
   ports.proposer = process_.proposals;
   ports.reader = process_.reads;
-  ports.compaction = apply_.get();
-  ports.lease_clock = leases_.get();
+  ports.compaction = &stage_->apply_loop();
+  ports.lease_clock = leases();
   ports.random = [this] { return random_.Next(); };
   const auto no_quota =
       std::make_shared<const server::Quota>(-1, this, process_.proposals, process_.reads);
@@ -183,11 +167,9 @@ void DaemonRooms::Stop() {
   // What was written and not flushed is lost from any batch on.
   for (CrashingEngine* engine : engines_) engine->Crash(random_.Next());
   methods_.reset();
-  apply_.reset();
   lease_driver_.reset();
-  leases_.reset();
   watches_.reset();
-  hub_.reset();
+  stage_.reset();
   hub_driver_.reset();
   store_.reset();
 }
@@ -200,22 +182,23 @@ raft::EntryId DaemonRooms::applied() const {
 
 bool DaemonRooms::RunApply() {
   member_->disk()->Begin(around_.queue->now());
-  return apply_->RunOnce();
+  return stage_->apply_loop().RunOnce();
 }
 
 void DaemonRooms::OnRoleChange(const server::RaftLoop::RoleChange& change) {
-  leases_->OnRoleChange(change);
+  leases()->OnRoleChange(change);
 }
 
 void DaemonRooms::MakeSnapshot(std::function<void(SnapshotCargo)> done) {
   std::string dir = absl::StrCat("/copy-", next_copy_++);
-  apply_->MakeSnapshot(dir, [this, dir, done = std::move(done)](
-                                const absl::StatusOr<server::ApplyLoop::StoreCopy>& copy) {
-    if (!copy.ok()) throw Violation("a snapshot cannot be made");
-    SnapshotCargo cargo{copy->last, mem_disk_->Load(dir)};
-    mem_disk_->Remove(dir);
-    done(std::move(cargo));
-  });
+  stage_->apply_loop().MakeSnapshot(
+      dir, [this, dir,
+            done = std::move(done)](const absl::StatusOr<server::ApplyLoop::StoreCopy>& copy) {
+        if (!copy.ok()) throw Violation("a snapshot cannot be made");
+        SnapshotCargo cargo{copy->last, mem_disk_->Load(dir)};
+        mem_disk_->Remove(dir);
+        done(std::move(cargo));
+      });
 }
 
 // As SnapshotReceiver does when all files are there.

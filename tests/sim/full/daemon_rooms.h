@@ -1,6 +1,5 @@
-// The full tier's application: the daemon's own rooms behind the Raft loop (ApplyLoop, store over
-// the memory engine, WatchHub, LeaseKeeper, the handlers of the API), wired as node/replica.cc
-// wires them, on one simulated machine.
+// The full tier's application: the daemon's ApplyStage over the memory engine, and the handlers of
+// the API, on one simulated machine.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +13,8 @@
 
 #include "src/member/current_store.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/lease/lease_keeper.h"
-#include "src/server/replication/apply_loop.h"
+#include "src/server/node/apply_stage.h"
 #include "src/server/rpc/ports.h"
-#include "src/server/watch/watch_hub.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/engine/mem_engine.h"
 #include "tests/sim/application.h"
@@ -58,7 +55,7 @@ class DaemonRooms final : public Application,
   void Stop() override;
   raft::EntryId applied() const override;
   std::shared_ptr<const storage::ReadView> View() override { return store_->View(); }
-  void Post(server::ApplyWork work) override { apply_->Post(std::move(work)); }
+  void Post(server::ApplyWork work) override { stage_->apply_loop().Post(std::move(work)); }
   bool RunApply() override;
   void OnRoleChange(const server::RaftLoop::RoleChange& change) override;
   void MakeSnapshot(std::function<void(SnapshotCargo)> done) override;
@@ -71,8 +68,8 @@ class DaemonRooms final : public Application,
   std::weak_ptr<server::CallHandler> OpenStream(std::string_view path,
                                                 const std::shared_ptr<SimCall>& call);
 
-  server::LeaseKeeper* leases() { return leases_.get(); }
-  const server::WatchCounters& watch_counters() const { return hub_->counters(); }
+  server::LeaseKeeper* leases() { return stage_ == nullptr ? nullptr : &stage_->lease_keeper(); }
+  const server::WatchCounters& watch_counters() const { return stage_->watch_hub().counters(); }
   // Everything that is replicated, once compaction has finished; equal on members at rest.
   std::uint64_t StateHash();
   bool CompactionFinished();
@@ -93,9 +90,9 @@ class DaemonRooms final : public Application,
   class CrashingEngine;
 
   absl::StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const std::string& dir);
-  void MakeHub();
-  void MakeLeases();
-  void MakeApply();
+  server::ApplyStage::Options StageOptions() const;
+  server::ApplyStage::Outputs StageOutputs();
+  void MakeStage();
   void MakeMethods();
   void ForgetEndedCalls();
   absl::Duration ElectionTimeout() const;
@@ -112,10 +109,8 @@ class DaemonRooms final : public Application,
   // Of one life.
   Process process_;
   std::unique_ptr<server::CurrentStore> store_;
-  std::unique_ptr<server::WatchHub> hub_;
+  std::unique_ptr<server::ApplyStage> stage_;
   std::unique_ptr<server::WatchService> watches_;
-  std::unique_ptr<server::LeaseKeeper> leases_;
-  std::unique_ptr<server::ApplyLoop> apply_;
   std::unique_ptr<server::MethodRows> methods_;
   std::unique_ptr<PumpDriver> hub_driver_;
   std::unique_ptr<PumpDriver> lease_driver_;
@@ -124,7 +119,6 @@ class DaemonRooms final : public Application,
     std::shared_ptr<server::CallHandler> handler;  // of a stream
   };
   std::vector<OpenCall> calls_;
-  std::int64_t published_compact_revision_ = -1;
 };
 
 }  // namespace stele::sim

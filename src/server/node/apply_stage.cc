@@ -1,0 +1,78 @@
+#include "src/server/node/apply_stage.h"
+
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "src/server/front/loop_mailbox.h"
+
+namespace stele::server {
+namespace {
+
+// Answers that the applying thread sends itself, if the loops of their connections sleep.
+constexpr std::size_t kAnsweredHereMax = 8;
+
+}  // namespace
+
+ApplyStage::ApplyStage(Options options, Surroundings around, Outputs outputs)
+    : around_(std::move(around)), outputs_(std::move(outputs)) {
+  MakeWatchHub(std::move(options.watch));
+  lease_keeper_ = std::make_unique<LeaseKeeper>(options.lease, around_.clock, around_.proposals,
+                                                around_.reads, around_.forwarder);
+  MakeApplyLoop(options.apply);
+  around_.reads->OnApplied(around_.store->state_machine().applied_index());
+}
+
+void ApplyStage::MakeWatchHub(WatchOptions options) {
+  options.current_revision = around_.store->View()->current_revision();
+  WatchSurroundings surroundings;
+  surroundings.view = [this] { return around_.store->View(); };
+  surroundings.raft_term = around_.raft_term;
+  surroundings.now = [this] { return absl::UnixEpoch() + around_.clock->Now(); };
+  surroundings.random = around_.random;
+  surroundings.wake = outputs_.wake_watch;
+  watch_hub_ = std::make_unique<WatchHub>(options, std::move(surroundings));
+}
+
+void ApplyStage::MakeApplyLoop(const ApplyLoop::Options& options) {
+  ApplyLoop::Outputs outputs;
+  outputs.publish = [this](storage::ApplyOutput* output) { Publish(output); };
+  outputs.resolve = [this](std::vector<storage::CommandResult> results) {
+    Resolve(std::move(results));
+  };
+  outputs.applied = [this](raft::Index index, bool soon) {
+    around_.reads->OnApplied(index);
+    outputs_.post(AppliedInput{index}, soon);
+  };
+  outputs.release_log = [this](ReleaseInput input) { outputs_.post(input, /*wake=*/true); };
+  outputs.store_replaced = [this] {
+    outputs_.store_replaced();
+    watch_hub_->Reset(around_.store->View()->current_revision());
+    lease_keeper_->OnStoreReplaced();
+  };
+  outputs.compacted = outputs_.compacted;
+  outputs.fail_stop = outputs_.store_failed;
+  apply_loop_ =
+      std::make_unique<ApplyLoop>(options, around_.store, around_.clock, std::move(outputs));
+}
+
+void ApplyStage::Publish(storage::ApplyOutput* output) {
+  outputs_.applied(output);
+  const bool compacted = output->compact_revision != published_compact_revision_;
+  if (!output->events.empty() || compacted) {
+    published_compact_revision_ = output->compact_revision;
+    watch_hub_->Publish(std::move(output->events), around_.store->View());
+  }
+  if (!output->lease_changes.empty()) {
+    lease_keeper_->OnLeaseChanges(std::move(output->lease_changes));
+  }
+}
+
+void ApplyStage::Resolve(std::vector<storage::CommandResult> results) {
+  if (outputs_.resolving) outputs_.resolving(results);
+  std::optional<RunSleepingLoops> answers_here;
+  if (results.size() <= kAnsweredHereMax) answers_here.emplace();
+  around_.proposals->Resolve(std::move(results), apply_loop_->batch_times());
+}
+
+}  // namespace stele::server
