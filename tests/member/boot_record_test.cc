@@ -46,6 +46,23 @@ TEST_F(BootRecordTest, ComesBackAsWritten) {
   EXPECT_EQ((*some)->SerializeAsString(), Sample().SerializeAsString());
 }
 
+// The data directories in tests/process/cluster/golden_data are those of a member alone, which
+// never sets these fields. A member that misread them could vote with an older copy of its data.
+TEST_F(BootRecordTest, TheGoldenRecordOfAnOutdatedMemberIsReadAndWrittenUnchanged) {
+  const std::string golden = STELE_SOURCE_DIR "/tests/member/golden/boot_of_outdated_member";
+  std::filesystem::copy_file(golden, dir_ + "/boot");
+  const auto read = ReadBootRecord(&fs_, dir_);
+  ASSERT_TRUE(read.ok() && read->has_value()) << read.status();
+  const stelepb::BootRecord& record = **read;
+  EXPECT_EQ(record.unadmitted_starts(), 3U);
+  EXPECT_EQ(record.outdated(), "an older copy");
+  EXPECT_EQ(record.vote_floor().term(), 12U);
+  EXPECT_EQ(record.vote_floor().last_term(), 11U);
+  EXPECT_EQ(record.vote_floor().last_index(), 100U);
+  ASSERT_TRUE(WriteBootRecord(&fs_, dir_, record).ok());
+  EXPECT_EQ(*fs_.ReadAll(dir_ + "/boot"), *fs_.ReadAll(golden));
+}
+
 TEST_F(BootRecordTest, EveryFlippedBitAndEveryShorterFileIsNoticed) {
   ASSERT_TRUE(WriteBootRecord(&fs_, dir_, Sample()).ok());
   const std::string good = *fs_.ReadAll(dir_ + "/boot");
