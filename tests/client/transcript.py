@@ -107,7 +107,7 @@ class Transcript:
     @classmethod
     def setUpClass(cls):
         identity = f"http://127.0.0.1:{free_ports(1)[0]}"
-        cls.servers = [Server(cls.program, identity), Server(cls.program, identity)]
+        cls.servers = [Server(cls.program, identity, ["--bcrypt-cost=4"]) for _ in range(2)]
         try:
             for server in cls.servers:
                 server.wait_until_ready()

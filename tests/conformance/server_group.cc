@@ -48,8 +48,9 @@ void RemoveLeftovers(const std::filesystem::path& parent) {
   }
 }
 
-std::filesystem::path MakeDirectory() {
-  const std::filesystem::path parent = DirectoryForData();
+std::filesystem::path MakeDirectory(bool in_memory) {
+  const std::filesystem::path parent =
+      in_memory ? DirectoryForData() : std::filesystem::temp_directory_path();
   RemoveLeftovers(parent);
   std::string pattern = parent / absl::StrCat(kDirectoryName, ".", getpid(), ".XXXXXX");
   STELE_CHECK(mkdtemp(pattern.data()) != nullptr);
@@ -76,7 +77,9 @@ std::filesystem::path FindProgram(const std::string& name) {
 }
 
 ServerGroup::ServerGroup(std::filesystem::path binary, GroupShape shape)
-    : binary_(std::move(binary)), shape_(std::move(shape)), directory_(MakeDirectory()) {
+    : binary_(std::move(binary)),
+      shape_(std::move(shape)),
+      directory_(MakeDirectory(shape_.in_memory)) {
   const std::vector<int> ports = process::FreePorts(2 * (shape_.members + shape_.spares));
   for (std::size_t i = 0; i < ports.size(); i += 2) {
     Member member;
@@ -134,6 +137,7 @@ std::vector<std::string> ServerGroup::Arguments(int member) const {
       absl::StrCat("--initial-advertise-peer-urls=", peer_url(member)),
       absl::StrCat("--initial-cluster=", cluster),
       absl::StrCat("--initial-cluster-state=", At(member).spare ? "existing" : "new")};
+  arguments.emplace_back("--bcrypt-cost=4");
   if (IsEtcd(binary_)) arguments.emplace_back("--unsafe-no-fsync");
   arguments.insert(arguments.end(), shape_.flags.begin(), shape_.flags.end());
   return arguments;

@@ -19,6 +19,9 @@ struct GroupShape {
   int members = 1;
   int spares = 0;                  // members that may join later
   std::vector<std::string> flags;  // given to every member
+  // For groups that take many writes. The others start with less CPU time on a disk, where the
+  // files that a server allocates ahead need not be zeroed.
+  bool in_memory = false;
 };
 
 // Members are counted from 1. Start it from a thread that outlives it: servers end with the thread.

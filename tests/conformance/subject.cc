@@ -36,7 +36,8 @@ absl::Status Identify(Subject* subject) {
 }  // namespace
 
 absl::StatusOr<Subject> StartSubject(const std::filesystem::path& binary) {
-  absl::StatusOr<std::unique_ptr<ServerGroup>> group = ServerGroup::Start(binary, GroupShape());
+  absl::StatusOr<std::unique_ptr<ServerGroup>> group =
+      ServerGroup::Start(binary, {.flags = {}, .in_memory = true});
   if (!group.ok()) return group.status();
   Subject subject;
   subject.own = *std::move(group);

@@ -43,7 +43,8 @@ class GatewayUsesTest(unittest.TestCase):
         cls.addClassCleanup(cls.directory.cleanup)
 
     def start(self, flags=()):
-        cluster = Cluster(SERVER, f"{self.directory.name}/run", members=1, flags=flags)
+        cluster = Cluster(SERVER, f"{self.directory.name}/run", members=1,
+                          flags=["--bcrypt-cost=4", *flags])
         self.addCleanup(cluster.stop)
         return GatewayClient(cluster.clients[0])
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <fstream>
-#include <iterator>
 #include <optional>
+#include <sstream>
 #include <system_error>
 
 namespace stele::process {
@@ -15,7 +15,9 @@ namespace fs = std::filesystem;
 
 std::string ReadFile(const fs::path& path) {
   std::ifstream in(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
+  std::ostringstream bytes;
+  bytes << in.rdbuf();  // unoptimized, an iterator takes seconds for a WAL segment
+  return std::move(bytes).str();
 }
 
 void WriteFile(const fs::path& path, const std::string& bytes) {
