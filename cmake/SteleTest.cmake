@@ -37,7 +37,7 @@ endfunction()
 #                [LONG] [SHORT_ARGS argument...] [SHORT_SCALE factor])
 # Registers a command as a test. Exit code 77 means that the test is skipped.
 #
-# ./dev test has two slots for each CPU, and two more. A test that mostly waits takes one slot, the
+# ./dev test has three slots for each CPU, and two more. A test that mostly waits takes one slot, the
 # default. A test that computes takes a WEIGHT of 2 for each busy thread. A SERIAL test runs alone.
 #
 # A LONG test runs only in ./dev test --long. SHORT_ARGS and SHORT_SCALE imply LONG, and add the

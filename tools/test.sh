@@ -53,7 +53,7 @@ run_tests() {
   rm -f "$report"
   say "Testing the $tier tier in build/$preset"
   # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
-  ctest --test-dir "build/$preset" -j$((2 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
+  ctest --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
     --output-on-failure --output-junit "$report" --test-output-size-passed 1000000 \
     "${arguments[@]}" || code=$?
   if [[ $preset == tsan ]]; then daemon_under_tsan || code=$?; fi

@@ -47,8 +47,9 @@ stele_test(stele_sim_test OPTIMIZED
   LABELS sim
   TIMEOUT 180)
 
-# stele_sim_run(NAME program argument... TIMEOUT seconds [LONG] [SHORT_ARGS argument...]): a run on
-# two threads. Some demand a speed, so builds with sanitizers or slow checks leave all of them out.
+# stele_sim_run(NAME program argument... TIMEOUT seconds [WEIGHT slots] [LONG]
+#               [SHORT_ARGS argument...]): a run on two threads, unless WEIGHT says otherwise.
+# Some demand a speed, so builds with sanitizers or slow checks leave all of them out.
 function(stele_sim_run name)
   if(NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS)
     stele_add_test(${name} LABELS sim WEIGHT 4 COMMAND ${ARGN})
@@ -64,5 +65,5 @@ stele_sim_run(stele_sim.seeds stele_sim --first-seed=1 --seeds=200 --threads=2 -
 stele_sim_run(stele_sim.sweep stele_sim --sweep --stride=47 --threads=2 TIMEOUT 300)
 stele_sim_run(stele_sim_full.six_hours stele_sim_full --ci --threads=2 TIMEOUT 900 LONG)
 stele_sim_run(stele_sim_full.seeds stele_sim_full --first-seed=1 --seeds=40 --threads=2 TIMEOUT 300)
-stele_sim_run(stele_sim_full.planted_bugs stele_sim_full --all-mutations --threads=2 TIMEOUT 900)
+stele_sim_run(stele_sim_full.planted_bugs stele_sim_full --all-mutations --threads=1 TIMEOUT 900 WEIGHT 2)
 stele_sim_run(stele_sim_full.sweep stele_sim_full --sweep --stride=47 --threads=2 TIMEOUT 300)

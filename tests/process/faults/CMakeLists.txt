@@ -1,15 +1,15 @@
 # Kills, pauses, partitions, power cuts, full disks and corrupt files.
 stele_process_test(stele_kill_leader_test TIMEOUT 300 SERIAL SHORT_SCALE 0.25 SOURCES kill_leader_test.cc)
 stele_process_test(stele_kill_test TIMEOUT 180 SERIAL SHORT_SCALE 0.25 SOURCES kill_test.cc)
-stele_process_test(stele_pause_test TIMEOUT 120 SERIAL SHORT_SCALE 0.25 SOURCES pause_test.cc)
+stele_process_test(stele_pause_test TIMEOUT 120 SHORT_SCALE 0.25 SOURCES pause_test.cc)
 stele_process_test(stele_damage_test TIMEOUT 600 SHORT_SCALE 0.15 SOURCES damage.cc damage_test.cc)
 stele_process_test(stele_power_cut_test TIMEOUT 400 SERIAL SHORT_SCALE 0.25 SOURCES power_cut_test.cc)
-stele_process_test(stele_disk_full_test TIMEOUT 180 SERIAL SHORT_SCALE 0.25 SOURCES disk_full_test.cc)
-stele_process_test(stele_engine_disk_test TIMEOUT 120 SERIAL
+stele_process_test(stele_disk_full_test TIMEOUT 300 WEIGHT 2 SHORT_SCALE 0.25 SOURCES disk_full_test.cc)
+stele_process_test(stele_engine_disk_test TIMEOUT 120 WEIGHT 2
   SOURCES engine_disk_test.cc LIBS stele_engine_rocks)
 stele_process_test(stele_state_differs_test TIMEOUT 120
   SOURCES state_differs_test.cc LIBS stele_engine_rocks stele_store)
-stele_process_test(stele_random_programs_test TIMEOUT 300 SERIAL
+stele_process_test(stele_random_programs_test TIMEOUT 300 WEIGHT 2
   SOURCES
     outside_view.cc outside_view_test.cc random_faults.cc random_kv_client.cc random_lease_client.cc
     random_programs_test.cc random_run.cc random_scene.cc random_watcher.cc
