@@ -32,10 +32,11 @@ class MembershipTest : public ::testing::Test {
     if (!ServerIsStele()) GTEST_SKIP() << ServerBinary() << " makes other promises";
   }
 
-  void Start(int members, const RetryingLoad::Options& load = {},
+  void Start(int members, RetryingLoad::Options load = {},
              const std::vector<std::string>& flags = {}) {
     cluster_.emplace(Cluster::Options{.members = members, .flags = flags});
     for (int i = 0; i < members; ++i) inside_.push_back(i);
+    load.pause = BackgroundPause(absl::Milliseconds(20));
     load_.emplace(Addresses(), load);
     ExpectWritesGoOn();
   }

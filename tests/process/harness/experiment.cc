@@ -134,4 +134,8 @@ int Scaled(int count) {
   return std::max(1, static_cast<int>(count * scale));
 }
 
+absl::Duration BackgroundPause(absl::Duration in_short_form) {
+  return Scaled(100) < 100 ? in_short_form : absl::ZeroDuration();
+}
+
 }  // namespace stele::process

@@ -70,4 +70,8 @@ class Experiment {
 // `count` scaled by $STELE_PROCESS_SCALE (default 1), for longer runs.
 int Scaled(int count);
 
+// The pause between writes for a load that mostly runs while a test waits for timeouts, and would
+// take a core meanwhile: `in_short_form` with a scale below 1, otherwise none.
+absl::Duration BackgroundPause(absl::Duration in_short_form);
+
 }  // namespace stele::process

@@ -62,6 +62,7 @@ void RetryingLoad::RunWriter(int writer) {
   auto next_member = static_cast<std::size_t>(writer);
   for (int count = 0; !stopping_; ++count) {
     WriteOnce(absl::StrCat(kPrefix, writer, "/", count), &next_member);
+    absl::SleepFor(options_.pause);
   }
 }
 

@@ -25,6 +25,7 @@ class RetryingLoad {
     int writers = 3;
     absl::Duration try_timeout = absl::Seconds(2);
     absl::Duration give_up_after = absl::Seconds(8);
+    absl::Duration pause = absl::ZeroDuration();  // of each writer, after each write
   };
 
   // Starts to write at once.

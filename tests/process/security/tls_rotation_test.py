@@ -16,7 +16,7 @@ from tls_certificates import Authority
 from tls_member import command_line
 
 SERVER = None
-REQUESTS_BETWEEN_CHANGES = 20
+REQUESTS_BETWEEN_CHANGES = int(20 * float(os.environ.get("STELE_PROCESS_SCALE", "1")))
 
 
 class Load:

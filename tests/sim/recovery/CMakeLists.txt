@@ -8,7 +8,8 @@ stele_optimize(1 stele_sim_recovery)
 target_link_libraries(stele_sim_recovery PRIVATE stele_sim_recovery_world CLI11::CLI11)
 
 stele_sim_run(stele_sim_recovery.histories stele_sim_recovery --seeds=5000 --threads=2 TIMEOUT 1200 LONG)
-stele_sim_run(stele_sim_recovery.planted_bugs stele_sim_recovery --mutants TIMEOUT 300)
+stele_sim_run(stele_sim_recovery.planted_bugs stele_sim_recovery --mutants TIMEOUT 300 WEIGHT 2
+              SHORT_ARGS --from-known-seeds)
 # It demands no speed, so it also runs under the address sanitizer.
 if(NOT STELE_SANITIZE STREQUAL "thread")
   stele_add_test(stele_sim_recovery.seeds LABELS sim WEIGHT 2

@@ -25,6 +25,10 @@ namespace stele::sim {
 namespace {
 
 constexpr double kMutantSecondsMax = 60;
+// The first seeds that find the mutants. If a change makes them miss, the search goes on from there
+// and only takes longer; --mutants prints the new ones.
+constexpr std::uint64_t kSeedOfRepairMutant = 11;
+constexpr std::uint64_t kSeedOfSnapshotMutant = 408;
 constexpr std::uint64_t kRepeatEvery = 25;
 constexpr std::uint64_t kProgressEvery = 500;
 
@@ -67,10 +71,10 @@ int RunSeeds(std::uint64_t first, std::uint64_t count, int threads, bool trace) 
 }
 
 // Only the loss of a write counts as finding the bug.
-bool FindMutant(const char* name, server::Mutation mutation) {
+bool FindMutant(const char* name, server::Mutation mutation, std::uint64_t first_seed) {
   server::planted_mutation = mutation;
   const double began = ThreadSeconds();
-  for (std::uint64_t seed = 1; ThreadSeconds() - began < kMutantSecondsMax; ++seed) {
+  for (std::uint64_t seed = first_seed; ThreadSeconds() - began < kMutantSecondsMax; ++seed) {
     const HistoryResult result = RunRecoveryHistory(seed, false);
     if (!result.violation.starts_with("lost:")) continue;
     absl::PrintF("%s: found after %.1f s by seed %d: %s\n", name, ThreadSeconds() - began, seed,
@@ -88,6 +92,7 @@ int Main(int argc, char** argv) {
   int threads = 1;
   bool trace = false;
   bool mutants = false;
+  bool from_known_seeds = false;
   CLI::App app("Simulates operator actions and recovery with the daemon's own code");
   app.add_option("--seeds", count, "How many histories");
   app.add_option("--first-seed", first, "The seed of the first one");
@@ -95,6 +100,7 @@ int Main(int argc, char** argv) {
   app.add_option("--threads", threads, "Histories at a time");
   app.add_flag("--trace", trace, "Print what the members log and the operator does");
   app.add_flag("--mutants", mutants, "Search for the planted bugs");
+  app.add_flag("--from-known-seeds", from_known_seeds, "--mutants: start where they were found");
   CLI11_PARSE(app, argc, argv);
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   KeepMemory();
@@ -103,9 +109,11 @@ int Main(int argc, char** argv) {
   if (!mutants) {
     return seed != 0 ? RunSeeds(seed, 1, 1, trace) : RunSeeds(first, count, threads, trace);
   }
-  const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases);
+  const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases,
+                                    from_known_seeds ? kSeedOfRepairMutant : 1);
   const bool by_snapshot =
-      FindMutant("a snapshot erases the last copy", server::Mutation::kSnapshotErases);
+      FindMutant("a snapshot erases the last copy", server::Mutation::kSnapshotErases,
+                 from_known_seeds ? kSeedOfSnapshotMutant : 1);
   return by_repair && by_snapshot ? 0 : 1;
 }
 

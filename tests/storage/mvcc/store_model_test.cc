@@ -1,6 +1,7 @@
 // Random commands, readers, compactions, flushes and crashes: the store against a dumb model.
 #include "tests/storage/mvcc/store_model.h"
 
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <set>
@@ -351,9 +352,15 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
   int large_batches_ = 0;
 };
 
+// Scaled by $STELE_PROCESS_SCALE, for the short form.
+std::uint64_t SeedsInMemory() {
+  const char* scale = std::getenv("STELE_PROCESS_SCALE");  // NOLINT(concurrency-mt-unsafe)
+  return static_cast<std::uint64_t>(100 * (scale == nullptr ? 1 : std::stod(scale)));
+}
+
 TEST_P(StoreModelTest, AgreesWithTheModel) {
   const bool fast = GetParam() == EngineKind::kMem;
-  const std::uint64_t seeds = fast ? 100 : 8;
+  const std::uint64_t seeds = fast ? SeedsInMemory() : 8;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Run(seed, 60));
   }
@@ -363,7 +370,7 @@ TEST_P(StoreModelTest, AgreesWithTheModel) {
 // The bytes, and so the digest, are compared with those of a store that never spills.
 TEST_P(StoreModelTest, AgreesWithTheModelWhenDeletesSpill) {
   spills_ = true;
-  const std::uint64_t seeds = GetParam() == EngineKind::kMem ? 100 : 8;
+  const std::uint64_t seeds = GetParam() == EngineKind::kMem ? SeedsInMemory() : 8;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     ASSERT_NO_FATAL_FAILURE(Run(seed, 60));
   }

@@ -15,4 +15,5 @@ stele_test(stele_wal_sweep OPTIMIZED
     crash_sweep_test.cc
   LIBS stele_log stele_sim_file_system
   LONG_CASES *.ACrashOrErrorInTheRecoveryFromEveryCrash *.InALogThatWasNotClosed*
+             *.NoFlipInAClosedLogCutsAnything
   TIMEOUT 600)

@@ -81,8 +81,8 @@ class BitFlipSweepTest : public WalFixture {
     return entries;
   }
 
-  // Flips each bit of each file. Where a cut is allowed, the caller says.
-  Outcome FlipAll(std::uint64_t cut_begin, std::uint64_t cut_end) {
+  // Flips every `stride`th bit of each file. Where a cut is allowed, the caller says.
+  Outcome FlipAll(std::uint64_t cut_begin, std::uint64_t cut_end, std::uint64_t stride = 1) {
     const std::clock_t begin = std::clock();
     const auto intact = Recover();
     EXPECT_TRUE(intact.ok()) << intact.status();
@@ -91,7 +91,7 @@ class BitFlipSweepTest : public WalFixture {
     Outcome outcome;
     std::uint64_t bits = 0;
     for (auto& [sequence, bytes] : files_) {
-      for (std::uint64_t bit = 0; bit < bytes.size() * 8; ++bit, ++bits) {
+      for (std::uint64_t bit = 0; bit < bytes.size() * 8; bit += stride, ++bits) {
         char& byte = bytes[bit / 8];
         const char before = byte;
         byte = static_cast<char>(byte ^ (1 << (bit % 8)));
@@ -132,6 +132,16 @@ TEST_F(BitFlipSweepTest, NoFlipInAClosedLogCutsAnything) {
   LoadFiles();
   ASSERT_EQ(files_.size(), 4U);
   const Outcome outcome = FlipAll(0, 0);
+  EXPECT_EQ(outcome.cut, 0U);
+  EXPECT_GT(outcome.detected, 0U);
+}
+
+// The short form of the above. An odd stride reaches every position in a byte.
+TEST_F(BitFlipSweepTest, NoFlipOfASampleInAClosedLogCutsAnything) {
+  WriteLog();
+  Close();
+  LoadFiles();
+  const Outcome outcome = FlipAll(0, 0, /*stride=*/13);
   EXPECT_EQ(outcome.cut, 0U);
   EXPECT_GT(outcome.detected, 0U);
 }
