@@ -2,3 +2,4 @@
 add_subdirectory(compose)
 add_subdirectory(sim)
 add_subdirectory(discovery)
+add_subdirectory(reboot)

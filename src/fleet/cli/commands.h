@@ -9,10 +9,11 @@ namespace stele::fleet {
 
 std::vector<cli::Command> Commands();
 
-std::vector<cli::Command> JobCommands();      // fleet run, apply, scale, restart, rollback, stop
-std::vector<cli::Command> PsCommands();       // fleet ps
-std::vector<cli::Command> LogsCommands();     // fleet logs
-std::vector<cli::Command> HostCommands();     // fleet hosts, drain, undrain
-std::vector<cli::Command> ServiceCommands();  // service ...
+std::vector<cli::Command> JobCommands();         // fleet run, apply, scale, restart, rollback, stop
+std::vector<cli::Command> PsCommands();          // fleet ps
+std::vector<cli::Command> LogsCommands();        // fleet logs
+std::vector<cli::Command> HostCommands();        // fleet hosts, drain, undrain
+std::vector<cli::Command> ServiceCommands();     // service ...
+std::vector<cli::Command> RebootLockCommands();  // reboot-lock ...
 
 }  // namespace stele::fleet

@@ -1,0 +1,24 @@
+// The names and addresses by which a host is matched to a member of the store.
+#pragma once
+
+#include <string>
+
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet::reboot {
+
+// One spelling for each IP address; an IPv4-mapped address becomes IPv4. Other text is unchanged.
+std::string CanonicalAddress(const std::string& text);
+
+// Loopback names and addresses identify no host.
+bool IsLoopbackHost(const std::string& host);
+
+std::string OwnHostName();
+
+// This host's name, and its addresses except loopback and link-local ones.
+Words OwnAddresses();
+
+// The host in `url` and the addresses that it resolves to. May wait for DNS.
+Words AddressesOfUrl(const std::string& url);
+
+}  // namespace stele::fleet::reboot

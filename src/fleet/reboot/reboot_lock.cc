@@ -1,0 +1,157 @@
+#include "src/fleet/reboot/reboot_lock.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/reboot/window.h"
+#include "src/fleet/store/client_calls.h"
+
+namespace stele::fleet::reboot {
+namespace {
+
+// An attempt is lost only when another caller makes progress.
+constexpr int kMaxAttempts = 50;
+constexpr int kMaxLeaderMoves = 3;
+
+}  // namespace
+
+absl::StatusOr<std::optional<Refusal>> RebootLock::TryLock(const std::string& group,
+                                                           const Claim& claim) const {
+  absl::Status valid = ValidateGroupName(group);
+  valid.Update(ValidateHolderId(claim.id));
+  if (!valid.ok()) return valid;
+  absl::StatusOr<std::optional<Refusal>> result = AttemptLock(group, claim);
+  for (int i = 1; i < kMaxAttempts && absl::IsAborted(result.status()); ++i) {
+    result = AttemptLock(group, claim);
+  }
+  if (result.ok() && !result->has_value()) KeepLeaderOffHolders(claim);
+  return result;
+}
+
+absl::StatusOr<std::optional<Refusal>> RebootLock::AttemptLock(const std::string& name,
+                                                               const Claim& claim) const {
+  // The record is read before the members are probed. A host that takes or releases the lock in
+  // between changes the record, and so fails the transaction.
+  absl::StatusOr<Stored> stored = Load();
+  if (!stored.ok()) return stored.status();
+  const Group* group = stored->state.Find(name);
+  if (group == nullptr) return UnknownGroup(name);
+  if (group->IsHeldBy(claim.id)) return std::nullopt;
+  if (auto refusal = CheckGroup(*group, absl::Now()); !refusal.ok() || *refusal) return refusal;
+
+  absl::StatusOr<Voters> voters = ListVoters(client_);
+  if (!voters.ok()) return voters.status();
+  Holder holder = {claim, {}, absl::FromUnixSeconds(absl::ToUnixSeconds(absl::Now()))};
+  for (const Voter& voter : VotersOn(claim, *voters)) holder.members.push_back(voter.name);
+  if (holder.members.empty() && !claim.member.empty() && claim.member != kNoMember) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the store has no voting member ", Quoted(claim.member), "; see `stele member list`"));
+  }
+  if (!holder.members.empty()) {
+    ProbeVoters(connect_, *voters);
+    if (std::optional<Refusal> refusal = CheckQuorum(stored->state, claim, *voters)) return refusal;
+    if (const std::optional<LeaderMove> move = PlanLeaderMove(stored->state, claim, *voters)) {
+      // Only a holder moves leadership; a caller that then lost the lock could have moved it to the
+      // winner. A move to the leader itself changes nothing, and tests the caller's permission.
+      const absl::Status allowed = MoveLeader(connect_, {move->from, move->from});
+      if (!allowed.ok()) {
+        return Refusal{
+            Refusal::Reason::kLeadership,
+            Printable(absl::StrCat("leadership cannot be moved away from ", move->from.name, ": ",
+                                   allowed.message(), "; try again, or use `stele move-leader`"))};
+      }
+    }
+  }
+  stored->state.FindOrAdd(name).holders.push_back(std::move(holder));
+  if (absl::Status saved = Save(*stored); !saved.ok()) return saved;
+  return std::nullopt;
+}
+
+// Looks again after each move, because its target may have become a holder meanwhile. Gives up
+// after a few: the lock is held by now, and a rebooting leader costs only an election.
+void RebootLock::KeepLeaderOffHolders(const Claim& claim) const {
+  for (int i = 0; i < kMaxLeaderMoves; ++i) {
+    absl::StatusOr<Voters> voters = ListVoters(client_);
+    if (!voters.ok() || VotersOn(claim, *voters).empty()) return;
+    ProbeVoters(connect_, *voters);
+    const absl::StatusOr<LockState> state = Read();
+    const auto move = state.ok() ? PlanLeaderMove(*state, claim, *voters) : std::nullopt;
+    if (!move) return;
+    MoveLeader(connect_, *move).IgnoreError();
+  }
+}
+
+absl::StatusOr<bool> RebootLock::Unlock(const std::string& group, const std::string& id) const {
+  bool held = false;
+  absl::Status status = ValidateGroupName(group);
+  status.Update(ValidateHolderId(id));
+  if (!status.ok()) return status;
+  status = Update([&](LockState& state) {
+    if (state.Find(group) == nullptr) return UnknownGroup(group);
+    held = std::erase_if(state.FindOrAdd(group).holders,
+                         [&id](const Holder& holder) { return holder.claim.id == id; }) > 0;
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  return held;
+}
+
+absl::Status RebootLock::SetMax(const std::string& group, int64_t max) const {
+  if (absl::Status valid = ValidateGroupName(group); !valid.ok()) return valid;
+  if (max < 0) return absl::InvalidArgumentError("the number of holders must be 0 or more");
+  return Update([&](LockState& state) {
+    state.FindOrAdd(group).max = max;
+    return absl::OkStatus();
+  });
+}
+
+absl::Status RebootLock::SetWindows(const std::string& group, const Words& windows,
+                                    const std::string& time_zone) const {
+  absl::Status valid = ValidateGroupName(group);
+  valid.Update(Schedule::Parse(windows, time_zone).status());
+  if (!valid.ok()) return valid;
+  return Update([&](LockState& state) {
+    Group& changed = state.FindOrAdd(group);
+    changed.windows = windows;
+    changed.time_zone = time_zone;
+    return absl::OkStatus();
+  });
+}
+
+absl::StatusOr<LockState> RebootLock::Read() const {
+  absl::StatusOr<Stored> stored = Load();
+  if (!stored.ok()) return stored.status();
+  return std::move(stored->state);
+}
+
+absl::StatusOr<RebootLock::Stored> RebootLock::Load() const {
+  const absl::StatusOr<Entry> entry = ReadEntry(client_, kLockKey);
+  if (!entry.ok()) return entry.status();
+  absl::StatusOr<LockState> state = entry->value ? DecodeLockState(*entry->value) : LockState();
+  if (!state.ok()) return state.status();
+  state->FindOrAdd(kDefaultGroup);
+  return Stored{*std::move(state), entry->mod_revision};
+}
+
+absl::Status RebootLock::Save(const Stored& stored) const {
+  const absl::StatusOr<Outcome> outcome =
+      CommitTransaction(client_, {{{kLockKey, Guard::Field::kModRevision, stored.revision}},
+                                  {{kLockKey, EncodeLockState(stored.state)}}});
+  if (!outcome.ok() || outcome->succeeded) return outcome.status();
+  return absl::AbortedError("other hosts keep changing the reboot lock; try again");
+}
+
+absl::Status RebootLock::Update(const std::function<absl::Status(LockState&)>& change) const {
+  absl::Status status;
+  for (int i = 0; i < kMaxAttempts; ++i) {
+    absl::StatusOr<Stored> stored = Load();
+    if (!stored.ok()) return stored.status();
+    const LockState before = stored->state;
+    status = change(stored->state);
+    if (status.ok() && stored->state != before) status = Save(*stored);
+    if (!absl::IsAborted(status)) break;
+  }
+  return status;
+}
+
+}  // namespace stele::fleet::reboot

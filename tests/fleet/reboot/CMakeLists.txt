@@ -1,0 +1,3 @@
+stele_test(stele_fleet_reboot_test SOURCES lock_decision_test.cc window_test.cc LIBS stele_fleet_reboot)
+stele_python_test(stele_fleet_reboot_lock_test reboot_lock_test.py TIMEOUT 180 ARGS OneMemberTest)
+stele_python_test(stele_fleet_reboot_quorum_test reboot_lock_test.py TIMEOUT 180 ARGS ThreeMembersTest)
