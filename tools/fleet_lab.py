@@ -110,12 +110,12 @@ class Namespaces:
         self.holder = subprocess.Popen(
             ["unshare", "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", BOOT,
              str(ENGINE_ROOT / "usr/bin/catatonit")],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, start_new_session=True,
-            preexec_fn=die_with_parent)
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            start_new_session=True, preexec_fn=die_with_parent)
         assert self.holder.stdout is not None
         with self.holder.stdout as output:
-            if not output.readline():
-                raise RuntimeError("cannot create namespaces; this needs root")
+            if (line := output.readline()) != b"booted\n":
+                raise RuntimeError(f"cannot create namespaces: {line.decode().strip()}")
         self.pid = child_of(self.holder.pid)
         self.enter = ["nsenter", f"--target={self.pid}", "--net", "--mount", "--pid"]
 
@@ -139,7 +139,7 @@ class Program:
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         self.pid = child_of(self.process.pid)
 
-    def signal(self, number: int) -> None:
+    def send(self, number: int) -> None:
         os.kill(self.pid, number)
         # nsenter stops when its child does.
         if number == signal.SIGCONT:
@@ -147,7 +147,7 @@ class Program:
 
     def end(self, number: int = signal.SIGKILL) -> None:
         if self.process.poll() is None:
-            self.signal(number)
+            self.send(number)
             self.process.send_signal(signal.SIGCONT)
             self.process.wait(PATIENCE_S)
 
