@@ -129,8 +129,9 @@ absl::Status Acquire(const Invocation& call, const Claim& claim) {
 }
 
 absl::Status Lock(const Invocation& call) {
-  if (call.arguments.size() != 1)
+  if (call.arguments.size() != 1) {
     return Usage("reboot-lock lock takes one ID, such as a host name");
+  }
   Claim claim = call.flags.claim;
   claim.id = call.arguments[0];
   if (claim.id == OwnHostName() && claim.addresses.empty()) claim.addresses = OwnAddresses();

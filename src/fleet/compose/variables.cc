@@ -51,8 +51,9 @@ class Substitution {
     std::string name;
     for (const char c : rest_) {
       const auto byte = static_cast<unsigned char>(c);
-      if (c != '_' && !(name.empty() ? absl::ascii_isalpha(byte) : absl::ascii_isalnum(byte)))
+      if (c != '_' && !(name.empty() ? absl::ascii_isalpha(byte) : absl::ascii_isalnum(byte))) {
         break;
+      }
       name += c;
     }
     rest_.remove_prefix(name.size());

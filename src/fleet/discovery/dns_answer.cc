@@ -96,8 +96,8 @@ class Lookup {
                   [&seen](const auto& each) { return !seen.insert(each.Address()).second; });
     if (records.empty()) return records;
     const int64_t ttl = std::ranges::min(records, {}, &ServiceRecord::ttl).ttl;
-    std::ranges::rotate(records,
-                        records.begin() + static_cast<int64_t>(rotation_ % records.size()));
+    const auto first = static_cast<int64_t>(rotation_ % records.size());
+    std::rotate(records.begin(), records.begin() + first, records.end());
     records.resize(std::min(records.size(), max_answers_));
     for (ServiceRecord& record : records) record.ttl = ttl;
     return records;

@@ -177,8 +177,9 @@ std::optional<std::string> MessageChannel::TakeMessage() {
 }
 
 void MessageChannel::Send(const std::string& message) {
-  if (is_tcp_)
+  if (is_tcp_) {
     output_ += {static_cast<char>(message.size() >> 8), static_cast<char>(message.size())};
+  }
   output_ += message;
   Flush();
 }

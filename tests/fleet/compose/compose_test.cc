@@ -77,18 +77,18 @@ class ComposeTest : public ::testing::Test {
   void SetUp() override {
     std::string pattern = ::testing::TempDir() + "stele-compose-XXXXXX";
     ASSERT_NE(mkdtemp(pattern.data()), nullptr);
-    directory = pattern;
-    options.path = directory + "/c.yaml";
+    directory_ = pattern;
+    options_.path = directory_ + "/c.yaml";
   }
-  void TearDown() override { std::filesystem::remove_all(directory); }
+  void TearDown() override { std::filesystem::remove_all(directory_); }
 
   void Save(const std::string& name, const std::string& text) const {
-    std::ofstream(directory + "/" + name, std::ios::binary) << text;
+    std::ofstream(directory_ + "/" + name, std::ios::binary) << text;
   }
 
   absl::StatusOr<ComposeFile> Read(const std::string& text) const {
     Save("c.yaml", text);
-    return ReadCompose(options);
+    return ReadCompose(options_);
   }
 
   ComposeFile Accepted(const std::string& text) const {
@@ -104,7 +104,7 @@ class ComposeTest : public ::testing::Test {
 
   Words Errors(const std::string& text) const {
     return absl::StrSplit(
-        absl::StrReplaceAll(Read(text).status().message(), {{directory + "/", ""}}), '\n');
+        absl::StrReplaceAll(Read(text).status().message(), {{directory_ + "/", ""}}), '\n');
   }
 
   Words JobNames(const std::string& text) const {
@@ -113,8 +113,8 @@ class ComposeTest : public ::testing::Test {
     return names;
   }
 
-  std::string directory;
-  ComposeOptions options;
+  std::string directory_;
+  ComposeOptions options_;
 };
 
 TEST_F(ComposeTest, AnImageAloneGivesTheDefaults) {
@@ -191,7 +191,7 @@ TEST_F(ComposeTest, ReadsTheAlternativeForms) {
 }
 
 TEST_F(ComposeTest, EnvironmentValuesStayAsTyped) {
-  options.environment = {{"CALLER", "c"}};
+  options_.environment = {{"CALLER", "c"}};
   EXPECT_EQ(
       Container("environment: {A: no, B: 010, C: 1e3, D: '', $E: 1.10, CALLER: , UNSET: }")
           .environment,
@@ -205,22 +205,22 @@ TEST_F(ComposeTest, SourcesOfVariablesHaveAnOrder) {
   Save(".env", "A=dotenv\r\nB=dotenv\r\n");
   Save("one.env", "X=one\nY=one\nZ=one\n");
   Save("two.env", "Y=\"$two\"\n");
-  options.environment = {{"A", "process"}};
+  options_.environment = {{"A", "process"}};
   EXPECT_EQ(
       Container("env_file: [one.env, {path: two.env, format: raw}, {path: no, required: no}]\n"
                 "    environment: {Z: $A $B}")
           .environment,
       (StringMap{{"X", "one"}, {"Y", "\"$two\""}, {"Z", "process dotenv"}}));
-  options.env_file = directory + "/one.env";
+  options_.env_file = directory_ + "/one.env";
   EXPECT_EQ(Container("user: $X${B-}").user, "one");
-  options.env_file = directory + "/missing";
+  options_.env_file = directory_ + "/missing";
   EXPECT_THAT(Errors(kWeb), ElementsAre(HasSubstr("missing: cannot be read")));
 }
 
 TEST_F(ComposeTest, AVariableCannotAddStructure) {
-  options.environment = {{"V", "x\n    privileged: true"}};
+  options_.environment = {{"V", "x\n    privileged: true"}};
   const ContainerSpec spec = Container("user: $V");
-  EXPECT_EQ(spec.user, options.environment["V"]);
+  EXPECT_EQ(spec.user, options_.environment["V"]);
   EXPECT_FALSE(spec.privileged);
 }
 
@@ -268,9 +268,9 @@ TEST_F(ComposeTest, ProfilesSelectServices) {
   const std::string text = absl::StrCat(kWeb, "  a: {image: a, profiles: [one]}\n",
                                         "  b: {image: b, profiles: [two], pid: host}\n");
   EXPECT_THAT(JobNames(text), ElementsAre("web"));
-  options.environment = {{"COMPOSE_PROFILES", "one,other"}};
+  options_.environment = {{"COMPOSE_PROFILES", "one,other"}};
   EXPECT_THAT(JobNames(text), ElementsAre("web", "a"));
-  options.profiles = {"*"};
+  options_.profiles = {"*"};
   EXPECT_THAT(Errors(text), ElementsAre(HasSubstr("services.b.pid: not supported")));
 }
 
@@ -352,7 +352,7 @@ TEST_F(ComposeTest, RefusesWhatWouldRunDifferently) {
       {"    mem_limit: 64", "at least 6m"},
       {"  WEB: {image: a}", "already defined"},
       {"  db:", "services.db: is empty"},
-      {"    \"\\e[2J\": 1", "web.\\x1b[2J: unknown key"},
+      {R"(    "\e[2J": 1)", "web.\\x1b[2J: unknown key"},
   };
   for (const auto& [keys, expected] : cases) {
     EXPECT_THAT(Errors(absl::StrCat(kWeb, keys, "\n")), ElementsAre(HasSubstr(expected))) << keys;
@@ -391,7 +391,7 @@ TEST_F(ComposeTest, ADamagedFileGivesValidJobsOrPrintableErrors) {
     } else {
       const std::string message = absl::StrReplaceAll(file.status().message(), {{"\n", " "}});
       EXPECT_EQ(message, Printable(message));
-      EXPECT_THAT(message, ::testing::StartsWith(options.path));
+      EXPECT_THAT(message, ::testing::StartsWith(options_.path));
     }
   }
 }

@@ -19,18 +19,18 @@ constexpr char kSoa[] =
 class DnsAnswerTest : public ::testing::Test {
  protected:
   DnsAnswerTest() {
-    catalog.Apply(SnapshotOf({{"web/a", ServiceValue("10.0.0.1", 80)},
-                              {"web/b", ServiceValue("10.0.0.1", 81)},
-                              {"web/eu/c", R"({"host":"10.0.0.2","ttl":60})"},
-                              {"web/d", R"({"host":"fd00::1","port":82,"priority":1,"weight":5})"},
-                              {"db/a", ServiceValue("db.example", 5432)},
-                              {"www", ServiceValue("eu.web.fleet.internal", 0)},
-                              {"loop", ServiceValue("loop.fleet.internal", 0)}}));
+    catalog_.Apply(SnapshotOf({{"web/a", ServiceValue("10.0.0.1", 80)},
+                               {"web/b", ServiceValue("10.0.0.1", 81)},
+                               {"web/eu/c", R"({"host":"10.0.0.2","ttl":60})"},
+                               {"web/d", R"({"host":"fd00::1","port":82,"priority":1,"weight":5})"},
+                               {"db/a", ServiceValue("db.example", 5432)},
+                               {"www", ServiceValue("eu.web.fleet.internal", 0)},
+                               {"loop", ServiceValue("loop.fleet.internal", 0)}}));
   }
 
   Words Ask(const std::string& name, ldns_rr_type type = LDNS_RR_TYPE_A,
             uint64_t random = 0) const {
-    return Describe(Answer(catalog, {.wire = QueryFor(name, type), .random = random}).reply);
+    return Describe(Answer(catalog_, {.wire = QueryFor(name, type), .random = random}).reply);
   }
 
   void Register(int count) {
@@ -39,17 +39,17 @@ class DnsAnswerTest : public ::testing::Test {
       records[absl::StrCat("big/i", i)] =
           ServiceValue(absl::StrCat("10.1.", i / 256, ".", i % 256), 1);
     }
-    catalog.Apply(SnapshotOf(records));
+    catalog_.Apply(SnapshotOf(records));
   }
 
   Packet AskBig(ldns_rr_type type, uint16_t edns_size, bool over_tcp, size_t limit) const {
     const std::string wire =
-        Answer(catalog, {QueryFor("big.fleet.internal", type, edns_size), over_tcp}).reply;
+        Answer(catalog_, {QueryFor("big.fleet.internal", type, edns_size), over_tcp}).reply;
     EXPECT_LE(wire.size(), limit);
     return ParsePacket(wire);
   }
 
-  Catalog catalog{"fleet.internal"};
+  Catalog catalog_{"fleet.internal"};
 };
 
 TEST_F(DnsAnswerTest, GivesEachAddressOnceAndRotates) {
@@ -95,12 +95,12 @@ TEST_F(DnsAnswerTest, FailsBeforeTheFirstSnapshot) {
 }
 
 TEST_F(DnsAnswerTest, ForwardsOtherNamesOnlyIfAllowed) {
-  const Decision refused = Answer(catalog, {QueryFor("notfleet.internal")});
+  const Decision refused = Answer(catalog_, {QueryFor("notfleet.internal")});
   EXPECT_THAT(Describe(refused.reply), ElementsAre("REFUSED"));
   EXPECT_EQ(refused.forward, "");
 
   const Query query = {QueryFor("a.example"), false, true, UINT64_MAX};
-  const Decision decision = Answer(catalog, query);
+  const Decision decision = Answer(catalog_, query);
   EXPECT_THAT(Describe(decision.reply), ElementsAre("SERVFAIL"));
   const std::string reply = UpstreamReplyTo(decision.forward);
   EXPECT_EQ(JudgeUpstreamReply(decision.forward, reply), UpstreamReply::kUsable);
@@ -118,7 +118,7 @@ TEST_F(DnsAnswerTest, ResolvesHostNames) {
   const char* alias = "db.fleet.internal. 2 IN CNAME db.example.";
   EXPECT_THAT(Ask("db.fleet.internal"), ElementsAre("NOERROR", alias));
   const Query query = {.wire = QueryFor("db.fleet.internal"), .may_forward = true};
-  const Decision decision = Answer(catalog, query);
+  const Decision decision = Answer(catalog_, query);
   EXPECT_THAT(Describe(Relay(query, decision, UpstreamReplyTo(decision.forward))),
               ElementsAre("NOERROR", alias, "db.example. 60 IN A 192.0.2.1"));
 }
@@ -147,16 +147,17 @@ TEST_F(DnsAnswerTest, FitsTheSizeThatTheClientAccepts) {
 
 TEST_F(DnsAnswerTest, RejectsWhatIsNoOrdinaryQuery) {
   const std::string wire = QueryFor("web.fleet.internal", LDNS_RR_TYPE_A, 1232);
-  EXPECT_EQ(Answer(catalog, {wire.substr(0, 11)}).reply, "");
-  EXPECT_EQ(Answer(catalog, {UpstreamReplyTo(wire)}).reply, "");
-  EXPECT_THAT(Describe(Answer(catalog, {wire.substr(0, 15)}).reply), ElementsAre("FORMERR"));
+  EXPECT_EQ(Answer(catalog_, {wire.substr(0, 11)}).reply, "");
+  EXPECT_EQ(Answer(catalog_, {UpstreamReplyTo(wire)}).reply, "");
+  EXPECT_THAT(Describe(Answer(catalog_, {wire.substr(0, 15)}).reply), ElementsAre("FORMERR"));
   EXPECT_THAT(Ask("fleet.internal", LDNS_RR_TYPE_AXFR), ElementsAre("REFUSED"));
   const Packet packet = ParsePacket(wire);
   ldns_pkt_set_edns_version(packet.get(), 1);
   EXPECT_EQ(
-      ldns_pkt_edns_extended_rcode(ParsePacket(Answer(catalog, {WireOf(*packet)}).reply).get()), 1);
+      ldns_pkt_edns_extended_rcode(ParsePacket(Answer(catalog_, {WireOf(*packet)}).reply).get()),
+      1);
   ldns_pkt_set_opcode(packet.get(), LDNS_PACKET_UPDATE);
-  EXPECT_THAT(Describe(Answer(catalog, {WireOf(*packet)}).reply), ElementsAre("NOTIMPL"));
+  EXPECT_THAT(Describe(Answer(catalog_, {WireOf(*packet)}).reply), ElementsAre("NOTIMPL"));
 }
 
 TEST_F(DnsAnswerTest, ADamagedQueryGetsAValidReplyOrNone) {
@@ -169,7 +170,7 @@ TEST_F(DnsAnswerTest, ADamagedQueryGetsAValidReplyOrNone) {
       const size_t at = random() % query.wire.size();
       query.wire[at] = static_cast<char>(random());
     }
-    const Decision decision = Answer(catalog, query);
+    const Decision decision = Answer(catalog_, query);
     if (decision.reply.empty()) continue;
     ASSERT_NE(ParsePacket(decision.reply), nullptr) << run;
     if (decision.forward.empty()) continue;

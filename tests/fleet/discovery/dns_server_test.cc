@@ -65,12 +65,12 @@ class MockUpstream {
 class DnsServerTest : public ::testing::Test {
  protected:
   void Start(const Words& upstreams, const std::string& listen = "127.0.0.1:0") {
-    catalog.Apply(SnapshotOf({{"web/a", ServiceValue("10.0.0.1", 80)}}));
-    server = DnsServer::Start(catalog, {listen, upstreams}).value();
+    catalog_.Apply(SnapshotOf({{"web/a", ServiceValue("10.0.0.1", 80)}}));
+    server_ = DnsServer::Start(catalog_, {listen, upstreams}).value();
   }
 
   MessageChannel Send(const std::string& name, bool over_tcp) const {
-    MessageChannel channel = MessageChannel::Connect(At(server->address()), over_tcp);
+    MessageChannel channel = MessageChannel::Connect(At(server_->address()), over_tcp);
     channel.Send(QueryFor(name));
     return channel;
   }
@@ -80,9 +80,9 @@ class DnsServerTest : public ::testing::Test {
     return Describe(Receive(channel));
   }
 
-  Catalog catalog{"fleet.internal"};
-  std::unique_ptr<DnsServer> server;
-  MockUpstream upstream;
+  Catalog catalog_{"fleet.internal"};
+  std::unique_ptr<DnsServer> server_;
+  MockUpstream upstream_;
 };
 
 TEST_F(DnsServerTest, AnswersOverUdpAndTcp) {
@@ -94,23 +94,23 @@ TEST_F(DnsServerTest, AnswersOverUdpAndTcp) {
 }
 
 TEST_F(DnsServerTest, APendingForwardDoesNotHoldUpOtherAnswers) {
-  Start({upstream.address()});
+  Start({upstream_.address()});
   MessageChannel client = Send("a.example", false);
-  const std::string forwarded = upstream.TakeDatagram();
+  const std::string forwarded = upstream_.TakeDatagram();
   client.Send(QueryFor("web.fleet.internal"));
   EXPECT_THAT(Describe(Receive(client)), ElementsAre("NOERROR", kLocalAnswer));
-  upstream.Reply(UpstreamReplyTo(QueryFor("unrelated.example")));
-  upstream.Reply(UpstreamReplyTo(forwarded));
+  upstream_.Reply(UpstreamReplyTo(QueryFor("unrelated.example")));
+  upstream_.Reply(UpstreamReplyTo(forwarded));
   EXPECT_THAT(Describe(Receive(client)), ElementsAre("NOERROR", kUpstreamAnswer));
 }
 
 TEST_F(DnsServerTest, AnswersPipelinedQueriesAfterAHalfClose) {
-  Start({upstream.address()});
+  Start({upstream_.address()});
   MessageChannel client = Send("a.example", true);
   client.Send(QueryFor("web.fleet.internal"));
   shutdown(client.fd(), SHUT_WR);
   EXPECT_THAT(Describe(Receive(client)), ElementsAre("NOERROR", kLocalAnswer));
-  upstream.AnswerOverTcp();
+  upstream_.AnswerOverTcp();
   EXPECT_THAT(Describe(Receive(client)), ElementsAre("NOERROR", kUpstreamAnswer));
   EXPECT_EQ(Receive(client), "");
   EXPECT_TRUE(client.ended());
@@ -119,19 +119,19 @@ TEST_F(DnsServerTest, AnswersPipelinedQueriesAfterAHalfClose) {
 TEST_F(DnsServerTest, MovesToAnUpstreamThatWorksAndStaysThere) {
   MockUpstream silent;
   MockUpstream failing;
-  Start({silent.address(), failing.address(), upstream.address()});
+  Start({silent.address(), failing.address(), upstream_.address()});
   for (const bool is_first : {true, false}) {
     MessageChannel client = Send("a.example", false);
     if (is_first) failing.Reply(UpstreamReplyTo(failing.TakeDatagram(), LDNS_RCODE_SERVFAIL));
     const Clock::time_point start = Clock::now();
-    upstream.Reply(UpstreamReplyTo(upstream.TakeDatagram()));
+    upstream_.Reply(UpstreamReplyTo(upstream_.TakeDatagram()));
     EXPECT_THAT(Describe(Receive(client)), ElementsAre("NOERROR", kUpstreamAnswer));
     EXPECT_LT(Clock::now() - start, std::chrono::seconds(2));
   }
 }
 
 TEST_F(DnsServerTest, BoundsPendingForwards) {
-  Start({upstream.address()});
+  Start({upstream_.address()});
   MessageChannel client = Send("a.example", true);
   for (int i = 0; i < 256; ++i) client.Send(QueryFor("a.example"));
   client.Send(QueryFor("web.fleet.internal"));
@@ -143,8 +143,9 @@ TEST_F(DnsServerTest, BoundsPendingForwards) {
 TEST_F(DnsServerTest, IdleConnectionsMakeRoomAndCostNoCpu) {
   Start({});
   std::vector<MessageChannel> idle;
-  for (int i = 0; i < 128; ++i)
-    idle.push_back(MessageChannel::Connect(At(server->address()), true));
+  for (int i = 0; i < 128; ++i) {
+    idle.push_back(MessageChannel::Connect(At(server_->address()), true));
+  }
   EXPECT_THAT(Ask("web.fleet.internal", true), ElementsAre("NOERROR", kLocalAnswer));
   const Clock::time_point start = Clock::now();
   EXPECT_EQ(Receive(idle[0]), "");
@@ -156,17 +157,17 @@ TEST_F(DnsServerTest, IdleConnectionsMakeRoomAndCostNoCpu) {
 
 TEST_F(DnsServerTest, NeverForwardsToItself) {
   Start({});
-  const std::string own = server->address();
-  server.reset();
+  const std::string own = server_->address();
+  server_.reset();
   Start({own}, own);
   EXPECT_THAT(Ask("a.example", false), ElementsAre("REFUSED"));
 }
 
 TEST_F(DnsServerTest, ExplainsUnusableAddresses) {
   const auto error = [this](const DnsOptions& options) {
-    return std::string(DnsServer::Start(catalog, options).status().message());
+    return std::string(DnsServer::Start(catalog_, options).status().message());
   };
-  EXPECT_THAT(error({upstream.address()}), HasSubstr("choose a free address"));
+  EXPECT_THAT(error({upstream_.address()}), HasSubstr("choose a free address"));
   EXPECT_THAT(error({"localhost:0"}), HasSubstr("must be IP"));
   EXPECT_THAT(error({"127.0.0.1:0", {"127.0.0.1:99999"}}), HasSubstr("must be IP"));
 }
