@@ -72,5 +72,6 @@ add_subdirectory(bench)
 
 # All that debian/ puts into packages.
 if(NOT STELE_WITHOUT_GRPC)
-  add_custom_target(stele_package ALL DEPENDS steled stele stele-bench stele-conformance stele_manual)
+  add_custom_target(stele_package ALL DEPENDS steled stele stele-agent stele-bench stele-conformance
+                    stele_manual)
 endif()
