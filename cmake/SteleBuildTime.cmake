@@ -38,3 +38,32 @@ function(stele_optimize level)
     endforeach()
   endif()
 endfunction()
+
+# stele_share_headers(target...): compiles the targets with one precompiled header, which saves
+# about 4 s for each translation unit that includes the API's messages.
+function(stele_share_headers)
+  # The fuzzers compile single files with other flags.
+  if(NOT STELE_UNITY OR STELE_FUZZ)
+    return()
+  endif()
+  if(NOT TARGET stele_shared_headers)
+    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/shared_headers.cc CONTENT "")
+    add_library(stele_shared_headers OBJECT ${CMAKE_BINARY_DIR}/gen/shared_headers.cc)
+    target_link_libraries(stele_shared_headers PRIVATE stele_options stele_proto spdlog::spdlog)
+    target_compile_options(stele_shared_headers PRIVATE -pthread)
+    target_precompile_headers(stele_shared_headers PRIVATE
+      <proto/command.pb.h> <proto/peer.pb.h> <proto/rpc.pb.h> <spdlog/spdlog.h>
+      <absl/container/flat_hash_map.h> <absl/functional/any_invocable.h> <absl/status/statusor.h>
+      <absl/strings/str_cat.h> <absl/time/time.h>
+      <condition_variable> <deque> <filesystem> <optional> <set> <span> <thread> <variant>)
+  endif()
+  foreach(target ${ARGN})
+    # The compiler accepts the header only with the macros that it was made with.
+    target_compile_definitions(${target} PRIVATE
+      $<TARGET_PROPERTY:stele_shared_headers,COMPILE_DEFINITIONS>)
+    target_include_directories(${target} SYSTEM PRIVATE
+      $<TARGET_PROPERTY:stele_proto,INTERFACE_INCLUDE_DIRECTORIES>)
+    target_compile_options(${target} PRIVATE -pthread)
+    target_precompile_headers(${target} REUSE_FROM stele_shared_headers)
+  endforeach()
+endfunction()

@@ -8,3 +8,11 @@ if(NOT STELE_WITHOUT_GRPC)
   add_subdirectory(fleet)
   add_subdirectory(stele)
 endif()
+
+stele_share_headers(
+  stele_store stele_backup_state stele_member stele_rpc stele_front stele_tls stele_gateway stele_auth
+  stele_audit stele_api stele_replication stele_watch stele_lease stele_membership stele_maintenance
+  stele_peer stele_monitoring stele_flags stele_recovery stele_node steled)
+if(NOT STELE_WITHOUT_GRPC)
+  stele_share_headers(stele_cli_core stele_cli stele_fleet_client stele)
+endif()
