@@ -1,6 +1,9 @@
 add_subdirectory(load)
 add_subdirectory(micro EXCLUDE_FROM_ALL)
 add_subdirectory(paths)
+if(NOT STELE_WITHOUT_GRPC)
+  add_subdirectory(fleet)
+endif()
 
 # No test runs the micro benchmarks, so only `./dev bench` and `./dev test --long` build them.
 get_directory_property(micro_benchmarks DIRECTORY micro BUILDSYSTEM_TARGETS)

@@ -175,16 +175,29 @@ def check_beside_etcd(root, new):
         install()
 
 
+def check_agent(root, package):
+    step("the agent")
+    root.apt("install", package)
+    assert "stele-agent version" in root.run("stele-agent", "--version")
+    assert "usage" in root.run("/usr/libexec/stele/stele-fence", code=2)
+    assert (root.path / f"{WANTED[1:]}stele-agent.service").is_symlink()
+    root.run("systemd-analyze", "verify", "--man=no", "stele-agent.service")
+    root.apt("purge", "stele-agent")
+
+
 def run_inside(arguments):
     packages = [next(arguments.packages.glob(f"{name}_*.deb")) for name in NAMES]
     kind = BootedRoot if arguments.boot else DebianRoot
     root = kind(arguments.inside, arguments.packages / "base.tar")
     step("downloading what the packages need")
     old, new = bring(packages, root)
-    root.download(new)
+    agent = next(arguments.packages.glob("stele-agent_*.deb"))
+    shutil.copy(agent, root.path / "srv/packages")
+    root.download([*new, f"/srv/packages/{agent.name}"])
     root.boot()
     check_life(root, old, new)
     check_beside_etcd(root, new)
+    check_agent(root, f"/srv/packages/{agent.name}")
 
 
 def main():

@@ -11,3 +11,15 @@ endfunction()
 
 stele_lab_test(stele_fleet_failures_test failures_test.py)
 stele_lab_test(stele_fleet_jobs_test jobs_test.py)
+
+set(run ${Python3_EXECUTABLE} -B)
+set(server --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
+stele_add_test(stele_fleet_commands_test TIMEOUT 300 LABELS process
+               COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py ${server})
+stele_add_test(stele_fleet_scale_test LONG SERIAL TIMEOUT 900 LABELS process
+               COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/scale_test.py ${server})
+stele_add_test(stele_fleet_scale_test.short TIMEOUT 300 LABELS process short
+               COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/scale_test.py ${server} --short)
+stele_add_test(stele_fleet_tour_test TIMEOUT 900 LABELS process
+               COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/tour_test.py
+                       --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

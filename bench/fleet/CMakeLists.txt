@@ -1,0 +1,3 @@
+add_executable(stele_fleet_bench fleet_bench.cc)
+target_link_libraries(stele_fleet_bench PRIVATE stele_fleet_agent stele_fleet_runtime)
+stele_optimize(1 stele_fleet_bench)

@@ -1,0 +1,143 @@
+"""The fleet's commands and the agent's flags, without an engine. usage: --server STELED"""
+
+import json
+import pathlib
+import subprocess
+import sys
+import time
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "process/harness/python"))
+
+from etcdctl_cluster import die_with_parent  # noqa: E402
+from members import MembersTest  # noqa: E402
+
+
+class CommandsTest(MembersTest):
+    def setUp(self):
+        super().setUp()
+        (self.member,) = self.bootstrap(1)
+
+    def fleet(self, *words, code=0):
+        done = self.stele(f"--endpoints={self.member.address}", "fleet", *words)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stdout + done.stderr
+
+    def put(self, key, value):
+        self.assertEqual(self.stele(f"--endpoints={self.member.address}", "put", key, value).stdout,
+                         "OK\n")
+
+    def agent_words(self, *flags):
+        return [pathlib.Path(self.server).parent / "stele-agent", "--name=h1", "--address=127.0.0.1",
+                f"--endpoints={self.member.address}", f"--engine=unix://{self.root}/no.sock",
+                f"--state-dir={self.root}/agent", "--dns-listen=off", "--http-listen=off", *flags]
+
+    def test_a_jobs_life(self):
+        run = ["run", "web", "--image=nginx", "--count=2", "--detach"]
+        self.assertEqual(self.fleet(*run, "--dry-run"), "web created: version 1, count 2 (dry run)\n")
+        self.assertEqual(self.fleet("ps", "-w", "json"), '{"jobs":[]}\n')
+        self.fleet(*run)
+        self.assertIn("2 cannot be placed: no host is up", self.fleet("ps"))
+        self.assertIn("no previous version", self.fleet("rollback", "web", code=1))
+        self.assertEqual(self.fleet(*run, "-e", "PASSWORD=secret", "--memory=64m"),
+                         "web updated: version 2, count 2; changed environment, limits\n")
+        self.assertIn("version 1", self.fleet("rollback", "web", "--detach"))
+        self.assertIn("count 2 (8 until ", self.fleet("scale", "web", "8", "--for=30m", "--detach"))
+        (job,) = json.loads(self.fleet("ps", "web", "-w", "json"))["jobs"]
+        self.assertEqual((job["wanted"], job["unplaced"]["count"], job["version"]), (8, 8, 1))
+        self.assertIn("--timeout is over", self.fleet("restart", "web", "--timeout=300ms", code=1))
+        self.assertEqual(self.fleet("stop", "web"), "web: stopped\n")
+        for command in ("stop", "ps", "logs", "rollback"):
+            self.assertIn('there is no job "web"', self.fleet(command, "web", code=1))
+        self.assertIn('there is no host "h9"', self.fleet("drain", "h9", code=1))
+
+    def test_bad_input_is_refused_and_writes_nothing(self):
+        for words, text in [
+                (["web"], "give a name and an image"),
+                (["web", "nginx"], "give the image with --image"),
+                (["../x", "--image=a"], "lower-case letters"),
+                (["web", "--image=dir:/etc"], "is not a reference"),
+                (["web", "--image=a", "--memory=64"], "a number without a unit is bytes"),
+                (["web", "--image=a", "--for=2"], "a duration with a unit"),
+                (["web", "--image=a", "--count=100001"], "is not a count"),
+                (["web", "--image=a", "--port=70000"], "is not a port"),
+                (["web", "--image=a", "--volume=./a:/a"], "give an absolute path"),
+                (["web", "--image=a", "--restart=often"], "always, on-failure or no")]:
+            self.assertIn(text, self.fleet("run", *words, code=128))
+        path = self.root / "compose.yaml"
+        path.write_text("services:\n  a:\n    image: a\n  b:\n    image: b\n    pid: host\n")
+        self.assertIn(f"{path}:6: ", self.fleet("apply", "-f", path, code=3))
+        self.assertEqual(self.member.count("/stele/fleet"), 0)
+
+    def test_a_malformed_record_is_reported_as_text_and_skipped(self):
+        self.fleet("run", "good", "--image=a", "--detach")
+        self.put("/stele/fleet/jobs/bad\x1b[2J", "{")
+        self.put("/stele/fleet/jobs/newer", '{"format":2}')
+        output = self.fleet("ps")
+        self.assertNotIn("\x1b", output)
+        self.assertIn('malformed record "/stele/fleet/jobs/bad\\x1b[2J": not a JSON', output)
+        self.assertRegex(output, r"good +starting")
+        self.assertIn("upgrade the program", self.fleet("run", "newer", "--image=a", code=1))
+        self.fleet("stop", "newer")
+
+    def test_etcdctls_abbreviations_keep_their_meaning(self):
+        self.assertIn("snapshot save", self.stele("s", "--help").stdout)
+        self.assertIn("role add", self.stele("r", "--help").stdout)
+
+    def test_an_agent_without_an_engine_says_so(self):
+        agent = subprocess.Popen(self.agent_words("--label=zone=a", "--memory=2g"),
+                                 stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+        self.addCleanup(agent.wait)
+        self.addCleanup(agent.kill)
+        self.member.wait_until("the agent reported", lambda: "unavailable" in self.fleet("hosts"))
+        (host,) = json.loads(self.fleet("hosts", "-w", "json"))["hosts"]
+        self.assertEqual((host["labels"], host["memory_bytes"]), ({"zone": "a"}, 2 << 30))
+        self.assertIn("no.sock does not answer", host["problem"])
+        second = subprocess.run(self.agent_words(), capture_output=True, text=True, timeout=60,
+                                check=False)
+        self.assertIn("another stele-agent uses", second.stderr)
+        agent.terminate()
+        self.assertEqual(agent.wait(60), 0)
+
+    def test_the_agent_refuses_bad_flags(self):
+        for flag in ["--address=host", "--label=zone", "--engine=tcp://127.0.0.1:1", "--ttl=1s",
+                     "--dns-listen=127.0.0.1:x", "--allow-mount=data", "--memory=much"]:
+            done = subprocess.run(self.agent_words(flag), capture_output=True, text=True, timeout=60,
+                                  check=False)
+            self.assertEqual(done.returncode, 2, flag)
+            self.assertIn(flag.split("=")[0] + ": ", done.stderr)
+
+
+class FenceTest(MembersTest):
+    def start(self, seconds, script):
+        self.deadline = self.root / "deadline"
+        self.extend(seconds)
+        return subprocess.Popen(
+            [pathlib.Path(self.server).parent / "stele-fence", self.deadline, "sh", "-c", script],
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+    def extend(self, seconds):
+        deadline = time.clock_gettime(time.CLOCK_BOOTTIME) + seconds
+        (self.root / "new").write_text(f"{int(1000 * deadline)}\n")
+        (self.root / "new").rename(self.deadline)
+
+    def test_the_exit_code_and_signals_pass_through(self):
+        with self.start(600, "trap 'exit 7' TERM; echo; while :; do sleep 0.05; done") as fence:
+            fence.stdout.readline()
+            fence.terminate()
+            self.assertEqual(fence.wait(60), 7)
+
+    def test_nothing_starts_too_late(self):
+        with self.start(1, "echo started") as fence:
+            self.assertEqual((fence.stdout.read(), fence.wait(60)), (b"", 199))
+
+    def test_an_orderly_exit_at_the_deadline_is_not_taken_for_success(self):
+        with self.start(600, "trap 'exit 0' TERM; echo; while :; do sleep 0.05; done") as fence:
+            fence.stdout.readline()
+            self.extend(2)
+            self.assertEqual(fence.wait(60), 199)
+
+
+if __name__ == "__main__":
+    MembersTest.server = str(pathlib.Path(sys.argv[2]).resolve())
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])

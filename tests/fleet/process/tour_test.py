@@ -1,0 +1,33 @@
+"""The README's tour of the fleet works as printed, on what `./dev up --fleet` runs."""
+
+import re
+import signal
+import subprocess
+import sys
+import unittest
+
+from lab_case import ROOT, LabCase, fleet_lab, main
+
+
+class TourTest(unittest.TestCase):
+    def test_readme(self):
+        tour = re.search(r"```sh\n(.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+        fleet = subprocess.Popen(
+            [sys.executable, "-B", ROOT / "tools/fleet_up.py", LabCase.programs, "2379"],
+            stdout=subprocess.PIPE, text=True, preexec_fn=fleet_lab.die_with_parent)
+        self.addCleanup(fleet.communicate, timeout=fleet_lab.PATIENCE_S)
+        self.addCleanup(fleet.send_signal, signal.SIGTERM)
+        self.assertTrue(any("Ctrl-C" in line for line in fleet.stdout))
+        done = subprocess.run(
+            ["bash", "-e", "-c", tour], env={"PATH": f"{LabCase.programs}:/usr/bin:/bin"},
+            capture_output=True, text=True, timeout=4 * fleet_lab.PATIENCE_S, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"web +running +2/2")
+        self.assertEqual(len(re.findall(r"^\d+ \d+ 8080 web-", done.stdout, re.M)), 2, done.stdout)
+        self.assertRegex(done.stdout, r"(?m)^client-1-\w+ \| hello from web-")
+        self.assertRegex(done.stdout, r"(?m)^web-\d-\w+ \| hi from web-")
+        self.assertIn("web: stopped", done.stderr)
+
+
+if __name__ == "__main__":
+    main()

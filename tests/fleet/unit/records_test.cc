@@ -1,0 +1,174 @@
+#include "src/fleet/model/records.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <random>
+
+#include "src/fleet/model/deployment.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/scheduler/plan.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+namespace {
+
+using absl::Seconds;
+using testing::HasSubstr;
+
+constexpr absl::Time kNoon = absl::FromUnixSeconds(1'798'113'600);  // 2026-12-24T12:00:00Z
+
+// Lines of a key, a space and a value. The file never changes; a new format gets another.
+Changes GoldenRecords() {
+  Changes changes = {true, 1};
+  std::ifstream file(STELE_SOURCE_DIR "/tests/fleet/unit/golden/format1.txt");
+  for (std::string key, value; std::getline(file >> key >> std::ws, value);) {
+    changes.entries.push_back({key, value, 1, 1, 0});
+  }
+  return changes;
+}
+
+JobSpec FullSpec() {
+  return {{.image = "registry.example/shop/web:2",
+           .pull = ContainerSpec::Pull::kAlways,
+           .entrypoint = Words(),
+           .command = {"serve", "--fast"},
+           .environment = {{"MODE", "no"}},
+           .labels = {{"team", "shop"}},
+           .user = "1000:1000",
+           .working_dir = "/srv",
+           .ports = {{8000}, {53, 5353, "udp", "10.0.0.1"}},
+           .mounts = {{Mount::Type::kBind, "/etc/ssl", "/ssl", true},
+                      {Mount::Type::kVolume, "data", "/data"},
+                      {Mount::Type::kTmpfs, "", "/tmp"}},
+           .limits = {64 << 20, 200},
+           .reservations = {32 << 20, 100},
+           .pids_limit = 10,
+           .health = {{"check"}, "/health", true, Seconds(5), Seconds(1.5), Seconds(60), 2},
+           .restart = {RestartPolicy::Condition::kOnFailure, Seconds(2), 4},
+           .ready_timeout = Seconds(30),
+           .stop_grace = Seconds(0),
+           .stop_signal = "SIGQUIT",
+           .init = true,
+           .read_only = true,
+           .cap_drop = {"ALL"},
+           .cap_add = {"NET_ADMIN"},
+           .privileged = true,
+           .host_network = true,
+           .exclusive = true,
+           .generation = 1},
+          {{{"label.zone", "a", true}}, "label.rack", {"cache"}, {"db"}, 2},
+          {2, UpdatePolicy::Order::kStopFirst, UpdatePolicy::OnFailure::kPause, Seconds(10),
+           Seconds(3), 25}};
+}
+
+TEST(FleetRecords, Format1OpensWhole) {
+  FleetState state;
+  EXPECT_EQ(state.Apply(GoldenRecords()), Words());
+  EXPECT_EQ(state.jobs.at("web").job, (Job{"web",
+                                           {3, FullSpec()},
+                                           JobVersion{1, {{"web:1"}}, true},
+                                           3,
+                                           5,
+                                           true,
+                                           TemporaryCount{8, kNoon},
+                                           absl::Hours(2),
+                                           kNoon + absl::Hours(2),
+                                           Job::Rollout::kPaused,
+                                           "it failed"}));
+  EXPECT_EQ(state.hosts.at("h1").host, (Host{"h1",
+                                             "10.0.0.1",
+                                             "http://10.0.0.1:2390",
+                                             {{"zone", "a"}},
+                                             "other",
+                                             "x86_64",
+                                             {1 << 30, 4000},
+                                             {true, true, {"/etc/ssl:ro"}},
+                                             kNoon,
+                                             "no engine"}));
+  const Instance& instance = state.instances.at({"web-2-1z", "h1"});
+  EXPECT_EQ(
+      instance.assignment,
+      (Assignment{
+          "h1", "web-2-1z", "web", 2, 3, {"web:1"}, Seconds(5), kNoon, "web-2-a", true, true}));
+  EXPECT_EQ(instance.status,
+            (InstanceStatus{
+                InstanceStatus::State::kReady, true, 1, 2, {{8000, 40000}}, "exited with code 1"}));
+  EXPECT_EQ(state.drains.at("h1"), (Drain{"repair", true}));
+  EXPECT_EQ(state.scheduler, "h1");
+}
+
+// A field that is left out has its default, so the defaults are part of the format.
+TEST(FleetRecords, Format1KeepsItsDefaults) {
+  FleetState state;
+  state.Apply(GoldenRecords());
+  Job spelled_out = state.jobs.at("defaults").job.value();
+  spelled_out.name = "minimal";
+  EXPECT_EQ(state.jobs.at("minimal").job, spelled_out);
+}
+
+TEST(FleetRecords, WhatIsWrittenIsReadBack) {
+  FleetState state;
+  state.Apply(GoldenRecords());
+  const Job& job = *state.jobs.at("web").job;
+  EXPECT_EQ(*DecodeJob("web", Encode(job)), job);
+  const Host& host = *state.hosts.at("h1").host;
+  EXPECT_EQ(*DecodeHost("h1", Encode(host)), host);
+}
+
+TEST(FleetRecords, AnErrorNamesTheField) {
+  const auto error = [](const std::string& container) {
+    const std::string text = R"({"format":1,"current":{"spec":{"container":)" + container + "}}}";
+    return std::string(DecodeJob("web", text).status().message());
+  };
+  EXPECT_EQ(error(R"({"image":"a","ports":[{"container":"80"}]})"),
+            "current.spec.container.ports[0].container: must be a whole number, not negative");
+  EXPECT_THAT(error(R"({"image":"a","pull":"often"})"), HasSubstr("pull: must be one of"));
+  EXPECT_THAT(error(R"({"image":"a","labels":{"stele.host":"h2"}})"), HasSubstr("`stele.`"));
+  EXPECT_THAT(error(R"({"image":"a","mounts":[{"type":"volume","source":"/","target":"/h"}]})"),
+              HasSubstr("volume name"));
+  EXPECT_THAT(error(R"({"image":"a","mounts":[{"source":"/srv/../etc","target":"/h"}]})"),
+              HasSubstr("mount source"));
+  EXPECT_EQ(error(R"({"image":"a","from_a_later_release":1})"), "");
+  EXPECT_THAT(error(std::string(200'000, '[') + std::string(200'000, ']')), HasSubstr("object"));
+}
+
+TEST(FleetRecords, DamagedRecordsNeverStopTheScheduler) {
+  std::mt19937 random(1);
+  size_t refused = 0;
+  for (int round = 0; round < 1000; ++round) {
+    Changes changes = GoldenRecords();
+    std::string& value = *changes.entries[random() % changes.entries.size()].value;
+    const Words pieces = {"",     "-",   "0", "99999999999999999999", "9223372036854775807",
+                          "null", "\xff"};
+    value.replace(random() % value.size(), random() % 3, pieces[random() % pieces.size()]);
+    changes.entries.push_back({JobKey("good"), Encode(Job{"good", {1, {{"a"}}}})});
+    changes.entries.push_back({HostKey("h2"), Encode(Host{"h2", "10.0.0.2"})});
+    FleetState state;
+    refused += state.Apply(changes).size();
+    const Plan plan = Schedule(state, {kNoon});
+    ASSERT_TRUE(std::ranges::any_of(plan.actions, [](const Action& action) {
+      return action.write && action.write->job == "good";
+    })) << value;
+  }
+  EXPECT_GT(refused, 300);
+}
+
+TEST(FleetDeployment, TheSameRequestChangesNothingUntilItsDurationIsOver) {
+  const JobRequest request = {"web", {{"a"}}, 2, false, absl::Hours(1)};
+  const Job job = Deploy({}, request, kNoon);
+  EXPECT_EQ(Deploy(job, request, kNoon + absl::Minutes(59)), job);
+  EXPECT_EQ(Deploy(Restart(job), request, kNoon), Restart(job));
+  EXPECT_EQ(Deploy(job, request, kNoon + absl::Hours(1)).ends_at, kNoon + absl::Hours(2));
+}
+
+TEST(FleetDeployment, ARollbackSkipsVersionsThatNeverWorked) {
+  Job job = Deploy({}, {"web", {{"good"}}}, kNoon);
+  job.current.completed = true;
+  job = Deploy(Deploy(job, {"web", {{"bad"}}}, kNoon), {"web", {{"worse"}}}, kNoon);
+  EXPECT_EQ(RollBack(job, "")->current.spec.container.image, "good");
+}
+
+}  // namespace
+}  // namespace stele::fleet
