@@ -94,10 +94,15 @@ void InstanceRunner::ExtendDeadline(Uptime permit) {
   if (!written.ok()) status_.message = std::string(written.message());
 }
 
+void InstanceRunner::RemoveDeadline() {
+  machine_.RemoveDeadline(id_);
+  deadline_ = -kNever;
+}
+
 void InstanceRunner::Retire(Tick& tick, bool may_be_in_discovery, bool has_ended) {
   health_.reset();
   if (!container_ && !IsBusy()) {
-    if (std::exchange(deadline_, -kNever) != -kNever) machine_.RemoveDeadline(id_);
+    if (deadline_ != -kNever) RemoveDeadline();
     if (assignment_) Show(assignment_->stop ? State::kStopped : State::kEnded);
     return;
   }
@@ -127,6 +132,7 @@ void InstanceRunner::Retire(Tick& tick, bool may_be_in_discovery, bool has_ended
       retry_at_ = machine_.Now().uptime + kEngineRetry;
       return Show(State::kStopping, std::string(status.message()));
     }
+    RemoveDeadline();  // a former agent may have set one
     container_.reset();
     is_container_certain_ = true;
     machine_.Info(absl::StrCat("stopped ", id_));

@@ -53,6 +53,7 @@ class InstanceRunner : public std::enable_shared_from_this<InstanceRunner> {
   bool IsRunning() const { return container_ && container_->state == Container::State::kRunning; }
 
   void ExtendDeadline(Uptime permit);
+  void RemoveDeadline();
   void Retire(Tick& tick, bool may_be_in_discovery, bool has_ended);
   void Monitor(Tick& tick);
   void NoteExit(Uptime now);
