@@ -138,8 +138,10 @@ class BenchHost final : public Store, public Engine, public Machine {
 };
 
 // Runs the hosts from `first` to before `end` on a new thread, for the rest of the process.
-pthread_t StartHosts(const std::string& endpoint, int64_t first, int64_t end) {
+pthread_t StartHosts(const std::string& endpoint, int64_t first, int64_t end, int niceness) {
   std::thread thread([=] {
+    // On Linux this holds for the calling thread, and for those that it starts.
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness);
     EventLoop loop;
     Workers workers(32);
     std::set<std::pair<Uptime, BenchHost*>> timers;
@@ -202,9 +204,9 @@ Json Measure(client::Client& store, pthread_t scheduler, int64_t agents, int64_t
   if (!store.Put(JobKey("web"), Encode(Deploy({}, request, absl::Now()))).ok()) Die("cannot put");
   WaitUntil([&] { return placed >= instances; }, absl::Milliseconds(2));
   Json result = {{"agents", agents}, {"instances", instances}, {"placed_s", elapsed()}};
-  result["scheduler_cpu_s"] = CpuSeconds(scheduler) - cpu_before;
   WaitUntil([&] { return listed() == instances; }, absl::Milliseconds(100));
   result["in_discovery_s"] = elapsed();
+  result["scheduler_cpu_s"] = CpuSeconds(scheduler) - cpu_before;
   if (placed != instances) Die("an instance was placed twice");
   if (!store.Delete(JobKey("web")).ok()) Die("cannot delete");
   WaitUntil([&] { return CountOf(store, kStatusPrefix) == 0 && assigned() <= 2 * agents; },
@@ -226,10 +228,11 @@ void Main(const Words& arguments) {
   setrlimit(RLIMIT_NOFILE, &files);
   const std::unique_ptr<client::Client> store = Connect(arguments[0]);
   if (CountOf(*store, kRoot) != 0) Die("the store has a fleet; use an empty one");
-  // The scheduler gets a thread of its own, as it would have a host of its own.
-  const pthread_t scheduler = StartHosts(arguments[0], 0, 1);
+  // The scheduler would have a host of its own, so it gets a thread, and precedence over the
+  // others.
+  const pthread_t scheduler = StartHosts(arguments[0], 0, 1, 0);
   WaitUntil([&] { return CountOf(*store, kLeaderKey) == 1; }, absl::Milliseconds(50));
-  StartHosts(arguments[0], 1, numbers[0]);
+  StartHosts(arguments[0], 1, numbers[0], 10);
   WaitUntil([&] { return CountOf(*store, kHostsPrefix) == numbers[0]; }, absl::Milliseconds(500));
   for (size_t i = 1; i < numbers.size(); ++i) {
     std::puts(JsonText(Measure(*store, scheduler, numbers[0], numbers[i])).c_str());

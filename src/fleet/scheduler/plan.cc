@@ -60,6 +60,18 @@ std::vector<JobToPlan> JobsInOrder(Planning& planning) {
   return jobs;
 }
 
+// An agent that gets all its assignments in one transaction wakes up and reports once. An action
+// that frees nothing can be put off, because no other action depends on it.
+std::vector<const Action*> GroupedByHost(const std::vector<Action>& actions) {
+  std::vector<const Action*> ordered;
+  for (const Action& action : actions) ordered.push_back(&action);
+  std::ranges::stable_sort(ordered, {}, [](const Action* action) {
+    const bool only_writes = action->write && action->stopped.empty() && action->lost.empty();
+    return only_writes ? std::string_view(action->write->host) : std::string_view();
+  });
+  return ordered;
+}
+
 Transaction TransactionOf(const Action& action, const FleetState& state) {
   Transaction transaction;
   for (const auto& [id, host] : action.stopped) {
@@ -119,8 +131,8 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
 std::vector<Transaction> TransactionsOf(const Plan& plan, const FleetState& state,
                                         const std::string& scheduler, int64_t lease) {
   std::vector<Transaction> chain;
-  for (const Action& action : plan.actions) {
-    Transaction step = TransactionOf(action, state);
+  for (const Action* action : GroupedByHost(plan.actions)) {
+    Transaction step = TransactionOf(*action, state);
     if (chain.empty() || !chain.back().HasRoomFor(step)) {
       const int64_t version = state.sequence + std::ssize(chain);
       chain.push_back({{{kLeaderKey, Guard::Field::kLease, lease},

@@ -32,7 +32,8 @@ class ScaleTest(MembersTest):
                                      if each["instances"] == instances)
 
         self.assertLess(median("placed_s", large), 5)
-        self.assertLess(median("placed_s", large), 12 * median("placed_s", small))
+        for cost in ("placed_s", "scheduler_cpu_s"):
+            self.assertLess(median(cost, large), 12 * median(cost, small), cost)
 
 
 if __name__ == "__main__":
