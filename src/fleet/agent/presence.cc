@@ -22,7 +22,8 @@ Presence::Presence(Store& store, Machine& machine, const FleetState& view, Host 
       view_(view),
       host_(std::move(host)),
       ttl_seconds_(ttl_seconds),
-      ttl_(absl::Seconds(ttl_seconds)) {}
+      ttl_(absl::Seconds(ttl_seconds)),
+      last_contact_(machine.Now().uptime - ttl_) {}
 
 void Presence::Step(Tick& tick) {
   if (tick.Reached(renew_at_)) {
@@ -64,8 +65,10 @@ void Presence::Renew(Uptime now) {
 // The store counts the TTL from a moment after the request was sent.
 void Presence::Confirm(Uptime sent_at) {
   const Uptime now = machine_.Now().uptime;
-  const absl::Duration silence = now - (certain_until_ - ttl_);
-  if (silence > ttl_ / 2) settled_at_ = now + std::min(silence, 2 * ttl_);
+  const absl::Duration silence = now - std::exchange(last_contact_, now);
+  if (silence > ttl_ / 2) {
+    settled_at_ = std::max(settled_at_, now + std::min(silence, 2 * ttl_));
+  }
   certain_until_ = sent_at + ttl_;
   renew_at_ = sent_at + ttl_ / kRenewalsPerTtl;
   if (registered_lease() != 0 && !std::exchange(complaint_, "").empty()) {

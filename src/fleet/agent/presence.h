@@ -46,7 +46,9 @@ class Presence {
   Uptime renew_at_ = absl::ZeroDuration();  // kNever while a call is under way
   Uptime register_at_ = absl::ZeroDuration();
   Uptime certain_until_ = -absl::InfiniteDuration();
-  Uptime settled_at_ = kNever;
+  // At first a TTL before the start, because the agent cannot know what happened before it.
+  Uptime last_contact_;
+  Uptime settled_at_ = absl::ZeroDuration();
   bool was_registered_ = false;
   std::string complaint_;  // the last warning, which is not repeated
 };

@@ -23,3 +23,6 @@ stele_add_test(stele_fleet_scale_test.short TIMEOUT 300 LABELS process short
 stele_add_test(stele_fleet_tour_test TIMEOUT 900 LABELS process
                COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/tour_test.py
                        --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+stele_add_test(stele_fleet_colocated_test LONG SERIAL TIMEOUT 300 LABELS process
+               COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/colocated_test.py
+                       --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

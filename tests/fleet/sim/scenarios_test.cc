@@ -130,6 +130,14 @@ TEST_F(FleetScenario, TheSchedulersDeathCostsLessThan15Seconds) {
   EXPECT_LT(world_.Until([&] { return Serving() == 6; }), Seconds(12));
 }
 
+TEST_F(FleetScenario, AgentsThatHaveJustStartedFailOverAsFast) {
+  Start(Web(6));
+  for (size_t host = 0; host < 3; ++host) world_.StartAgent(host);
+  Run(Seconds(1));
+  world_.KillHost(Scheduler());
+  EXPECT_LT(world_.Until([&] { return Serving() == 6; }), Seconds(12));
+}
+
 TEST_F(FleetScenario, AReturningHostGetsWorkOneInstanceAtATime) {
   Start(Web(9));
   world_.KillHost(1);
