@@ -1,7 +1,7 @@
 """Hosts with real containers on one machine, for `./dev up --fleet` and the fleet's tests.
 
-Each host has its own network, mount and PID namespaces, with podman and stele-agent inside. A bridge
-in one more namespace connects the hosts and the caller. Ending a host's first process ends
+Each host has its own network, mount and PID namespaces, with podman and stele-agent inside. A
+bridge in one more namespace connects the hosts and the caller. Ending a host's first process ends
 everything on it, as a power failure would. Needs root.
 """
 
@@ -36,14 +36,19 @@ wait
 CONTAINERS_CONF = """[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
 log_driver = "k8s-file"
-init_path = "{engine}/usr/bin/catatonit"
 [engine]
+init_path = "{engine}/usr/bin/catatonit"
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
 [network]
 network_backend = "netavark"
 network_config_dir = "{directory}/networks"
+"""
+
+REGISTRIES_CONF = f"""[[registry]]
+location = "{CALLER_ADDRESS}:5000"
+insecure = true
 """
 
 STORAGE_CONF = """[storage]
@@ -158,11 +163,13 @@ class Host:
         self.name = f"host{number}"
         self.address = f"{NETWORK}.{number}"
         self.flags = list(flags)
-        self.directory = lab.directory / self.name
+        self.directory: pathlib.Path = lab.directory / self.name
         self.socket = self.directory / "podman.sock"
         self.directory.mkdir()
-        self.environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(self.directory)}
+        self.environment: dict[str, str] = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
+                                            "HOME": str(self.directory)}
         for variable, text in [("CONTAINERS_CONF", CONTAINERS_CONF),
+                               ("CONTAINERS_REGISTRIES_CONF", REGISTRIES_CONF),
                                ("CONTAINERS_STORAGE_CONF", STORAGE_CONF)]:
             path = self.directory / variable.lower()
             path.write_text(text.format(directory=self.directory, engine=ENGINE_ROOT))
@@ -171,7 +178,7 @@ class Host:
         self.boots = 0
 
     def boot(self) -> None:
-        self.namespaces = Namespaces()
+        self.namespaces: Namespaces = Namespaces()
         self.boots += 1
         self.port = f"{self.name}-{self.boots}"
         switch = self.lab.switch

@@ -49,6 +49,7 @@ run_tests() {
     excluded="^long\$$excluded"
   fi
   export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
+  export LSAN_OPTIONS="suppressions=$PWD/tests/lsan.supp print_suppressions=0 ${LSAN_OPTIONS:-}"
   report=$PWD/build/$preset/test-report.xml
   rm -f "$report"
   say "Testing the $tier tier in build/$preset"

@@ -281,7 +281,7 @@ void InstanceRunner::Show(State state, std::string message) {
   status_.message = std::move(message);
   status_.stable = false;
   status_.ports.clear();
-  if (IsRunning() && assignment_) {
+  if (IsRunning() && is_container_certain_ && assignment_) {
     status_.ports = PublishedPorts(assignment_->container, *container_);
   }
 }

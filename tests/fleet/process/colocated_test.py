@@ -29,13 +29,15 @@ class ColocatedTest(unittest.TestCase):
                 f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
                 f"--initial-cluster={peers}"])
         for host in hosts:
-            fleet_lab.wait_until("a member serves", lambda: serves(f"{host.address}:2379", "/health"))
+            fleet_lab.wait_until("a member serves",
+                                 lambda: serves(f"{host.address}:2379", "/health"))
         # Now that all members are up, every agent connects to the first one, and the first leads.
         for host in hosts:
             host.agent.end()
             host.start_agent()
         for host in hosts:
-            fleet_lab.wait_until("an agent serves", lambda: serves(f"{host.address}:2390", "/health"))
+            fleet_lab.wait_until("an agent serves",
+                                 lambda: serves(f"{host.address}:2390", "/health"))
         first = json.loads(self.stele("endpoint", "status", "-w", "json"))[0]
         self.stele("move-leader", f"{first['Status']['header']['member_id']:x}")
         self.stele("fleet", "run", "web", f"--image={fleet_lab.IMAGE}", "--count=5", "--port=8000")

@@ -28,13 +28,15 @@ class CommandsTest(MembersTest):
                          "OK\n")
 
     def agent_words(self, *flags):
-        return [pathlib.Path(self.server).parent / "stele-agent", "--name=h1", "--address=127.0.0.1",
-                f"--endpoints={self.member.address}", f"--engine=unix://{self.root}/no.sock",
-                f"--state-dir={self.root}/agent", "--dns-listen=off", "--http-listen=off", *flags]
+        return [pathlib.Path(self.server).parent / "stele-agent", "--name=h1",
+                "--address=127.0.0.1", f"--endpoints={self.member.address}",
+                f"--engine=unix://{self.root}/no.sock", f"--state-dir={self.root}/agent",
+                "--dns-listen=off", "--http-listen=off", *flags]
 
     def test_a_jobs_life(self):
         run = ["run", "web", "--image=nginx", "--count=2", "--detach"]
-        self.assertEqual(self.fleet(*run, "--dry-run"), "web created: version 1, count 2 (dry run)\n")
+        self.assertEqual(self.fleet(*run, "--dry-run"),
+                         "web created: version 1, count 2 (dry run)\n")
         self.assertEqual(self.fleet("ps", "-w", "json"), '{"jobs":[]}\n')
         self.fleet(*run)
         self.assertIn("2 cannot be placed: no host is up", self.fleet("ps"))
@@ -102,8 +104,8 @@ class CommandsTest(MembersTest):
     def test_the_agent_refuses_bad_flags(self):
         for flag in ["--address=host", "--label=zone", "--engine=tcp://127.0.0.1:1", "--ttl=1s",
                      "--dns-listen=127.0.0.1:x", "--allow-mount=data", "--memory=much"]:
-            done = subprocess.run(self.agent_words(flag), capture_output=True, text=True, timeout=60,
-                                  check=False)
+            done = subprocess.run(self.agent_words(flag), capture_output=True, text=True,
+                                  timeout=60, check=False)
             self.assertEqual(done.returncode, 2, flag)
             self.assertIn(flag.split("=")[0] + ": ", done.stderr)
 

@@ -1,11 +1,13 @@
 """What a job can ask for, with real containers on one host, and who may do what."""
 
 import hashlib
+import http.server
 import json
 import re
 import shlex
 import shutil
 import subprocess
+import threading
 import time
 
 from lab_case import ROOT, STORE, LabCase, fleet_lab, get, main, resolve, serves
@@ -27,6 +29,41 @@ services:
     command: sh -c 'until wget -qO- http://api:8080; do sleep 1; done'
     restart: "no"
 """
+
+
+def start_registry(layer):
+    """Serves one image under every name, with `layer` as its file system."""
+    files = {}
+
+    def describe(kind, content):
+        digest = "sha256:" + hashlib.sha256(content).hexdigest()
+        files[digest] = content
+        return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": digest,
+                "size": len(content)}
+
+    layers = [describe("layer.v1.tar", layer)]
+    config = {"architecture": "amd64", "os": "linux", "config": {"Cmd": ["/bin/hello"]},
+              "rootfs": {"type": "layers", "diff_ids": [layers[0]["digest"]]}}
+    files["latest"] = json.dumps({
+        "schemaVersion": 2, "layers": layers,
+        "config": describe("config.v1+json", json.dumps(config).encode())}).encode()
+    files[""] = b"{}"
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            content = files.get(self.path.rsplit("/", 1)[1])
+            self.send_response(404 if content is None else 200)
+            self.send_header("Content-Type", "application/vnd.oci.image.manifest.v1+json")
+            self.send_header("Content-Length", str(len(content or b"")))
+            self.end_headers()
+            self.wfile.write(content or b"")
+
+        def log_message(self, *_):
+            pass
+
+    server = http.server.ThreadingHTTPServer((fleet_lab.CALLER_ADDRESS, 5000), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return server
 
 
 class JobsTest(LabCase):
@@ -82,7 +119,8 @@ class JobsTest(LabCase):
         self.stele("fleet", "apply", "-f", "-", stdin=COMPOSE)
         self.wait_for_log("caller", "good day from api-1-")
         self.assertEqual(self.stele("fleet", "apply", "-f", "-", stdin=COMPOSE).stdout,
-                         "api unchanged: version 1, count 1\ncaller unchanged: version 1, count 1\n")
+                         "api unchanged: version 1, count 1\n"
+                         "caller unchanged: version 1, count 1\n")
         host = self.hosts[0]
         targets = json.loads(get(f"{host.address}:2390", "/v1/targets?service=api")[1])
         self.assertEqual([each["targets"] for each in targets], [[f"{host.address}:8080"]])
@@ -100,8 +138,28 @@ class JobsTest(LabCase):
         self.assertEqual(follow.communicate(timeout=60)[0],
                          f"{instance['id']} | good day from {instance['id']} on host1\n" * 2)
 
+    def test_an_image_is_pulled(self):
+        registry = start_registry(self.lab.image.read_bytes())
+        self.addCleanup(registry.server_close)
+        self.addCleanup(registry.shutdown)
+        image = f"--image={fleet_lab.CALLER_ADDRESS}:5000/hello"
+        self.stele("fleet", "run", "absent", image + ":2", "--detach")
+        self.stele("fleet", "run", "pulled", image, "--port=8000", "--health-http=/")
+        self.assertTrue(serves(self.instances("pulled")[0]["address"]))
+        wait_until("the other pull has failed",
+                   lambda: "cannot pull" in self.stele("fleet", "ps", "absent").stdout)
+
+    def test_a_volume_outlives_its_container(self):
+        script = "echo $RUN >>/data/runs; echo $(cat /data/runs) pid $$; touch /root; true"
+        for run in "12":
+            self.run_job("keeper", "--restart=no", "--init", "--read-only", "--volume=data:/data",
+                         f"--env=RUN={run}", "--update-monitor=0", "--", "sh", "-c", script)
+        output = self.wait_for_log("keeper", "Read-only file system")
+        self.assertRegex(output, r"\| 1 2 pid (?!1\n)")
+
     def test_failures_say_why(self):
-        done = self.stele("fleet", "run", "typo", "--image=localhost/none:1", "--pull=never", code=1)
+        done = self.stele("fleet", "run", "typo", "--image=localhost/none:1", "--pull=never",
+                          code=1)
         self.assertIn("localhost/none:1 is not on the host", done.stderr)
         for name, flag, needed in [("root", "--privileged", "--allow-privileged"),
                                    ("mount", "--volume=/:/host", "--allow-mount /"),
