@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "src/client/cli/flags.h"
 #include "src/fleet/agent/agent.h"
+#include "src/fleet/update/settings.h"
 
 namespace stele::fleet {
 
@@ -42,6 +43,7 @@ struct AgentFlags {
   std::string http_cert;
   std::string http_key;
   Allowances allows;
+  update::Settings updates;
 
   void Register(cli::FlagSet& flags);
   absl::StatusOr<AgentSettings> Resolve() const;

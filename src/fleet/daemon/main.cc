@@ -20,6 +20,7 @@
 #include "src/fleet/discovery/dns_server.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/runtime/client_store.h"
+#include "src/fleet/update/updater.h"
 
 namespace stele::fleet {
 namespace {
@@ -76,7 +77,8 @@ absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi
 }
 
 // Returns only if the agent cannot start.
-absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Client& client) {
+absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Client& client,
+                   const reboot::ConnectMember& connect) {
   const Host& host = settings.agent.host;
   auto machine = LocalMachine::Open(settings.state_directory, host.name);
   if (!machine.ok()) return machine.status();
@@ -102,6 +104,11 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   std::optional<Agent> agent;
   ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
   agent.emplace(settings.agent, store, engine, **machine);
+  std::optional<update::Updater> updater;
+  if (flags.updates.IsOn()) {
+    updater.emplace(client, update::UpdaterOptions{flags.updates, host, settings.state_directory,
+                                                   connect, LogInfo, LogWarning});
+  }
   const cli::Interrupt interrupt([&loop](int /*signal*/) {
     loop.Stop();
     return true;
@@ -109,6 +116,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   loop.Run([&] {
     const Uptime next = agent->Step();
     api.set_healthy(agent->IsHealthy());
+    if (updater) updater->set_agent_healthy(agent->IsHealthy());
     return next;
   });
   // The lease is left to run, so that a restart moves nothing. Nothing is lost by not waiting for
@@ -155,7 +163,8 @@ int Main(const Words& words) {
   cli::Session session(global);
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return Complain(client.status(), kUsageError);
-  return Complain(Serve(own, *std::move(settings), **client), EXIT_FAILURE);
+  const auto connect = [&session](const std::string& url) { return session.ClientOf(url); };
+  return Complain(Serve(own, *std::move(settings), **client, connect), EXIT_FAILURE);
 }
 
 }  // namespace

@@ -1,0 +1,188 @@
+#include "src/fleet/update/coordinator.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/reboot/host_addresses.h"
+#include "src/fleet/store/client_calls.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet::update {
+namespace {
+
+// Tells the update's drain from an operator's.
+constexpr char kDrainReason[] = "automatic host update";
+
+StoreFacts::Drain DrainOwner(const Entry& entry) {
+  if (!entry.value) return StoreFacts::Drain::kNone;
+  const absl::StatusOr<Drain> drain = DecodeDrain(*entry.value);
+  return drain.ok() && drain->reason == kDrainReason ? StoreFacts::Drain::kOurs
+                                                     : StoreFacts::Drain::kOperators;
+}
+
+// Differs from the host's name, so that an update never releases a lock that an operator took.
+std::string HolderId(const Host& host) { return "update:" + host.name; }
+
+}  // namespace
+
+Coordinator::Coordinator(client::Client& client, const reboot::ConnectMember& connect,
+                         const Host& host, const Settings& settings, Log warn)
+    : client_(client),
+      connect_(connect),
+      lock_(client, connect),
+      host_(host),
+      settings_(settings),
+      warn_(std::move(warn)) {}
+
+absl::StatusOr<StoreFacts> Coordinator::Observe(bool with_reboot_facts) {
+  if (absl::Status advanced = AdvanceRollout(); !advanced.ok()) return advanced;
+  StoreFacts facts;
+  const Turn* turn = rollout_ && rollout_->IsActive() ? rollout_->TurnOf(host_.name) : nullptr;
+  if (turn != nullptr && turn->state == Turn::State::kUpdating) {
+    facts.ticket = rollout_->Ticket();
+    facts.order = rollout_->order;
+    facts.is_paused = rollout_->state == Rollout::State::kPaused;
+  }
+  const absl::StatusOr<reboot::LockState> lock = lock_.Read();
+  if (!lock.ok()) return lock.status();
+  const reboot::Group* group = lock->Find(settings_.group);
+  facts.holds_lock = group != nullptr && group->IsHeldBy(HolderId(host_));
+  const absl::StatusOr<Entry> drain = ReadEntry(client_, DrainKey(host_.name));
+  if (!drain.ok()) return drain.status();
+  facts.drain = DrainOwner(*drain);
+  if (with_reboot_facts) {
+    if (absl::Status added = AddRebootFacts(*lock, facts); !added.ok()) return added;
+  }
+  return facts;
+}
+
+absl::Status Coordinator::AdvanceRollout() {
+  const absl::StatusOr<Entry> entry = ReadEntry(client_, RolloutKey(settings_.group));
+  if (!entry.ok()) return entry.status();
+  rollout_.reset();
+  if (!entry->value) return absl::OkStatus();
+  const absl::StatusOr<Rollout> stored = DecodeRollout(*entry->value);
+  if (!stored.ok()) {
+    WarnOfMalformed(*entry, stored.status());
+    return absl::OkStatus();
+  }
+  rollout_ = *stored;
+  if (!stored->IsActive()) return absl::OkStatus();
+  Sightings hosts;
+  for (const Turn& turn : stored->turns) {
+    if (!turn.IsUnderWay()) continue;
+    absl::StatusOr<Sighting> sighting = Sight(turn.host);
+    if (!sighting.ok()) return sighting.status();
+    hosts[turn.host] = *std::move(sighting);
+  }
+  const Rollout next = Advance(*stored, hosts, absl::Now());
+  if (next == *stored) return absl::OkStatus();
+  const absl::StatusOr<Outcome> outcome =
+      CommitTransaction(client_, {{{entry->key, Guard::Field::kModRevision, entry->mod_revision}},
+                                  {{entry->key, Encode(next)}}});
+  if (!outcome.ok()) return outcome.status();
+  // After a lost race the record that was read stays in use, and the watch brings the next look.
+  if (outcome->succeeded) rollout_ = next;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Sighting> Coordinator::Sight(const std::string& host) {
+  const absl::StatusOr<Entry> agent = ReadEntry(client_, HostKey(host));
+  if (!agent.ok()) return agent.status();
+  const absl::StatusOr<Entry> entry = ReadEntry(client_, HostReportKey(host));
+  if (!entry.ok()) return entry.status();
+  Sighting sighting = {agent->value.has_value()};
+  if (!entry->value) return sighting;
+  absl::StatusOr<HostReport> report = DecodeHostReport(*entry->value);
+  if (report.ok()) {
+    sighting.report = *std::move(report);
+  } else {
+    WarnOfMalformed(*entry, report.status());
+  }
+  return sighting;
+}
+
+absl::Status Coordinator::AddRebootFacts(const reboot::LockState& lock, StoreFacts& facts) {
+  const absl::StatusOr<Changes> own = ReadSnapshot(client_, HostPrefix(host_.name));
+  if (!own.ok()) return own.status();
+  FleetState state;
+  state.Apply(*own);
+  facts.instances = std::ssize(state.malformed_assignments);
+  for (const auto& [name, instance] : state.instances) {
+    if (instance.assignment && !instance.assignment->finished) ++facts.instances;
+  }
+  absl::StatusOr<reboot::Voters> voters = reboot::ListVoters(client_);
+  if (!voters.ok()) return voters.status();
+  const reboot::Claim claim = OwnClaim();
+  if (reboot::VotersOn(claim, *voters).empty()) return absl::OkStatus();
+  reboot::ProbeVoters(connect_, *voters);
+  if (const auto refusal = reboot::CheckQuorum(lock, claim, *voters)) {
+    facts.quorum_problem = refusal->message;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Coordinator::Publish(const HostReport& report) {
+  const absl::StatusOr<Entry> entry = ReadEntry(client_, HostReportKey(host_.name));
+  const std::string value = Encode(report);
+  if (!entry.ok() || entry->value == value) return entry.status();
+  return CommitTransaction(client_,
+                           {{{entry->key, Guard::Field::kModRevision, entry->mod_revision}},
+                            {{entry->key, value}}})
+      .status();
+}
+
+absl::Status Coordinator::Lock() {
+  const auto refusal = lock_.TryLock(settings_.group, OwnClaim());
+  if (!refusal.ok() || !refusal->has_value()) return refusal.status();
+  return absl::UnavailableError((*refusal)->message);
+}
+
+absl::Status Coordinator::Unlock() {
+  return lock_.Unlock(settings_.group, HolderId(host_)).status();
+}
+
+absl::Status Coordinator::Drain(bool force) {
+  const std::string key = DrainKey(host_.name);
+  return CommitTransaction(client_, {{{key, Guard::Field::kModRevision, 0}},
+                                     {{key, fleet::Encode(fleet::Drain{kDrainReason, force})}}})
+      .status();
+}
+
+absl::Status Coordinator::Undrain() {
+  const absl::StatusOr<Entry> entry = ReadEntry(client_, DrainKey(host_.name));
+  if (!entry.ok() || DrainOwner(*entry) != StoreFacts::Drain::kOurs) return entry.status();
+  return CommitTransaction(client_,
+                           {{{entry->key, Guard::Field::kModRevision, entry->mod_revision}},
+                            {{entry->key, std::nullopt}}})
+      .status();
+}
+
+std::string Coordinator::MemberProblem() {
+  const absl::StatusOr<reboot::Voters> voters = reboot::ListVoters(client_);
+  if (!voters.ok()) return absl::StrCat("the store does not answer: ", voters.status().message());
+  reboot::Voters own = reboot::VotersOn(OwnClaim(), *voters);
+  reboot::ProbeVoters(connect_, own);
+  for (const reboot::Voter& voter : own) {
+    if (!voter.problem.empty()) return absl::StrCat("member ", voter.name, ": ", voter.problem);
+  }
+  return "";
+}
+
+reboot::Claim Coordinator::OwnClaim() const {
+  reboot::Claim claim = {HolderId(host_), settings_.member, reboot::OwnAddresses()};
+  claim.addresses.insert(claim.addresses.end(), {host_.name, host_.address});
+  return claim;
+}
+
+void Coordinator::WarnOfMalformed(const Entry& entry, const absl::Status& problem) {
+  constexpr size_t kMaxRemembered = 1000;
+  if (warnings_.size() >= kMaxRemembered) warnings_.clear();
+  const std::string message = MalformedMessage(entry.key, std::string(problem.message()));
+  if (warnings_.insert(message).second) warn_(message);
+}
+
+}  // namespace stele::fleet::update

@@ -1,0 +1,119 @@
+#include "src/fleet/update/program.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <system_error>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
+
+namespace stele::fleet::update {
+namespace {
+
+constexpr off_t kMaxOutput = 1 << 20;
+constexpr off_t kMaxErrorOutput = 2000;
+
+// A file in memory. Unlike a pipe, it never blocks the program or waits for the program's children.
+class Capture {
+ public:
+  Capture() : file_(memfd_create("output", MFD_CLOEXEC)) {}
+  Capture(const Capture&) = delete;
+  Capture& operator=(const Capture&) = delete;
+  ~Capture() { close(file_); }
+
+  int file() const { return file_; }
+
+  off_t Size() const {
+    struct stat status = {};
+    return fstat(file_, &status) == 0 ? status.st_size : 0;
+  }
+
+  std::string Tail(off_t limit) const {
+    const off_t size = Size();
+    const off_t start = std::max<off_t>(0, size - limit);
+    std::string text(static_cast<size_t>(size - start), '\0');
+    text.resize(
+        static_cast<size_t>(std::max<ssize_t>(0, pread(file_, text.data(), text.size(), start))));
+    return text;
+  }
+
+ private:
+  const int file_;
+};
+
+// In a process group of its own, with the default signal settings.
+absl::StatusOr<pid_t> Spawn(Words& words, const Capture& output, const Capture& errors) {
+  std::vector<char*> arguments;
+  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t signals;
+  sigemptyset(&signals);
+  posix_spawnattr_setsigmask(&attributes, &signals);
+  sigaddset(&signals, SIGPIPE);
+  posix_spawnattr_setsigdefault(&attributes, &signals);
+  posix_spawnattr_setflags(&attributes,
+                           POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  posix_spawn_file_actions_adddup2(&files, output.file(), STDOUT_FILENO);
+  posix_spawn_file_actions_adddup2(&files, errors.file(), STDERR_FILENO);
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  pid_t pid = 0;
+  const int error =
+      posix_spawnp(&pid, arguments[0], &files, &attributes, arguments.data(), environ);
+  posix_spawn_file_actions_destroy(&files);
+  posix_spawnattr_destroy(&attributes);
+  if (error == 0) return pid;
+  return absl::UnavailableError(
+      absl::StrCat("cannot run ", words[0], ": ", std::generic_category().message(error)));
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
+                                       const std::function<void(const std::string&)>& on_output) {
+  const Capture output;
+  const Capture errors;
+  const absl::StatusOr<pid_t> pid = Spawn(words, output, errors);
+  if (!pid.ok()) return pid.status();
+  const client::TimeLimit limit(timeout);
+  int ended = 0;
+  off_t seen = 0;
+  while (waitpid(*pid, &ended, WNOHANG) == 0) {
+    const bool is_flooding = output.Size() + errors.Size() > 16 * kMaxOutput;
+    if (limit.IsOver() || is_flooding) {
+      kill(-*pid, SIGKILL);
+      waitpid(*pid, &ended, 0);
+      if (is_flooding) return absl::ResourceExhaustedError(words[0] + " printed too much");
+      return absl::DeadlineExceededError(
+          absl::StrCat(words[0], " did not end within ", absl::FormatDuration(timeout)));
+    }
+    if (on_output && output.Size() > seen) {
+      seen = output.Size();
+      on_output(output.Tail(kMaxOutput));
+    }
+    absl::SleepFor(absl::Milliseconds(20));
+  }
+  if (WIFSIGNALED(ended)) {
+    return absl::UnavailableError(absl::StrCat(words[0], " ended by signal ", WTERMSIG(ended)));
+  }
+  if (WEXITSTATUS(ended) == 0) return output.Tail(kMaxOutput);
+  std::string message = errors.Tail(kMaxErrorOutput);
+  absl::StripAsciiWhitespace(&message);
+  return absl::UnknownError(
+      message.empty() ? absl::StrCat(words[0], " exited with code ", WEXITSTATUS(ended)) : message);
+}
+
+}  // namespace stele::fleet::update
