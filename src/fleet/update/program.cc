@@ -106,6 +106,7 @@ absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
     }
     absl::SleepFor(absl::Milliseconds(20));
   }
+  if (on_output && output.Size() > seen) on_output(output.Tail(kMaxOutput));
   if (WIFSIGNALED(ended)) {
     return absl::UnavailableError(absl::StrCat(words[0], " ended by signal ", WTERMSIG(ended)));
   }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/update/program.h"
 
@@ -100,13 +101,19 @@ absl::StatusOr<Manifest> Rauc::Verify(const std::string& bundle) const {
 absl::Status Rauc::Install(const std::string& bundle,
                            const std::function<void(const std::string&)>& on_progress) const {
   if (absl::Status checked = CheckNoActivation(config_); !checked.ok()) return checked;
-  const auto output = RunProgram(
-      {"rauc", "--conf", config_, "install", bundle}, kBundleLimit, [&](const std::string& text) {
-        const Words lines = absl::StrSplit(text, '\n', absl::SkipWhitespace());
-        if (!lines.empty()) on_progress(std::string(absl::StripAsciiWhitespace(lines.back())));
-      });
+  std::string last_error;
+  const auto on_output = [&](const std::string& text) {
+    absl::string_view last;
+    for (absl::string_view line : absl::StrSplit(text, '\n', absl::SkipWhitespace())) {
+      if (absl::ConsumePrefix(&line, "LastError: ")) last_error = std::string(line);
+      last = line;
+    }
+    on_progress(std::string(absl::StripAsciiWhitespace(last)));
+  };
+  const auto output =
+      RunProgram({"rauc", "--conf", config_, "install", bundle}, kBundleLimit, on_output);
   if (!absl::IsUnknown(output.status())) return output.status();
-  const std::string error = RaucError(output.status());
+  const std::string error = last_error.empty() ? RaucError(output.status()) : last_error;
   // The service is away, or still busy for an agent that has ended.
   if (absl::StrContains(error, "D-Bus error") || absl::StrContains(error, "Already processing")) {
     return absl::UnavailableError("rauc install: " + error);

@@ -138,8 +138,9 @@ class Decider {
     if (!store_->holds_lock) return Do(Action::kNone, Step::kLocking);
     if (store_->drain == StoreFacts::Drain::kNone) return Do(Action::kDrain);
     if (store_->instances > 0) {
-      return WaitUntilTimeout(absl::StrCat("waiting for ", store_->instances,
-                                           " of its instances to move (see `stele fleet ps`)"));
+      return WaitUntilTimeout(
+          absl::StrCat("waiting for ", store_->instances,
+                       " of its instances to move (see `stele fleet ps` and --force-drain)"));
     }
     if (const std::string obstacle = RebootObstacle(); !obstacle.empty()) {
       return WaitUntilTimeout(obstacle);

@@ -1,0 +1,13 @@
+stele_test(stele_fleet_update_test SOURCES model_fleet.cc rollout_test.cc steps_test.cc
+           LIBS stele_fleet_update)
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+function(stele_update_test name script)
+  stele_add_test(${name} ${ARGN} LABELS process
+                 COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+                         --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+endfunction()
+
+stele_update_test(stele_fleet_update_host_test one_host_test.py WEIGHT 2 TIMEOUT 900)
+stele_update_test(stele_fleet_update_roll_test three_hosts_test.py WEIGHT 2 TIMEOUT 900)
