@@ -11,3 +11,4 @@ endfunction()
 
 stele_update_test(stele_fleet_update_host_test one_host_test.py WEIGHT 2 TIMEOUT 900)
 stele_update_test(stele_fleet_update_roll_test three_hosts_test.py WEIGHT 2 TIMEOUT 900)
+stele_update_test(stele_fleet_update_qemu_test qemu_test.py LONG SERIAL TIMEOUT 5400)

@@ -1,0 +1,183 @@
+"""The reference host image under qemu: an update, and the fallback from two bad systems.
+
+The guest runs in a network namespace that has only a loopback interface.
+"""
+
+import argparse
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from bundle_server import BundleServer
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(ROOT / "tools"))
+
+import fleet_lab  # noqa: E402
+
+PATIENCE_S = 1200
+SKIPPED = 77
+# What the test prints of the serial console.
+NOTABLE = re.compile("Booting slot|cannot be loaded|host update|info stele-agent|not marked good w|"
+                     "Kernel panic|panic= boot|No init found|reboot: ")
+
+IMPORT_UNIT = f"""[Unit]
+Before=stele-agent.service
+[Service]
+Type=oneshot
+ExecStart=podman import --change=CMD=/bin/hello /hello.tar {fleet_lab.IMAGE}
+"""
+
+
+def write(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+
+
+def build_images(programs, directory):
+    settings = directory / "guest"
+    shutil.copytree(ROOT / "tools/host_image/settings", settings)
+    write(settings / "stele", "ETCD_NAME=guest\nETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"
+                              "ETCD_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379\n")
+    with open(settings / "stele-agent", "a") as file:
+        file.write("STELE_TTL=60s\nSTELE_COMMAND_TIMEOUT=30s\n")
+    units = "etc/systemd/system"
+    # Only version 1 has the container image, so later versions find it on the data partition.
+    write(directory / f"1/{units}/import.service", IMPORT_UNIT)
+    write(directory / f"1/{units}/stele-agent.service.d/test.conf",
+          "[Unit]\nWants=import.service\n")
+    fleet_lab.write_image(directory / "1/hello.tar")
+    (directory / "2").mkdir()
+    write(directory / "3/usr/lib/systemd/systemd", "not a program\n")
+    write(directory / "4/usr/bin/stele-agent", "#!/bin/sh\nexec sleep infinity\n")
+    (directory / "4/usr/bin/stele-agent").chmod(0o755)
+    write(directory / f"4/{units}/stele-boot-guard.service.d/test.conf",
+          "[Service]\nEnvironment=DEADLINE=90s\n")
+    for version in "1234":
+        subprocess.run([sys.executable, "-B", ROOT / "tools/host_image/build.py",
+                        f"--programs={programs}", f"--version={version}", f"--output={directory}",
+                        f"--keys={directory}/keys", f"--overlay={directory / version}",
+                        "--data-size=2", "--settings", *([settings] if version == "1" else [])],
+                       check=True)
+
+
+class QemuTest(unittest.TestCase):
+    programs = None
+    directory = None
+
+    def setUp(self):
+        self.server = BundleServer("127.0.0.1", self.directory)
+        self.console = self.directory / "console.log"
+        self.console.write_text("")
+        self.printed = 0
+        self.started = time.monotonic()
+        self.qemu = subprocess.Popen(
+            ["qemu-system-x86_64", "-accel", "tcg", "-m", "1024", "-display", "none",
+             "-serial", f"file:{self.console}", "-device", "virtio-rng-pci",
+             "-nic", "user,model=virtio-net-pci,hostfwd=tcp:127.0.0.1:2379-:2379",
+             "-drive", f"file={self.directory}/guest.img,format=raw,if=virtio,cache=unsafe"],
+            stdin=subprocess.DEVNULL, preexec_fn=fleet_lab.die_with_parent)
+        self.addCleanup(self.qemu.wait)
+        self.addCleanup(self.qemu.kill)
+
+    def console_lines(self):
+        text = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]|\r", "", self.console.read_bytes().decode("latin-1"))
+        return text.split("\n")[:-1]
+
+    def boots(self):
+        return "".join(re.findall(r"Booting slot (\w)", "\n".join(self.console_lines())))
+
+    def stele(self, *words):
+        return subprocess.run([self.programs / "stele", "--endpoints=127.0.0.1:2379",
+                               "--command-timeout=30s", *words], capture_output=True, text=True,
+                              timeout=PATIENCE_S, check=False)
+
+    def succeed(self, *words):
+        done = self.stele(*words)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def wait_for(self, what, condition):
+        deadline = time.monotonic() + PATIENCE_S
+        while time.monotonic() < deadline and self.qemu.poll() is None:
+            time.sleep(5)
+            answer = self.stele("fleet", "update", "status", "-w", "json").stdout
+            lines = self.console_lines()
+            for line in filter(NOTABLE.search, lines[self.printed:]):
+                print(f"{time.monotonic() - self.started:5.0f} s | {line}", flush=True)
+            self.printed = len(lines)
+            status = json.loads(answer or "{}")
+            if status.get("hosts") and status["hosts"][0]["up"] and condition(status):
+                return status
+        self.fail("\n".join([f"gave up waiting until {what}", *self.console_lines()[-60:]]))
+
+    def roll_out(self, version):
+        url = f"http://10.0.2.2:{self.server.server_port}/stele-host-{version}.raucb"
+        self.succeed("fleet", "update", "start", f"--bundle={url}", f"--version={version}",
+                     "--soak=0s", "--force-drain")
+        status = self.wait_for(f"the rollout of {version} ends", lambda status: (
+            status["rollout"]["state"] != "running" and
+            status["hosts"][0]["step"] in ["done", "failed"]))
+        print(self.succeed("fleet", "update", "status"), flush=True)
+        self.assertEqual((status["hosts"][0]["slot"], status["hosts"][0]["version"]), ("B", "2"))
+        self.assertNotIn("update:", self.succeed("reboot-lock", "status"))
+        return status["rollout"]
+
+    def test_an_update_and_two_fallbacks(self):
+        self.wait_for("slot A is good", lambda _: any(
+            "marking slot A good" in line for line in self.console_lines()))
+        self.succeed("put", "kept", "since version 1")
+
+        self.assertEqual(self.roll_out("2")["state"], "done")
+        self.assertEqual(self.boots(), "AB")
+        self.assertIn("marking slot B good", "\n".join(self.console_lines()))
+
+        self.assertIn("version 3 did not boot", self.roll_out("3")["cause"])
+        self.assertEqual(self.boots(), "ABAB")
+        self.succeed("fleet", "update", "abort")
+
+        with self.subTest("the data partition keeps the store and the container image"):
+            self.assertIn("since version 1", self.succeed("get", "kept"))
+            self.succeed("fleet", "run", "web", f"--image={fleet_lab.IMAGE}", "--port=8000",
+                         "--update-monitor=1s", "--timeout=5m")
+            print(self.succeed("fleet", "ps"), flush=True)
+
+        self.assertIn("its agent did not start", self.roll_out("4")["cause"])
+        self.assertEqual(self.boots(), "ABABAB")
+        self.assertIn("slot A was not marked good within 90s", "\n".join(self.console_lines()))
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--programs", type=pathlib.Path, required=True)
+    parser.add_argument("--images", type=pathlib.Path, help="built by the outer run")
+    arguments = parser.parse_args()
+    if arguments.images:
+        fleet_lab.run("ip link set lo up".split())
+        QemuTest.programs, QemuTest.directory = arguments.programs, arguments.images
+        unittest.main(argv=[sys.argv[0], "-v"])
+    if os.geteuid() != 0 or os.uname().machine != "x86_64":
+        print("skipped: the image is built as root on x86-64")
+        return SKIPPED
+    needed = ["qemu-system-x86_64", "mmdebstrap", ROOT / "build/rauc/bin/rauc"]
+    if not all(map(shutil.which, needed)):
+        print("skipped: qemu, mmdebstrap or RAUC is missing; ./dev test --long provides them")
+        return SKIPPED
+    with tempfile.TemporaryDirectory(dir=ROOT / "build") as directory:
+        build_images(arguments.programs, pathlib.Path(directory))
+        code = subprocess.run(["unshare", "--net", sys.executable, "-B", *sys.argv,
+                               f"--images={directory}"], check=False).returncode
+        print("The serial console is in", shutil.copy(f"{directory}/console.log",
+                                                      ROOT / "build/host-image"))
+        return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
