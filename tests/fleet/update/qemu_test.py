@@ -26,7 +26,7 @@ PATIENCE_S = 1200
 SKIPPED = 77
 # What the test prints of the serial console.
 NOTABLE = re.compile("Booting slot|cannot be loaded|host update|info stele-agent|not marked good w|"
-                     "Kernel panic|panic= boot|No init found|reboot: ")
+                     "Kernel panic|cannot be started|reboot: ")
 
 IMPORT_UNIT = f"""[Unit]
 Before=stele-agent.service
