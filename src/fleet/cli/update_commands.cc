@@ -56,8 +56,9 @@ absl::StatusOr<GroupView> LoadGroup(client::Client& client, const std::string& n
   if (!agents.ok()) return agents.status();
   GroupView group = {.name = name, .revision = entry->mod_revision};
   const auto is_sound = [&group](const std::string& key, const absl::Status& status) {
-    if (!status.ok())
+    if (!status.ok()) {
       group.warnings.push_back(MalformedMessage(key, std::string(status.message())));
+    }
     return status.ok();
   };
   if (entry->value) {

@@ -24,8 +24,8 @@ absl::Status BadFlag(const char* flag, absl::string_view problem) {
   return absl::InvalidArgumentError(absl::StrCat("--", flag, ": ", problem));
 }
 
-absl::Status ReadListenFlag(const char* flag, const std::string& text, ListenAddress defaults,
-                            std::optional<ListenAddress>& result) {
+absl::Status ReadListenFlag(const char* flag, const std::string& text,
+                            const ListenAddress& defaults, std::optional<ListenAddress>& result) {
   if (text == "off") return absl::OkStatus();
   result = defaults;
   if (text.empty()) return absl::OkStatus();

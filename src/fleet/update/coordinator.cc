@@ -28,13 +28,13 @@ std::string HolderId(const Host& host) { return "update:" + host.name; }
 
 }  // namespace
 
-Coordinator::Coordinator(client::Client& client, const reboot::ConnectMember& connect,
-                         const Host& host, const Settings& settings, Log warn)
+Coordinator::Coordinator(client::Client& client, const reboot::ConnectMember& connect, Host host,
+                         Settings settings, Log warn)
     : client_(client),
       connect_(connect),
       lock_(client, connect),
-      host_(host),
-      settings_(settings),
+      host_(std::move(host)),
+      settings_(std::move(settings)),
       warn_(std::move(warn)) {}
 
 absl::StatusOr<StoreFacts> Coordinator::Observe(bool with_reboot_facts) {

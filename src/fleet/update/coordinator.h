@@ -20,8 +20,8 @@ using Log = std::function<void(const std::string&)>;
 
 class Coordinator {
  public:
-  Coordinator(client::Client& client, const reboot::ConnectMember& connect, const Host& host,
-              const Settings& settings, Log warn);
+  Coordinator(client::Client& client, const reboot::ConnectMember& connect, Host host,
+              Settings settings, Log warn);
 
   // Also advances the group's rollout. Every agent does so, so a rollout depends on none of them.
   absl::StatusOr<StoreFacts> Observe(bool with_reboot_facts);
