@@ -95,8 +95,9 @@ void LocalMachine::RemoveDeadline(const std::string& instance) {
 
 void LocalMachine::SaveAssignments(const std::vector<Assignment>& assignments) {
   std::string text;
-  for (const Assignment& each : assignments)
+  for (const Assignment& each : assignments) {
     absl::StrAppend(&text, each.id, " ", Encode(each), "\n");
+  }
   const absl::Status saved = ReplaceFile(directory_ / kAssignmentsFile, text, 0600);
   if (!saved.ok()) LogWarning(std::string(saved.message()));
 }

@@ -84,7 +84,7 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& label
 absl::Status DockerEngine::Pull(const ContainerSpec& spec) const {
   const std::string what = "cannot pull " + spec.image;
   if (spec.pull != ContainerSpec::Pull::kAlways) {
-    const absl::Status present = Call({.url = "/images/" + spec.image + "/json"}).status();
+    absl::Status present = Call({.url = "/images/" + spec.image + "/json"}).status();
     if (present.ok() || absl::IsUnavailable(present)) return present;
     if (spec.pull == ContainerSpec::Pull::kNever) {
       return absl::NotFoundError(spec.image + " is not on the host, and its pull policy is never");
@@ -174,12 +174,12 @@ absl::Status DockerEngine::Exec(const std::string& instance, const Words& comman
     output.append(frames.Take(data), 0, kKept - output.size());
     return true;
   };
-  const absl::Status ran = Call({.method = "POST",
-                                 .url = path + "/start",
-                                 .json = R"({"Detach":false})",
-                                 .timeout = timeout,
-                                 .on_data = keep_start})
-                               .status();
+  absl::Status ran = Call({.method = "POST",
+                           .url = path + "/start",
+                           .json = R"({"Detach":false})",
+                           .timeout = timeout,
+                           .on_data = keep_start})
+                         .status();
   const absl::StatusOr<Json> result = Call({.url = path + "/json"});
   if (!result.ok()) return result.status();
   if (absl::IsUnavailable(ran) || MemberAt(*result, "/Running") == true) {

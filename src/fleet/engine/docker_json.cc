@@ -48,8 +48,9 @@ void AddCommand(const Assignment& assignment, const Json& image, Json& body) {
   const ContainerSpec& spec = assignment.container;
   if (!spec.exclusive) {
     // The API clears the image's entrypoint only for a list with one empty word.
-    if (spec.entrypoint)
+    if (spec.entrypoint) {
       body["Entrypoint"] = spec.entrypoint->empty() ? Words{""} : *spec.entrypoint;
+    }
     if (!spec.command.empty()) body["Cmd"] = spec.command;
     return;
   }

@@ -65,8 +65,9 @@ class JobPlanner {
       each = reason.empty() ? std::next(each) : slots_.erase(each);
     }
     for (HostLoad& load : planning_.cluster.hosts()) {
-      if (!covered.contains(&load) && Mismatch(load, demand_).empty())
+      if (!covered.contains(&load) && Mismatch(load, demand_).empty()) {
         slots_[unused++].home = &load;
+      }
     }
   }
 

@@ -36,7 +36,7 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
     halted.previous.reset();  // `rollback` must not bring back what has failed
   }
   return Action{.description = absl::StrCat("halting ", job.name, ": ", halted.reason),
-                .job = std::move(halted)};
+                .job = halted};
 }
 
 Action CompleteRollout(const Job& job) {

@@ -55,8 +55,9 @@ class History {
     if (time_.Chance(30) && !container.ports.empty()) {
       container.health = {.http_path = "/", .interval = absl::Seconds(2)};
     }
-    if (time_.Chance(15))
+    if (time_.Chance(15)) {
       container.image = Words{"crashes", "deaf", "missing"}[static_cast<size_t>(time_.Below(3))];
+    }
     if (time_.Chance(8)) {
       container.image = "batch";
       container.restart.condition = RestartPolicy::Condition::kOnFailure;
@@ -87,8 +88,9 @@ class History {
       return world_.Edit(
           job, [&](const Job& old) { return Scale(old, time_.Below(7), span, time_.wall()); });
     }
-    if (kind == 13)
+    if (kind == 13) {
       return world_.Edit(job, [](const Job& old) { return RollBack(old, "by hand"); });
+    }
     if (kind == 14) return world_.Edit(job, [](const Job& old) { return Restart(old); });
     if (kind == 15) return world_.Put(JobKey(job), std::nullopt);
     if (kind < 18) return world_.Put(DrainKey(host), Encode(Drain{"", time_.Chance(30)}));

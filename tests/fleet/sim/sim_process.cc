@@ -147,10 +147,10 @@ void SimProcess::List(std::function<void(absl::StatusOr<std::vector<Container>>)
 }
 
 void SimProcess::Pull(const ContainerSpec& spec, Done done) {
-  const absl::Status result =
+  absl::Status result =
       spec.image == "missing" ? absl::NotFoundError("cannot pull missing") : absl::OkStatus();
   CallEngine<absl::Status>(
-      host_.Delay(5, 300), [result] { return result; }, std::move(done));
+      host_.Delay(5, 300), [result]() mutable { return std::move(result); }, std::move(done));
 }
 
 void SimProcess::Run(const Assignment& assignment,
