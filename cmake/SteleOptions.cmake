@@ -11,6 +11,10 @@ target_compile_definitions(stele_options INTERFACE _GLIBCXX_ASSERTIONS
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # False positives of g++ 12's optimiser inside the standard library (PR 105329, 105651, 109849).
   target_compile_options(stele_options INTERFACE -Wno-restrict -Wno-stringop-overflow)
+  if(STELE_SANITIZE STREQUAL "thread")
+    # More of them in std::string, which the other presets do not have.
+    target_compile_options(stele_options INTERFACE -Wno-array-bounds -Wno-stringop-overread)
+  endif()
 endif()
 
 if(STELE_FUZZ)

@@ -22,7 +22,7 @@ constexpr auto kPatience = std::chrono::seconds(20);
 // it.
 bool RunsHere(EventLoop* loop, const std::function<void()>& task) {
   std::latch ran(1);
-  std::thread::id by;
+  std::atomic<std::thread::id> by;
   {
     const RunSleepingLoops here;
     EXPECT_TRUE(loop->Post([&] {
@@ -31,7 +31,8 @@ bool RunsHere(EventLoop* loop, const std::function<void()>& task) {
       task();
       ran.count_down();
     }));
-    EXPECT_EQ(by, std::thread::id());  // not before the end of the block
+    // Not by the caller before the end of the block. A loop that is awake may have done it.
+    EXPECT_NE(by.load(), std::this_thread::get_id());
   }
   ran.wait();
   return by == std::this_thread::get_id();

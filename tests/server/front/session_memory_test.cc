@@ -58,6 +58,9 @@ std::size_t OwnMemory() {
 }
 
 TEST(SessionMemoryTest, WhatIsOnlyReadTakesNoMemory) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "the thread sanitizer allocates memory for every read";
+#endif
   constexpr std::size_t kSessions = 1000;
   constexpr std::size_t kTableBytes = 4096;
   SessionMemory memory;
