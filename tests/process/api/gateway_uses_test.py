@@ -184,13 +184,14 @@ class OneMemberTest(GatewayUsesTest):
                      if one.startswith("etcd_debugging_mvcc_watcher_total "))
             return float(line.split()[1])
 
-        before = watchers()
+        # A watcher of the case before may still be on its way out.
+        self.assertTrue(eventually(lambda: watchers() == 0))
         stream = self.gateway.stream("/v3/watch", {"create_request": {"key": b64("gone")}})
         next(stream)
-        self.assertEqual(watchers(), before + 1)
+        self.assertEqual(watchers(), 1)
         stream.response.close()
         stream.close()
-        self.assertTrue(eventually(lambda: watchers() == before))
+        self.assertTrue(eventually(lambda: watchers() == 0))
 
     def test_a_waiter_that_goes_away_leaves_the_queue(self):
         name = b64("queue")
