@@ -35,7 +35,6 @@ class Agent {
 
   // Whether the host is registered and in contact with the store, and its engine answers.
   bool IsHealthy() const;
-  bool is_scheduler() const { return scheduler_.leads(); }
 
  private:
   const AgentOptions options_;

@@ -21,8 +21,6 @@ class SchedulerLoop {
   // `lease` is 0 while the host is not registered. See Presence for `settled_at`.
   void Step(Tick& tick, int64_t lease, Uptime settled_at);
 
-  bool leads() const { return term_ != nullptr; }
-
  private:
   // What an elected scheduler keeps. All of it can be lost at any time.
   struct Term {

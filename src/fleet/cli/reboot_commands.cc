@@ -8,9 +8,9 @@
 #include "absl/strings/str_split.h"
 #include "src/client/boot_time.h"
 #include "src/client/cli/exit_status.h"
+#include "src/fleet/cli/command_supervisor.h"
 #include "src/fleet/cli/commands.h"
 #include "src/fleet/cli/listing.h"
-#include "src/fleet/cli/supervisor.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/fleet_lock_server.h"
 #include "src/fleet/reboot/host_addresses.h"
@@ -38,7 +38,7 @@ struct Invocation {
   cli::Session& session;
   const Words& arguments;
   const RebootLock& lock;
-  Supervisor* supervisor;  // null unless the command handles signals
+  CommandSupervisor* supervisor;  // null unless the command handles signals
 };
 
 absl::Status Usage(absl::string_view message) {
@@ -274,10 +274,10 @@ std::function<cli::Runner(cli::FlagSet&)> Prepare(void (*add_flags)(cli::FlagSet
     auto flags = std::make_shared<LockFlags>();
     add_flags(set, *flags);
     return [=](cli::Session& session, const Words& arguments) {
-      std::unique_ptr<Supervisor> supervisor;
+      std::unique_ptr<CommandSupervisor> supervisor;
       if (signals == Signals::kHandled) {
-        Supervisor::BlockSignals();
-        supervisor = std::make_unique<Supervisor>();
+        CommandSupervisor::BlockSignals();
+        supervisor = std::make_unique<CommandSupervisor>();
       }
       const auto client = session.client();
       if (!client.ok()) return client.status();

@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/client/cli/exit_status.h"
+#include "src/fleet/cli/command_supervisor.h"
 #include "src/fleet/cli/commands.h"
 #include "src/fleet/cli/listing.h"
 #include "src/fleet/cli/service_registration.h"
-#include "src/fleet/cli/supervisor.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/model/service.h"
 #include "src/fleet/model/text.h"
@@ -109,7 +109,7 @@ absl::Status WatchService(const ServiceFlags& flags, cli::Session& session,
   const absl::StatusOr<Words> path = ServicePathOf(catalog, arguments[0]);
   if (!path.ok()) return path.status();
   cli::Interrupt::Block();
-  Supervisor supervisor;
+  CommandSupervisor supervisor;
   // Wrong endpoints or missing permissions end the command here, instead of being retried.
   if (absl::Status read = ReadServices(session, flags.domain).status(); !read.ok()) return read;
   std::optional<std::vector<ServiceRecord>> shown;
@@ -181,13 +181,13 @@ absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
   if (!record.ok()) return record.status();
   const absl::StatusOr<int64_t> ttl = RegistrationTtlSeconds(flags.ttl);
   if (!ttl.ok()) return ttl.status();
-  Supervisor::BlockSignals();
+  CommandSupervisor::BlockSignals();
   const auto client = session.client();
   if (!client.ok()) return client.status();
   ServiceRegistration registration(**client,
                                    ServiceKey(flags.domain, record->service(), record->Instance()),
                                    ServiceValue(record->host, record->port), *ttl);
-  Supervisor supervisor([&registration] { registration.End(); });
+  CommandSupervisor supervisor([&registration] { registration.End(); });
   if (const absl::Status started = registration.Start(); !started.ok()) {
     return cli::CallFailure(session, started);
   }

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/client.h"
-#include "src/fleet/cli/supervisor.h"
+#include "src/fleet/cli/command_supervisor.h"
 
 namespace stele::fleet {
 

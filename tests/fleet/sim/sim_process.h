@@ -22,7 +22,6 @@ class SimProcess final : public Store,
 
   void Start();
   void SetPaused(bool is_paused);
-  bool is_scheduler() const { return agent_->is_scheduler(); }
 
   void Grant(int64_t ttl_seconds, std::function<void(absl::StatusOr<int64_t>)> done) override;
   void Renew(int64_t lease, std::function<void(absl::Status)> done) override;

@@ -1,4 +1,4 @@
-#include "src/fleet/cli/supervisor.h"
+#include "src/fleet/cli/command_supervisor.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -23,7 +23,7 @@ bool IsInForegroundOfTerminal() {
 
 }  // namespace
 
-void Supervisor::BlockSignals() {
+void CommandSupervisor::BlockSignals() {
   cli::Interrupt::Block();
   sigset_t signals;
   sigemptyset(&signals);
@@ -31,11 +31,11 @@ void Supervisor::BlockSignals() {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
-Supervisor::Supervisor(std::function<void()> before_stop)
+CommandSupervisor::CommandSupervisor(std::function<void()> before_stop)
     : before_stop_(std::move(before_stop)),
       interrupt_([this](int signal) { return OnSignal(signal); }) {}
 
-absl::Status Supervisor::Run(const Words& command) {
+absl::Status CommandSupervisor::Run(const Words& command) {
   std::unique_lock lock(mutex_);
   if (stopped_) return cli::Failure(cli::kExitInterrupted, "interrupted before the command ran");
   const absl::StatusOr<cli::ChildProgram> child = cli::ChildProgram::Start(command, {});
@@ -50,14 +50,14 @@ absl::Status Supervisor::Run(const Words& command) {
   return end;
 }
 
-bool Supervisor::WaitForSignal(absl::Duration timeout) {
+bool CommandSupervisor::WaitForSignal(absl::Duration timeout) {
   constexpr absl::Duration kLongest = absl::Hours(24 * 365 * 100);  // clocks overflow beyond it
   std::unique_lock lock(mutex_);
   return signaled_.wait_for(lock, absl::ToChronoNanoseconds(std::min(timeout, kLongest)),
                             [this] { return stopped_; });
 }
 
-bool Supervisor::OnSignal(int signal) {
+bool CommandSupervisor::OnSignal(int signal) {
   before_stop_();
   const std::lock_guard lock(mutex_);
   stopped_ = true;

@@ -14,13 +14,13 @@
 
 namespace stele::fleet {
 
-class Supervisor {
+class CommandSupervisor {
  public:
   // Call this before any thread starts, and so before a client is made. It also blocks SIGPIPE.
   static void BlockSignals();
 
   // On a signal, `before_stop` runs on another thread before the command gets SIGTERM.
-  explicit Supervisor(std::function<void()> before_stop = [] {});
+  explicit CommandSupervisor(std::function<void()> before_stop = [] {});
 
   // The status carries the command's exit code. After a signal, the command is not started.
   absl::Status Run(const Words& command);
