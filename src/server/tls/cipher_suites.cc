@@ -9,7 +9,8 @@
 namespace stele::server {
 namespace {
 
-constexpr char kSafe[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
+// AES-128 comes first, as in etcd.
+constexpr char kSafe[] = "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20";
 
 constexpr std::array<std::string_view, 5> kBrokenSuites = {
     "TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA",

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <string_view>
+#include <utility>
 
 #include "src/raft/check.h"
 
@@ -39,13 +40,24 @@ int Read(BIO* bio, char* buffer, std::size_t size, std::size_t* count) {
     gathered.erase(0, *count).shrink_to_fit();
     return Report(bio, ByteStream::Outcome::kDone, BIO_FLAGS_READ);
   }
-  const ByteStream::Transfer transfer = StateOf(bio)->stream->Read({buffer, size});
+  StreamBioState* const state = StateOf(bio);
+  const ByteStream::Transfer transfer = std::exchange(state->drained, false)
+                                            ? ByteStream::Transfer{ByteStream::Outcome::kWouldBlock}
+                                            : state->stream->Read({buffer, size});
   *count = transfer.bytes;
-  if (transfer.bytes > 0) StateOf(bio)->got_bytes = true;
+  if (transfer.bytes > 0) {
+    state->got_bytes = true;
+    state->drained = state->skips_empty_reads && transfer.bytes < size;
+  }
   return Report(bio, transfer.outcome, BIO_FLAGS_READ);
 }
 
 int Write(BIO* bio, const char* bytes, std::size_t size, std::size_t* count) {
+  if (StreamBioState* const state = StateOf(bio); state->queues || !state->queue.empty()) {
+    state->queue.Append({bytes, size});
+    *count = size;
+    return Report(bio, ByteStream::Outcome::kDone, BIO_FLAGS_WRITE);
+  }
   const iovec piece{const_cast<char*>(bytes), size};  // only read
   const ByteStream::Transfer transfer = StateOf(bio)->stream->Write({&piece, 1});
   *count = transfer.bytes;

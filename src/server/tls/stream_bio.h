@@ -5,6 +5,7 @@
 
 #include "src/base/openssl_types.h"
 #include "src/server/front/byte_stream.h"
+#include "src/server/tls/record_queue.h"
 
 namespace stele::server {
 
@@ -15,6 +16,12 @@ struct StreamBioState {
   bool broken = false;
   bool got_bytes = false;
   std::string gathered = {};  // read from the stream, and not yet by OpenSSL
+  // While set, OpenSSL's output is collected in `queue`. So it is while the queue is not empty.
+  bool queues = false;
+  RecordQueue queue = {};
+  // While set, the read after a short one is not made: it would find nothing.
+  bool skips_empty_reads = false;
+  bool drained = false;  // the last read was such a short one
 };
 
 // Reads ahead of OpenSSL. False: what has come is the beginning of a record of a handshake, whose

@@ -57,8 +57,13 @@ absl::Status SetProtocol(const TlsPolicy& policy, SSL_CTX* ssl) {
   }
   absl::StatusOr<CipherLists> ciphers = ChooseCiphers(policy.cipher_suites);
   if (!ciphers.ok()) return ciphers.status();
+  // OpenSSL's default suites, in etcd's order.
+  const char* const tls13 =
+      ciphers->tls13.empty()
+          ? "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+          : ciphers->tls13.c_str();
   if (SSL_CTX_set_cipher_list(ssl, ciphers->tls12.c_str()) != 1 ||
-      (!ciphers->tls13.empty() && SSL_CTX_set_ciphersuites(ssl, ciphers->tls13.c_str()) != 1)) {
+      SSL_CTX_set_ciphersuites(ssl, tls13) != 1) {
     return absl::FailedPreconditionError(
         fmt::format("--cipher-suites: none of them can be used: {}", TakeOpensslError()));
   }

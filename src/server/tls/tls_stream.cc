@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <utility>
@@ -17,11 +18,18 @@ namespace stele::server {
 namespace {
 
 constexpr std::size_t kRecordBytes = SSL3_RT_MAX_PLAIN_LENGTH;
+// Sent with one system call, and held in memory if the socket is full.
+constexpr std::size_t kRecordsAtOnce = 4;
+constexpr std::size_t kRecordOverheadBytes = 64;
 // A failed connection may be sent this much before it is closed for it.
 constexpr int kDiscardedReads = 16;
 
-// Walks over pieces, a record's worth at a time. Called again with the same bytes, or more of them,
-// it begins with the same record, or a longer one, as OpenSSL wants it after a write that blocked.
+// ERR_clear_error is slow even when there is nothing to clear.
+void ClearErrors() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
+// Walks over pieces, a record's worth at a time.
 class Records {
  public:
   explicit Records(std::span<const iovec> pieces) : pieces_(pieces) { SkipEmpty(); }
@@ -230,10 +238,13 @@ ByteStream::Transfer TlsStream::Read(std::span<char> buffer) {
   if (phase_ == Phase::kFailed) return Discard(buffer);
   if (next_read_) return {*std::exchange(next_read_, std::nullopt), 0};
   if (const Outcome stopped = Handshake(); stopped != Outcome::kDone) return {stopped, 0};
+  // Only within this call: the caller may know of an end of the stream behind a short read.
+  bio_state_.skips_empty_reads = lower_->short_read_means_empty();
+  bio_state_.drained = false;
   std::size_t filled = 0;
   while (filled < buffer.size()) {
     std::size_t count = 0;
-    ERR_clear_error();
+    ClearErrors();
     const int result =
         SSL_read_ex(ssl_.get(), buffer.data() + filled, buffer.size() - filled, &count);
     if (result == 1) {
@@ -241,6 +252,11 @@ ByteStream::Transfer TlsStream::Read(std::span<char> buffer) {
       continue;
     }
     const Outcome stopped = StoppedAt(result);
+    // Without data for the caller, only the stream itself may say that it is empty.
+    const bool is_guess = stopped == Outcome::kWouldBlock && bio_state_.skips_empty_reads;
+    bio_state_.skips_empty_reads = false;
+    bio_state_.drained = false;
+    if (filled == 0 && is_guess) continue;
     if (filled == 0) return {stopped, 0};
     if (stopped != Outcome::kWouldBlock) next_read_ = stopped;
     break;
@@ -261,24 +277,41 @@ ByteStream::Transfer TlsStream::Write(std::span<const iovec> pieces) {
     // Whoever writes has no use for the difference.
     return {stopped == Outcome::kRefused ? Outcome::kError : stopped, 0};
   }
+  // What is still queued is the beginning of `pieces`, from a call that could not write it.
+  if (bio_state_.queue.empty()) {
+    if (const Outcome stopped = Encrypt(pieces); stopped != Outcome::kDone) return {stopped, 0};
+  }
+  const Transfer transfer = bio_state_.queue.WriteTo(lower_.get());
+  if (transfer.outcome == Outcome::kDone || transfer.outcome == Outcome::kWouldBlock) {
+    return transfer;
+  }
+  Fail("connection reset");
+  return {Outcome::kError, 0};
+}
+
+ByteStream::Outcome TlsStream::Encrypt(std::span<const iovec> pieces) {
+  std::size_t bytes = 0;
+  for (const iovec& piece : pieces) bytes += piece.iov_len;
+  bio_state_.queue.Reserve(std::min(bytes, kRecordsAtOnce * kRecordBytes) +
+                           kRecordsAtOnce * kRecordOverheadBytes);
+  bio_state_.queues = true;
+  Outcome outcome = Outcome::kDone;
   Records records(pieces);
-  std::size_t taken = 0;
-  while (!records.empty()) {
+  for (std::size_t i = 0; i < kRecordsAtOnce && !records.empty(); ++i) {
     const std::string_view record = records.Next();
     std::size_t count = 0;
-    ERR_clear_error();
+    ClearErrors();
     const int result = SSL_write_ex(ssl_.get(), record.data(), record.size(), &count);
-    if (result != 1) {
-      const bool awaited_room = read_awaits_room_;
-      const Outcome stopped = StoppedAt(result);
-      read_awaits_room_ = awaited_room;  // the writer knows that it waits
-      if (taken > 0) break;              // if this was the end, the next call finds it again
-      return {stopped == Outcome::kWouldBlock ? stopped : Outcome::kError, 0};
+    if (result != 1) {  // the queue never blocks
+      StoppedAt(result);
+      outcome = Outcome::kError;
+      break;
     }
     records.Consume(count);
-    taken += count;
+    bio_state_.queue.EndRecord(count);
   }
-  return {Outcome::kDone, taken};
+  bio_state_.queues = false;
+  return outcome;
 }
 
 void TlsStream::ShutdownWrite() {

@@ -31,7 +31,9 @@ class TlsStream final : public ByteStream {
   Transfer Write(std::span<const iovec> pieces) override;
   void ShutdownWrite() override;
   int fd() const override { return lower_->fd(); }
-  bool short_read_means_empty() const override { return false; }
+  bool short_read_means_empty() const override {
+    return lower_->short_read_means_empty() && !next_read_ && !read_awaits_room_;
+  }
   bool read_awaits_room() const override { return read_awaits_room_; }
   bool handshaking() const override { return phase_ == Phase::kHandshake; }
   Outcome Handshake() override;
@@ -49,6 +51,8 @@ class TlsStream final : public ByteStream {
   bool Prepare(const std::string& other);
 
   void OnOpen();
+  // Puts the first records of `pieces` into the queue.
+  Outcome Encrypt(std::span<const iovec> pieces);
   // What a call of OpenSSL that returned `result` stopped at.
   Outcome StoppedAt(int result);
   Outcome Fail(std::string cause);
