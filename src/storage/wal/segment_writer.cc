@@ -63,7 +63,8 @@ absl::Status SegmentWriter::Repair(std::uint64_t last_batch_begin, std::string_v
 }
 
 absl::Status SegmentWriter::WriteZeros(std::uint64_t begin, std::uint64_t end) {
-  static constexpr std::array<std::byte, std::size_t{1} << 20> kZeros{};
+  // Linux caches a large write in one large folio, and every later sync would walk all its blocks.
+  static constexpr std::array<std::byte, std::size_t{16} << 10> kZeros{};
   while (begin < end) {
     const std::uint64_t size = std::min<std::uint64_t>(end - begin, kZeros.size());
     absl::Status written = file_->WriteAt(begin, std::span(kZeros).first(size));
