@@ -142,7 +142,7 @@ class Core {
   void OnAppendAccepted(Progress& progress, Index match_index);
   void OnAppendRejected(Progress& progress, const AppendResponse& response);
   void AdoptCommit(Index leader_commit);
-  bool MaybeAppend(Progress& progress, bool allow_empty);
+  bool MaybeAppend(Progress& progress, bool allow_empty, bool for_commit = false);
   void FillWindow(Progress& progress);
   void Replicate();
   void BroadcastHeartbeat();

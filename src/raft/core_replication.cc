@@ -24,7 +24,8 @@ void Core::On(const Message& message, AppendEntries& append) {
       const EntryId last = append.entries.empty() ? append.prev_entry : append.entries.back().id;
       const std::optional<Term> here = log_.TermAt(last.index);  // none: released
       if (here.has_value() && *here != last.term) return OnContradiction(message);
-      return AckAppend(message.from, commit);
+      if (!append.commit_only) AckAppend(message.from, commit);
+      return;
     }
     const EntryId at_commit = append.entries[known - 1].id;
     if (!log_.Matches(at_commit)) return OnContradiction(message);
@@ -47,7 +48,7 @@ void Core::On(const Message& message, AppendEntries& append) {
   AppendNewEntries(std::move(append.entries));
   const Index shown = Has(Mutation::kCommitBeyondMatch) ? log_.last_index() : match;
   AdoptCommit(std::min(append.leader_commit, shown));
-  AckAppend(message.from, match);
+  if (!append.commit_only) AckAppend(message.from, match);
 }
 
 // Never in a cluster whose members keep what they have acknowledged.
@@ -150,7 +151,7 @@ void Core::AppendAsLeader(EntryType type, Payload data, std::uint64_t cost) {
 
 // Sends the next append, or a snapshot when its entries are released. Returns whether entries were
 // sent, that is whether there may be more.
-bool Core::MaybeAppend(Progress& progress, bool allow_empty) {
+bool Core::MaybeAppend(Progress& progress, bool allow_empty, bool for_commit) {
   if (progress.IsSilenced()) return false;
   if (progress.IsPaused() && !allow_empty) return false;
   if (progress.next_index() > log_.last_index() && !allow_empty) return false;
@@ -172,6 +173,8 @@ bool Core::MaybeAppend(Progress& progress, bool allow_empty) {
     append.entries.erase(append.entries.begin() + 1);
   }
   append.leader_commit = log_.commit_index();
+  append.commit_only =
+      for_commit && append.entries.empty() && progress.state() == ProgressState::kReplicate;
 
   std::uint64_t bytes = 0;
   for (const Entry& entry : append.entries) bytes += entry.data.size();
@@ -192,7 +195,9 @@ void Core::Replicate() {
     if (member.id() == config_.id) continue;
     FillWindow(member);
     const Index commit = std::min(log_.commit_index(), member.next_index().Previous());
-    if (commit > member.sent_commit()) MaybeAppend(member, /*allow_empty=*/true);
+    if (commit > member.sent_commit()) {
+      MaybeAppend(member, /*allow_empty=*/true, /*for_commit=*/true);
+    }
   }
 }
 

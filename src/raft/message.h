@@ -26,6 +26,8 @@ struct AppendEntries {
   EntryId prev_entry;
   Index leader_commit;
   std::vector<Entry> entries;
+  // Sent only to announce `leader_commit`: a follower that accepts it does not respond.
+  bool commit_only = false;
 };
 
 // Accepted: everything up to `match_index` is durable on the sender and equals the leader's log.

@@ -19,6 +19,7 @@ void EncodeAppendEntries(const raft::AppendEntries& body, RaftMessage::AppendEnt
   wire->set_prev_log_index(body.prev_entry.index.value);
   wire->set_prev_log_term(body.prev_entry.term.value);
   wire->set_leader_commit(body.leader_commit.value);
+  wire->set_commit_only(body.commit_only);
   wire->mutable_entries()->Reserve(static_cast<int>(body.entries.size()));
   for (const raft::Entry& entry : body.entries) {
     stelepb::RaftEntry* to = wire->add_entries();
@@ -33,6 +34,7 @@ std::optional<raft::AppendEntries> DecodeAppendEntries(const RaftMessage::Append
   raft::AppendEntries body;
   body.prev_entry = {raft::Index{wire.prev_log_index()}, raft::Term{wire.prev_log_term()}};
   body.leader_commit = raft::Index{wire.leader_commit()};
+  body.commit_only = wire.commit_only();
   body.entries.reserve(static_cast<std::size_t>(wire.entries_size()));
   raft::EntryId previous = body.prev_entry;
   for (const stelepb::RaftEntry& from : wire.entries()) {
