@@ -33,6 +33,7 @@ stele_library(stele_front
   LIBS
     stele_base
     stele_metrics
+    stele_runtime
     absl::any_invocable absl::btree absl::cleanup absl::function_ref absl::inlined_vector
     absl::status absl::statusor absl::strings absl::time
     PkgConfig::DEFLATE PkgConfig::NGHTTP2 Threads::Threads)

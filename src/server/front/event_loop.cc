@@ -12,11 +12,13 @@
 
 #include "src/base/room_thread.h"
 #include "src/raft/check.h"
+#include "src/server/runtime/brief_passes.h"
 
 namespace stele::server {
 namespace {
 
 constexpr std::size_t kEventsPerWait = 256;
+constexpr std::size_t kFewEvents = 4;
 constexpr std::int64_t kLeisureNs = 100'000;  // in a pass
 constexpr std::int64_t kStandstillNs = 1'000'000'000;
 
@@ -170,6 +172,9 @@ void EventLoop::DeliverFdEvents() {
   const bool is_late = !timers_.empty() && now_ns_ - timers_.begin()->first.first >= kStandstillNs;
   if (is_late) stood_still_until_ns_ = now_ns_ + kStandstillNs;
   fd_event_count_ = static_cast<std::size_t>(std::max(0, count));
+  // With many events, other threads should start on the first while this one reads the rest.
+  const BriefPasses brief(fd_event_count_ <= kFewEvents ? BriefWork::kNeverBlocks
+                                                        : BriefWork::kNone);
   for (std::size_t i = 0; i < fd_event_count_; ++i) {
     auto* target = static_cast<FdEvents*>(fd_events_[i].data.ptr);
     const bool is_gone = std::find(gone_.begin(), gone_.end(), target) != gone_.end();

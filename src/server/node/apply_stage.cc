@@ -1,18 +1,8 @@
 #include "src/server/node/apply_stage.h"
 
-#include <cstddef>
-#include <optional>
 #include <utility>
 
-#include "src/server/front/loop_mailbox.h"
-
 namespace stele::server {
-namespace {
-
-// Answers that the applying thread sends itself, if the loops of their connections sleep.
-constexpr std::size_t kAnsweredHereMax = 8;
-
-}  // namespace
 
 ApplyStage::ApplyStage(Options options, Surroundings around, Outputs outputs)
     : around_(std::move(around)), outputs_(std::move(outputs)) {
@@ -70,8 +60,6 @@ void ApplyStage::Publish(storage::ApplyOutput* output) {
 
 void ApplyStage::Resolve(std::vector<storage::CommandResult> results) {
   if (outputs_.resolving) outputs_.resolving(results);
-  std::optional<RunSleepingLoops> answers_here;
-  if (results.size() <= kAnsweredHereMax) answers_here.emplace();
   around_.proposals->Resolve(std::move(results), apply_loop_->batch_times());
 }
 

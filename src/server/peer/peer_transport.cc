@@ -22,7 +22,7 @@ constexpr std::size_t kAnnouncedMax = 64;
 
 // Sent by the thread of the core itself, if the loop sleeps.
 constexpr std::size_t kSentHereMax = 8;
-constexpr std::size_t kSentHereBytesMax = std::size_t{4} << 10U;
+constexpr std::size_t kSentHereBytesMax = std::size_t{64} << 10U;
 
 bool IsSmall(const std::vector<raft::Message>& messages) {
   if (messages.size() > kSentHereMax) return false;

@@ -1,4 +1,4 @@
 # Proposals, linearizable reads, and the loops of Raft and apply.
 stele_library(stele_replication
   SOURCES apply_loop.cc proposals.cc raft_loop.cc reads.cc
-  LIBS stele_api stele_log stele_member stele_raft)
+  LIBS stele_api stele_front stele_log stele_member stele_raft)

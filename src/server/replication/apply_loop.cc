@@ -11,10 +11,13 @@
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
+#include "src/server/front/loop_mailbox.h"
+#include "src/server/runtime/brief_passes.h"
 
 namespace stele::server {
 namespace {
 
+constexpr std::size_t kAnsweredHereMax = 8;
 constexpr std::uint64_t kCheckEntries = 1000;
 // Well below what the core hands out before it waits (raft::Config::applying_bytes_max).
 constexpr std::uint64_t kTellBytes = std::uint64_t{1} << 20U;
@@ -164,6 +167,10 @@ bool ApplyLoop::ApplyBatch() {
     }
   }
   std::vector<storage::CommandResult> results = std::move(output.results);
+  // A few responses and watch events are sent from here, with one write for each connection.
+  std::optional<RunSleepingLoops> sends_here;
+  if (results.size() <= kAnsweredHereMax) sends_here.emplace();
+  const BriefPasses notifies_here(sends_here ? BriefWork::kReadsStore : BriefWork::kNone);
   outputs_.publish(&output);
   bytes_since_told_ += bytes;
   const bool soon = bytes_since_told_ >= kTellBytes;

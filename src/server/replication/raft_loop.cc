@@ -1,6 +1,7 @@
 #include "src/server/replication/raft_loop.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <utility>
 #include <variant>
@@ -22,6 +23,9 @@ constexpr absl::Duration kLatePass = absl::Seconds(1);
 
 // Entries that are applied on the loop's own thread, if it has nobody else to serve.
 constexpr std::size_t kAppliedHereMax = 8;
+
+// Inputs that a brief pass takes.
+constexpr std::size_t kBriefInputsMax = 32;
 
 bool BringsEntries(const raft::Message& message) {
   if (std::holds_alternative<raft::ForwardedProposal>(message.body)) return true;
@@ -69,9 +73,11 @@ RaftLoop::RaftLoop(const Options& options, std::unique_ptr<raft::RawNode> node,
 }
 
 bool RaftLoop::RunOnce() {
+  if (std::exchange(conflict_unreported_, false)) ReportConflict();
+  if (begun_ready_) FinishReady(*std::exchange(begun_ready_, std::nullopt), true);
   CountQuietTicks();
   ReserveLog();
-  inputs_.TakeAll(&batch_);
+  TakeInputs();
   // What is taken now came in while the last pass went on.
   const bool was_late = std::exchange(is_late_, false);
   LookAtClock();
@@ -87,11 +93,62 @@ bool RaftLoop::RunOnce() {
   StartReadRound();
   if (!parked_.empty()) RetryParked();
   if (node_->HasReady()) {
-    ProcessReady();
+    FinishReady(BeginReady(), /*may_apply_here=*/true);
     return true;
   }
   if (!worked) SealIfIdle();
   return worked;
+}
+
+bool RaftLoop::RunBriefly() {
+  if (node_->DecidesAlone() || !log_->reserved() || !parked_.empty() || is_late_) return true;
+  CountQuietTicks();
+  const absl::Duration now = clock_->Now();
+  if (now >= next_tick_ || now - looked_at_ >= kLatePass) return true;
+  ReserveLog();  // with a reserved segment, it only updates `full_`
+  TakeInputs();
+  if (batch_.size() > kBriefInputsMax ||
+      std::ranges::any_of(batch_, [this](const RaftInput& input) { return NeedsDisk(input); })) {
+    return true;
+  }
+  if (!batch_.empty()) meters_.inputs_per_pass.Observe(static_cast<double>(batch_.size()));
+  for (RaftInput& input : batch_) {
+    if (auto* from_peer = std::get_if<PeerInput>(&input)) {
+      StepAll(std::move(*from_peer));
+    } else {
+      std::visit([this](auto& each) { Handle(std::move(each)); }, input);
+    }
+  }
+  batch_.clear();
+  conflict_unreported_ = HasConflict();
+  if (conflict_unreported_) return true;
+  reads_->SetAlone(node_->DecidesAlone());
+  StartReadRound();
+  while (node_->HasReady()) {
+    raft::Ready ready = BeginReady();
+    if (ready.must_sync || ready.snapshot || ready.soft_state || !ready.entries.empty()) {
+      begun_ready_ = std::move(ready);
+      return true;
+    }
+    FinishReady(std::move(ready), /*may_apply_here=*/false);
+  }
+  return !parked_.empty() || node_->DecidesAlone();
+}
+
+void RaftLoop::TakeInputs() {
+  if (batch_.empty()) return inputs_.TakeAll(&batch_);
+  std::vector<RaftInput> later;
+  inputs_.TakeAll(&later);
+  std::ranges::move(later, std::back_inserter(batch_));
+}
+
+// Entries are left to the loop's thread, so that those which arrive while it wakes share the sync.
+bool RaftLoop::NeedsDisk(const RaftInput& input) const {
+  if (const auto* from_peer = std::get_if<PeerInput>(&input)) {
+    return std::ranges::any_of(from_peer->messages, BringsEntries);
+  }
+  if (std::holds_alternative<ProposalInput>(input)) return node_->IsLeader();
+  return !std::holds_alternative<WakeInput>(input) && !std::holds_alternative<AppliedInput>(input);
 }
 
 bool RaftLoop::LookAtClock() {
@@ -168,10 +225,18 @@ void RaftLoop::Handle(ProposalInput input) {
 }
 
 void RaftLoop::Handle(PeerInput input) {
+  StepAll(std::move(input));
+  ReportConflict();
+}
+
+void RaftLoop::StepAll(PeerInput input) {
   for (raft::Message& message : input.messages) {
     if (full_ && BringsEntries(message)) continue;  // the sender tries again, or its client does
     node_->Step(std::move(message));
   }
+}
+
+void RaftLoop::ReportConflict() {
   if (node_->is_superseded()) outputs_.superseded();
   if (node_->is_contradicted() && !node_->is_superseded()) {
     outputs_.contradicted(node_->commit_index());
@@ -371,9 +436,13 @@ void RaftLoop::RetryParked() {
   }
 }
 
-void RaftLoop::ProcessReady() {
+raft::Ready RaftLoop::BeginReady() {
   raft::Ready ready = node_->TakeReady();
   transport_->Send(std::move(ready.messages));  // our disk and the followers' work in parallel
+  return ready;
+}
+
+void RaftLoop::FinishReady(raft::Ready ready, bool may_apply_here) {
   Persist(ready);
   if (LookAtClock()) ParkForwarded(&ready.messages_after_persist);
   node_->OnPersisted(ready.number);
@@ -381,7 +450,7 @@ void RaftLoop::ProcessReady() {
   PublishFacts(ready);
   if (ready.snapshot || !ready.committed_entries.empty()) {
     // With others in the cluster this thread must be free for them: applying may wait for a disk.
-    const bool here = node_->DecidesAlone() && !ready.snapshot &&
+    const bool here = may_apply_here && node_->DecidesAlone() && !ready.snapshot &&
                       ready.committed_entries.size() <= kAppliedHereMax;
     outputs_.apply({std::move(ready.snapshot), std::move(ready.committed_entries), clock_->Now()},
                    here);

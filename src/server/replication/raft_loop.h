@@ -170,6 +170,10 @@ class RaftLoop final : public Pump {
 
   bool RunOnce() override;
   absl::Duration IdleTime() override;
+  BriefWork brief_work() const override { return BriefWork::kNeverBlocks; }
+  // A pass for inputs that need no disk: responses, commit notices, read rounds, and proposals that
+  // a follower forwards.
+  bool RunBriefly() override;
 
   // After the last RunOnce: closes the log so that the next start sees a sealed end; where that is.
   storage::LogEnd CloseLog();
@@ -195,6 +199,13 @@ class RaftLoop final : public Pump {
   void Handle(const NodeInput& input);
   void Handle(ReturnedInput input);
 
+  // Takes the inputs into `batch_`, unless a brief pass has left some there.
+  void TakeInputs();
+  bool NeedsDisk(const RaftInput& input) const;
+  void StepAll(PeerInput input);
+  bool HasConflict() const { return node_->is_superseded() || node_->is_contradicted(); }
+  void ReportConflict();
+
   raft::Index CatchUpStart(raft::Index durable, std::uint64_t bytes_kept) const;
   // `release_to`, or less if a member that gets a snapshot needs entries before it.
   raft::Index HeldBack(raft::Index release_to);
@@ -214,7 +225,9 @@ class RaftLoop final : public Pump {
   void ParkForwarded(std::vector<raft::Message>* messages);
   // Whether long has passed since the last look: then nobody waits for overdue proposals any more.
   bool LookAtClock();
-  void ProcessReady();
+  // Takes a Ready and sends the messages that need not wait for the disk.
+  raft::Ready BeginReady();
+  void FinishReady(raft::Ready ready, bool may_apply_here);
   void Persist(const raft::Ready& ready);
   // Proves the last batch of the log when there is no other work (docs/internals/wal_format.md).
   void SealIfIdle();
@@ -231,6 +244,9 @@ class RaftLoop final : public Pump {
 
   Mailbox<RaftInput> inputs_;
   std::vector<RaftInput> batch_;  // storage reused from pass to pass
+  // What a brief pass has left for the loop's own thread.
+  std::optional<raft::Ready> begun_ready_;
+  bool conflict_unreported_ = false;
   absl::Duration looked_at_ = -absl::InfiniteDuration();
   bool is_late_ = false;  // this pass, or the time before it, stood still for long
   std::deque<ProposalInput> parked_;

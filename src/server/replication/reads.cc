@@ -2,8 +2,10 @@
 
 #include <iterator>
 #include <mutex>
+#include <optional>
 #include <utility>
 
+#include "src/server/front/loop_mailbox.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -158,6 +160,9 @@ bool Reads::RunOnce() {
   const View view = take_view_();
   std::vector<SlowRequest> slow;
   const absl::Duration now = clock_->Now();
+  constexpr std::size_t kSentHereMax = 4;
+  std::optional<RunSleepingLoops> sends_here;
+  if (ready.size() <= kSentHereMax) sends_here.emplace();
   for (Read& read : ready) {
     if (now - read.since >= options_.slow_after) slow.push_back(Describe(read, now));
     read.done(view);

@@ -27,16 +27,21 @@ class ThreadRunner final : public Runner {
   // The same, but the caller's thread does the work if the pump sleeps: for work that is over
   // sooner than another thread is awake. Not from the pump's own RunOnce.
   void RunHere() override;
-  // Returns after the pump's last RunOnce. Not from the pump's own thread, and not while somebody
-  // may be in RunHere.
+  // The same for the pump's brief pass.
+  void RunBriefly();
+  // Returns after the pump's last pass. Not from the pump's own thread.
   void Stop() override;
 
  private:
   using Clock = std::chrono::steady_clock;
 
   void Loop();
+  // True if the pump was asleep; it then belongs to the caller until GiveBack.
+  bool Borrow();
+  void GiveBack(bool has_more);
 
   Pump* const pump_;
+  const BriefWork brief_work_;
   const std::string name_;
   std::mutex mutex_;  // guards what follows, except the thread
   std::condition_variable changed_;

@@ -1,6 +1,7 @@
 # Watches: who is told which event, in which order.
 stele_library(stele_watch
   SOURCES
+    fan_out.cc
     history_pass.cc
     internal_watch.cc
     key_range_map.cc

@@ -8,6 +8,7 @@
 #include "absl/strings/string_view.h"
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
+#include "src/server/watch/fan_out.h"
 
 namespace stele::server {
 namespace {
@@ -147,6 +148,16 @@ bool WatchHub::RunOnce() {
   const bool caught_up = CatchUp();
   EndDoneStreams();
   return had_inputs || told_progress || caught_up;
+}
+
+bool WatchHub::RunBriefly() {
+  if (next_input_ < inputs_.size() || table_.HasAnyToFeed()) return true;
+  inputs_.clear();
+  next_input_ = 0;
+  inbox_->TakeAll(&inputs_);
+  if (inputs_.empty() || !IsSmallFanOut(inputs_, table_.synced())) return true;
+  HandleInputs();
+  return next_input_ < inputs_.size() || table_.HasAnyToFeed();
 }
 
 absl::Duration WatchHub::IdleTime() {

@@ -134,6 +134,9 @@ class WatchHub : public Pump {
   bool RunOnce() override;
   // Until the next progress notification, or the next look for a view that was too old.
   absl::Duration IdleTime() override;
+  BriefWork brief_work() const override { return BriefWork::kReadsStore; }
+  // Delivers a few live events to a few watchers.
+  bool RunBriefly() override;
 
   const WatchCounters& counters() const { return counters_; }
   // See WatcherTable.
