@@ -36,12 +36,25 @@ std::string EncodedHeader(const NodeFacts& facts, const storage::ReadView& view)
   return only_header.SerializeAsString();
 }
 
-std::string EncodeRange(const NodeFacts& facts, const storage::ReadView& view,
-                        const pb::RangeRequest& request, const storage::RangeBounds& bounds,
-                        absl::Status* status) {
-  std::string bytes = EncodedHeader(facts, view);
-  *status = view.EncodeRange(request, bounds, &bytes);
-  return bytes;
+// Large values are sent from where the store holds them.
+void AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
+                      const pb::RangeRequest& request, const LargeAnswers& large, Call* call) {
+  struct Response {
+    std::string own;
+    storage::Splices splices;
+  };
+  Response response{.own = EncodedHeader(facts, view), .splices = {}};
+  const std::size_t header_bytes = response.own.size();
+  const absl::Status status = view.EncodeSplicedRange(request, {.bytes_max = kMessageBytesMax},
+                                                      &response.own, &response.splices);
+  if (!status.ok())
+    return call->Finish(absl::IsCancelled(status) ? MessageTooLargeError() : status);
+  if (response.splices.values.empty()) return Send(std::move(response.own), &large, call);
+  // An empty splice makes the header a piece of its own.
+  response.splices.values.insert(response.splices.values.begin(), {header_bytes, {}});
+  const std::size_t size = response.own.size() + response.splices.bytes;
+  const std::shared_ptr<const Response> held = large.memory().Hold(std::move(response), size);
+  call->ReplyInPieces(held->splices.Pieces(held->own), held);
 }
 
 void AnswerRange(const NodeFacts& facts, const Reader::View& view,
@@ -51,18 +64,15 @@ void AnswerRange(const NodeFacts& facts, const Reader::View& view,
   if (large != nullptr) bounds = kSmallAnswer;
   // Whoever names so high a limit expects as much.
   if (std::cmp_greater(request->limit(), bounds.keys_max)) bounds.keys_max = 0;
-  absl::Status status;
-  std::string bytes = EncodeRange(facts, *view, *request, bounds, &status);
+  std::string bytes = EncodedHeader(facts, *view);
+  const absl::Status status = view->EncodeRange(*request, bounds, &bytes);
   const bool is_large =
       absl::IsCancelled(status) || (bytes.size() > bounds.bytes_max && large->memory().IsShort());
   if (!is_large) {
     return status.ok() ? Send(std::move(bytes), large.get(), call.get()) : call->Finish(status);
   }
   large->Add(call, [&facts, view, request, large, call] {
-    absl::Status read;
-    std::string all = EncodeRange(facts, *view, *request, {.bytes_max = kMessageBytesMax}, &read);
-    if (absl::IsCancelled(read)) read = MessageTooLargeError();
-    read.ok() ? Send(std::move(all), large.get(), call.get()) : call->Finish(read);
+    AnswerLargeRange(facts, *view, *request, *large, call.get());
   });
 }
 

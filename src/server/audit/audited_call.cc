@@ -157,6 +157,12 @@ class AuditedCall final : public Call {
     NoteOnce(call_->ended() ? absl::CancelledError() : absl::OkStatus(), RevisionOf(*message));
     call_->ReplyShared(message);
   }
+  void ReplyInPieces(std::span<const std::string_view> pieces,
+                     const std::shared_ptr<const void>& owner) override {
+    NoteOnce(call_->ended() ? absl::CancelledError() : absl::OkStatus(),
+             RevisionOf(std::string(pieces.front())));
+    call_->ReplyInPieces(pieces, owner);
+  }
   std::size_t queued_bytes() const override { return call_->queued_bytes(); }
   void NotifyDrained(std::size_t threshold, std::function<void()> drained) override {
     call_->NotifyDrained(threshold, std::move(drained));

@@ -69,6 +69,30 @@ void GrpcCall::Reply(std::string message) {
   HandOver(already_posted);
 }
 
+void GrpcCall::ReplyInPieces(std::span<const std::string_view> pieces,
+                             const std::shared_ptr<const void>& owner) {
+  std::size_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  if (size > kMessageBytesMax) return Finish(MessageTooLargeError());
+  bool already_posted = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (ended_.exchange(true, std::memory_order_acq_rel)) return;
+    queued_bytes_.fetch_add(size + kGrpcPrefixBytes, std::memory_order_acq_rel);
+    parts_.reserve(parts_.size() + pieces.size() + 1);
+    OutputPart& first = parts_.emplace_back();
+    first.prefix = GrpcPrefix(size);
+    first.prefix_size = kGrpcPrefixBytes;
+    for (const std::string_view piece : pieces) {
+      if (!piece.empty()) parts_.emplace_back().Share(piece, owner);
+    }
+    ++messages_;
+    finished_ = true;
+    already_posted = std::exchange(posted_, true);
+  }
+  HandOver(already_posted);
+}
+
 void GrpcCall::HandOver(bool already_posted) {
   if (already_posted) return;
   if (mailbox_->InLoopThread()) {

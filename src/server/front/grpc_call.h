@@ -36,6 +36,8 @@ class GrpcCall final : public Call, public std::enable_shared_from_this<GrpcCall
   void Write(std::span<const Bytes> parts) override;
   void Finish(const absl::Status& status) override;
   void Reply(std::string message) override;
+  void ReplyInPieces(std::span<const std::string_view> pieces,
+                     const std::shared_ptr<const void>& owner) override;
   std::size_t queued_bytes() const override {
     return queued_bytes_.load(std::memory_order_acquire);
   }

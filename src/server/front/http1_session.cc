@@ -18,7 +18,7 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 OutputPart TextPart(std::string text) {
   OutputPart part;
   if (text.size() >= kSharedBytesMin) {
-    part.shared = std::make_shared<const std::string>(std::move(text));
+    part.Share(std::make_shared<const std::string>(std::move(text)));
   } else {
     part.owned = std::move(text);
   }

@@ -18,7 +18,7 @@ void OutputBuffer::Append(std::string_view bytes) {
                     pieces_.back().flat.size() + bytes.size() <= kChunkBytes;
   if (!fits) {
     // Chunks grow with use, so that thousands of quiet connections cost little.
-    const bool is_busy = !pieces_.empty();
+    const bool is_busy = !pieces_.empty() && pieces_.back().owner == nullptr;
     std::string& flat = pieces_.emplace_back().flat = std::exchange(spare_, std::string());
     if (is_busy) flat.reserve(kChunkBytes);
   }
@@ -26,7 +26,7 @@ void OutputBuffer::Append(std::string_view bytes) {
   size_ += bytes.size();
 }
 
-void OutputBuffer::AppendShared(std::string_view bytes, const Bytes& owner) {
+void OutputBuffer::AppendShared(std::string_view bytes, const Owner& owner) {
   if (bytes.size() < kShareBytes) return Append(bytes);
   Piece& piece = pieces_.emplace_back();
   piece.owner = owner;

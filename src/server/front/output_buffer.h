@@ -14,12 +14,12 @@ namespace stele::server {
 
 class OutputBuffer {
  public:
-  using Bytes = std::shared_ptr<const std::string>;
+  using Owner = std::shared_ptr<const void>;
 
   // Copies.
   void Append(std::string_view bytes);
   // References `owner`, of which `bytes` is a part, unless copying is cheaper.
-  void AppendShared(std::string_view bytes, const Bytes& owner);
+  void AppendShared(std::string_view bytes, const Owner& owner);
 
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
@@ -36,7 +36,7 @@ class OutputBuffer {
  private:
   struct Piece {
     std::string flat;  // used if `owner` is null
-    Bytes owner;
+    Owner owner;
     std::string_view shared;  // used if `owner` is set
     std::string_view view() const { return owner == nullptr ? std::string_view(flat) : shared; }
   };

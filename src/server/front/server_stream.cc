@@ -323,7 +323,7 @@ void ServerStream::OnHttpResponse(HttpResponse response) {
   const std::size_t body_bytes = response.body.size();
   OutputPart part;
   if (head_.method != "HEAD" && body_bytes > 0) {
-    part.shared = std::make_shared<const std::string>(std::move(response.body));
+    part.Share(std::make_shared<const std::string>(std::move(response.body)));
     output_.Push(std::move(part));
     CountUnread();
   }
@@ -343,7 +343,7 @@ std::size_t ServerStream::SendPiece(std::string piece) {
   const std::size_t bytes = piece.size();
   if (output_.empty()) last_output_ns_ = state_->loop.now_ns();
   OutputPart part;
-  part.shared = std::make_shared<const std::string>(std::move(piece));
+  part.Share(std::make_shared<const std::string>(std::move(piece)));
   output_.Push(std::move(part));
   CountUnread();
   ResumeBody();

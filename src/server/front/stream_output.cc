@@ -19,7 +19,7 @@ OutputPart GrpcMessagePart(std::string message) {
   part.prefix = GrpcPrefix(message.size());
   part.prefix_size = kGrpcPrefixBytes;
   if (message.size() >= kSharedBytesMin) {
-    part.shared = std::make_shared<const std::string>(std::move(message));
+    part.Share(std::make_shared<const std::string>(std::move(message)));
   } else {
     part.owned = std::move(message);
   }
@@ -60,8 +60,8 @@ void StreamOutput::MoveTo(std::size_t bytes, OutputBuffer* output) {
     }
     if (left > 0) {
       const std::string_view body = part.body().substr(first_offset_ - part.prefix_size, left);
-      if (part.shared != nullptr) {
-        output->AppendShared(body, part.shared);
+      if (part.owner != nullptr) {
+        output->AppendShared(body, part.owner);
       } else {
         output->Append(body);
       }

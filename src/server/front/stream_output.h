@@ -19,10 +19,16 @@ namespace stele::server {
 struct OutputPart {
   std::array<char, kGrpcPrefixBytes> prefix{};
   std::uint8_t prefix_size = 0;
-  std::string owned;  // used if `shared` is null
-  std::shared_ptr<const std::string> shared;
+  std::string owned;  // used if `owner` is null
+  std::string_view shared;
+  std::shared_ptr<const void> owner;  // keeps `shared` valid
 
-  std::string_view body() const { return shared == nullptr ? std::string_view(owned) : *shared; }
+  void Share(std::string_view bytes, std::shared_ptr<const void> their_owner) {
+    shared = bytes;
+    owner = std::move(their_owner);
+  }
+  void Share(const std::shared_ptr<const std::string>& bytes) { Share(*bytes, bytes); }
+  std::string_view body() const { return owner == nullptr ? std::string_view(owned) : shared; }
   std::size_t size() const { return prefix_size + body().size(); }
 };
 
@@ -42,7 +48,7 @@ std::size_t AppendGrpcMessage(std::span<const std::shared_ptr<const std::string>
   for (const auto& piece : pieces) bytes += piece == nullptr ? 0 : piece->size();
   const std::array<char, kGrpcPrefixBytes> prefix = GrpcPrefix(bytes);
   if (copies && bytes < kSharedBytesMin) {
-    const bool fits = !parts->empty() && parts->back().shared == nullptr &&
+    const bool fits = !parts->empty() && parts->back().owner == nullptr &&
                       parts->back().owned.size() + prefix.size() + bytes <= kRunBytesMax;
     std::string& run = fits ? parts->back().owned : parts->emplace_back().owned;
     if (run.empty()) run.reserve(prefix.size() + bytes);
@@ -59,7 +65,7 @@ std::size_t AppendGrpcMessage(std::span<const std::shared_ptr<const std::string>
   for (const auto& piece : pieces) {
     if (piece == nullptr || piece->empty()) continue;
     if (used) first = &parts->emplace_back();
-    first->shared = piece;
+    first->Share(piece);
     used = true;
   }
   return bytes + kGrpcPrefixBytes;

@@ -18,8 +18,15 @@ class AnswerMemory : public std::enable_shared_from_this<AnswerMemory> {
 
   // The same bytes, counted as long as anybody has them.
   std::shared_ptr<const std::string> Hold(std::string&& bytes) {
-    const auto held = std::make_shared<const Held>(std::move(bytes), shared_from_this());
-    return {held, &held->bytes};
+    const std::size_t size = bytes.size();
+    return Hold(std::move(bytes), size);
+  }
+  // The same for anything that takes `size` bytes.
+  template <class Content>
+  std::shared_ptr<const Content> Hold(Content content, std::size_t size) {
+    const auto held =
+        std::make_shared<const Held<Content>>(std::move(content), size, shared_from_this());
+    return {held, &held->content};
   }
 
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
@@ -31,16 +38,18 @@ class AnswerMemory : public std::enable_shared_from_this<AnswerMemory> {
  private:
   static constexpr std::size_t kFullTimes = 8;
 
+  template <class Content>
   struct Held {
-    Held(std::string&& text, std::shared_ptr<AnswerMemory> counts)
-        : bytes(std::move(text)), memory(std::move(counts)) {
-      memory->bytes_.fetch_add(bytes.size(), std::memory_order_relaxed);
+    Held(Content&& taken, std::size_t bytes, std::shared_ptr<AnswerMemory> counts)
+        : content(std::move(taken)), size(bytes), memory(std::move(counts)) {
+      memory->bytes_.fetch_add(size, std::memory_order_relaxed);
     }
-    ~Held() { memory->bytes_.fetch_sub(bytes.size(), std::memory_order_relaxed); }
+    ~Held() { memory->bytes_.fetch_sub(size, std::memory_order_relaxed); }
     Held(const Held&) = delete;
     Held& operator=(const Held&) = delete;
 
-    const std::string bytes;
+    const Content content;
+    const std::size_t size;
     const std::shared_ptr<AnswerMemory> memory;
   };
 

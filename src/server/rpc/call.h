@@ -80,6 +80,15 @@ class Call {
     Finish(absl::OkStatus());
   }
 
+  // The same for the concatenation of `pieces`, which `owner` keeps valid. The first piece is a
+  // whole number of fields, and includes the response header.
+  virtual void ReplyInPieces(std::span<const std::string_view> pieces,
+                             const std::shared_ptr<const void>& /*owner*/) {
+    std::string message;
+    for (const std::string_view piece : pieces) message.append(piece);
+    Reply(std::move(message));
+  }
+
   // Bytes queued by Write and not yet taken by the peer's flow-control window: what a slow reader
   // costs us.
   virtual std::size_t queued_bytes() const = 0;

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,12 +54,32 @@ class Iterator {
   virtual absl::Status status() const = 0;
 };
 
+struct HeldValues {
+  std::vector<std::optional<std::string_view>> values;  // nullopt: no such key
+  // Keeps the values valid, also after the snapshot and the engine are gone.
+  std::shared_ptr<const void> owner;
+  // False if the engine needs their memory back soon: copy them instead of keeping `owner`.
+  bool may_keep = true;
+};
+
 class EngineSnapshot {
  public:
   virtual ~EngineSnapshot() = default;
   // nullopt: no such key.
   virtual absl::StatusOr<std::optional<std::string>> Get(Family family,
                                                          std::string_view key) const = 0;
+  // The values of ascending keys, without a copy where the engine can avoid one.
+  virtual absl::StatusOr<HeldValues> GetMany(Family family,
+                                             std::span<const std::string> keys) const {
+    const auto copies = std::make_shared<std::vector<std::optional<std::string>>>(keys.size());
+    HeldValues held{.values = {}, .owner = copies};
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      absl::StatusOr<std::optional<std::string>> value = Get(family, keys[i]);
+      if (!value.ok()) return value.status();
+      held.values.emplace_back((*copies)[i] = *std::move(value));
+    }
+    return held;
+  }
   // `upper_bound` (exclusive, may be empty for none) is copied.
   virtual std::unique_ptr<Iterator> NewIterator(Family family,
                                                 std::string_view upper_bound) const = 0;

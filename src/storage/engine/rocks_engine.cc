@@ -183,10 +183,24 @@ class RocksIterator : public Iterator {
   std::unique_ptr<rocksdb::Iterator> iterator_;
 };
 
+// A value from a table file pins its block in the cache, and nothing else of the database.
+struct PinnedValues {
+  PinnedValues(std::shared_ptr<rocksdb::Cache> blocks, std::size_t count)
+      : cache(std::move(blocks)), slices(count) {}
+
+  const std::shared_ptr<rocksdb::Cache> cache;  // outlives the slices
+  std::vector<rocksdb::PinnableSlice> slices;
+};
+
 class RocksSnapshot : public EngineSnapshot {
  public:
-  RocksSnapshot(rocksdb::DB* db, const Handles& handles, DamageListener damaged)
-      : db_(db), handles_(handles), damaged_(std::move(damaged)), snapshot_(db->GetSnapshot()) {}
+  RocksSnapshot(rocksdb::DB* db, const Handles& handles,
+                const std::shared_ptr<rocksdb::Cache>* cache, DamageListener damaged)
+      : db_(db),
+        handles_(handles),
+        cache_(*cache),
+        damaged_(std::move(damaged)),
+        snapshot_(db->GetSnapshot()) {}
   ~RocksSnapshot() override { db_->ReleaseSnapshot(snapshot_); }
   RocksSnapshot(const RocksSnapshot&) = delete;
   RocksSnapshot& operator=(const RocksSnapshot&) = delete;
@@ -200,6 +214,27 @@ class RocksSnapshot : public EngineSnapshot {
     if (status.IsNotFound()) return std::optional<std::string>();
     if (!status.ok()) return ReadStatus(status, "get", damaged_);
     return std::optional<std::string>(std::move(value));
+  }
+
+  absl::StatusOr<HeldValues> GetMany(Family family,
+                                     std::span<const std::string> keys) const override {
+    rocksdb::ReadOptions options;
+    options.snapshot = snapshot_;
+    options.ignore_range_deletions = true;  // there are none
+    const std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
+    std::vector<rocksdb::Status> statuses(keys.size());
+    const auto pinned = std::make_shared<PinnedValues>(cache_, keys.size());
+    db_->MultiGet(options, handles_[Slot(family)], keys.size(), slices.data(),
+                  pinned->slices.data(), statuses.data(), /*sorted_input=*/true);
+    HeldValues held{.values = {}, .owner = pinned};
+    held.values.resize(keys.size());
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (statuses[i].IsNotFound()) continue;
+      if (!statuses[i].ok()) return ReadStatus(statuses[i], "get", damaged_);
+      held.values[i] = ToView(pinned->slices[i]);
+    }
+    held.may_keep = cache_->GetPinnedUsage() < cache_->GetCapacity() / 2;
+    return held;
   }
 
   std::unique_ptr<Iterator> NewIterator(Family family,
@@ -217,6 +252,7 @@ class RocksSnapshot : public EngineSnapshot {
  private:
   rocksdb::DB* const db_;
   const Handles handles_;
+  const std::shared_ptr<rocksdb::Cache>& cache_;  // the engine's
   const DamageListener damaged_;
   const rocksdb::Snapshot* const snapshot_;
 };
@@ -236,9 +272,10 @@ std::optional<std::uint32_t> FileChecksum(const rocksdb::LiveFileMetaData& file)
 class RocksEngine : public Engine {
  public:
   RocksEngine(std::unique_ptr<rocksdb::DB> db, const Handles& handles,
-              const RocksEngineOptions& options)
+              std::shared_ptr<rocksdb::Cache> cache, const RocksEngineOptions& options)
       : db_(std::move(db)),
         handles_(handles),
+        cache_(std::move(cache)),
         room_beside_reclaiming_(options.room_beside_reclaiming),
         lacks_room_(options.compaction_lacks_room),
         damaged_(
@@ -262,7 +299,7 @@ class RocksEngine : public Engine {
   }
 
   std::shared_ptr<const EngineSnapshot> Snapshot() override {
-    return std::make_shared<const RocksSnapshot>(db_.get(), handles_, damaged_);
+    return std::make_shared<const RocksSnapshot>(db_.get(), handles_, &cache_, damaged_);
   }
 
   absl::Status Flush() override { return FlushFamilies(/*wait=*/true); }
@@ -351,6 +388,7 @@ class RocksEngine : public Engine {
 
   const std::unique_ptr<rocksdb::DB> db_;
   const Handles handles_;
+  const std::shared_ptr<rocksdb::Cache> cache_;
   const std::uint64_t room_beside_reclaiming_;
   const std::function<void()> lacks_room_;
   const DamageListener damaged_;
@@ -440,7 +478,7 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& dir,
   Handles handles{};
   for (std::size_t i = 0; i < kFamilies; ++i) handles[Slot(kAllFamilies[i])] = opened[i];
   return std::unique_ptr<Engine>(
-      new RocksEngine(std::unique_ptr<rocksdb::DB>(db), handles, options));
+      new RocksEngine(std::unique_ptr<rocksdb::DB>(db), handles, cache, options));
 }
 
 }  // namespace stele::storage

@@ -84,6 +84,23 @@ KeyCounts::Known KeyCounts::Lookup(const KeyInterval& interval, std::int64_t rev
   return known;
 }
 
+std::optional<std::vector<std::string>> KeyCounts::DeletedAfter(const KeyInterval& interval,
+                                                                std::int64_t revision) const {
+  constexpr std::ptrdiff_t kChangesMax = 10'000;  // apply waits for the lock meanwhile
+  std::vector<std::string> keys;
+  {
+    const std::shared_lock<std::shared_mutex> lock(mutex_);
+    const auto later = std::ranges::upper_bound(recent_, revision, {}, &Change::revision);
+    if (revision < recorded_since_ || recent_.end() - later > kChangesMax) return std::nullopt;
+    for (auto change = later; change != recent_.end(); ++change) {
+      if (change->difference < 0 && interval.Contains(change->key)) keys.push_back(change->key);
+    }
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
 bool KeyCounts::IsFree(std::string_view begin, std::string_view end) const {
   auto next = blocks_.lower_bound(begin);
   if (next != blocks_.end() && next->first < end) return false;

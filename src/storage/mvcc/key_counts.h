@@ -45,6 +45,11 @@ class KeyCounts {
   // REQUIRES: Record was told of `revision`
   Known Lookup(const KeyInterval& interval, std::int64_t revision) const;
 
+  // The keys of the interval that were deleted after `revision`, sorted and unique. None if the
+  // revision is too old to tell cheaply.
+  std::optional<std::vector<std::string>> DeletedAfter(const KeyInterval& interval,
+                                                       std::int64_t revision) const;
+
   // Blocks that were counted at `revision`. It may be too long ago to be brought up to date; then
   // nothing is learned, but soon after it can be.
   void Learn(std::vector<Block> blocks, std::int64_t revision);

@@ -16,6 +16,7 @@
 #include "proto/rpc.pb.h"
 #include "src/storage/mvcc/key_interval.h"
 #include "src/storage/mvcc/record_codec.h"
+#include "src/storage/mvcc/splices.h"
 
 namespace stele::storage {
 
@@ -69,9 +70,9 @@ class KeySource {
     return absl::OkStatus();
   }
   // The same in the wire form of RangeResponse.kvs. Cancelled once the values are larger than
-  // `bytes_max`.
+  // `bytes_max`. Large values may go to `splices`, which is empty or null.
   virtual absl::Status EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                                 std::string* out) const {
+                                 std::string* out, Splices* /*splices*/) const {
     etcdserverpb::RangeResponse response;
     absl::Status status = LoadAll(found, response.mutable_kvs());
     if (!status.ok()) return status;

@@ -53,6 +53,13 @@ class Writer {
     Flush();
     out_->append(bytes);
   }
+  void SplicedBytes(int field, std::string_view bytes, Splices* splices) {
+    if (bytes.empty()) return;
+    Length(field, bytes.size());
+    Flush();
+    splices->values.push_back({out_->size(), bytes});
+    splices->bytes += bytes.size();
+  }
 
  private:
   void Flush() {
@@ -70,7 +77,7 @@ class Writer {
 }  // namespace
 
 void AppendKeyValue(std::string_view key, const KeyMeta& meta, std::string_view value,
-                    std::string* out) {
+                    std::string* out, Splices* splices) {
   Writer writer(out);
   writer.Length(RangeResponse::kKvsFieldNumber,
                 SizeOfBytes(key) + SizeOfNumber(meta.create_revision) +
@@ -80,7 +87,8 @@ void AppendKeyValue(std::string_view key, const KeyMeta& meta, std::string_view 
   writer.Number(KeyValue::kCreateRevisionFieldNumber, meta.create_revision);
   writer.Number(KeyValue::kModRevisionFieldNumber, meta.mod.main);
   writer.Number(KeyValue::kVersionFieldNumber, meta.version);
-  writer.Bytes(KeyValue::kValueFieldNumber, value);
+  splices == nullptr ? writer.Bytes(KeyValue::kValueFieldNumber, value)
+                     : writer.SplicedBytes(KeyValue::kValueFieldNumber, value, splices);
   writer.Number(KeyValue::kLeaseFieldNumber, meta.lease);
 }
 

@@ -7,12 +7,14 @@
 #include <string_view>
 
 #include "src/storage/mvcc/record_codec.h"
+#include "src/storage/mvcc/splices.h"
 
 namespace stele::storage {
 
-// One element of `kvs`, byte for byte as protobuf writes it.
+// One element of `kvs`, byte for byte as protobuf writes it. With `splices`, the value is
+// added there and not copied.
 void AppendKeyValue(std::string_view key, const KeyMeta& meta, std::string_view value,
-                    std::string* out);
+                    std::string* out, Splices* splices = nullptr);
 
 // What follows the last of them.
 void AppendMoreAndCount(bool more, std::int64_t count, std::string* out);

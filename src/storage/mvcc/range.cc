@@ -238,7 +238,7 @@ absl::Status EvaluateRange(const KeySource& source, const RangeRequest& request,
 }
 
 absl::Status EncodeRange(const KeySource& source, const RangeRequest& request,
-                         const RangeBounds& bounds, std::string* out) {
+                         const RangeBounds& bounds, std::string* out, Splices* splices) {
   absl::Status status = CheckRange(request);
   if (!status.ok()) return status;
   if (IsSortedByValue(request)) {
@@ -257,7 +257,7 @@ absl::Status EncodeRange(const KeySource& source, const RangeRequest& request,
       AppendKeyValue(element.key, element.meta, "", out);
     }
   } else {
-    status = source.EncodeAll(selection.found, bounds.bytes_max, out);
+    status = source.EncodeAll(selection.found, bounds.bytes_max, out, splices);
     if (!status.ok()) return status;
   }
   AppendMoreAndCount(selection.more, selection.count, out);

@@ -22,9 +22,9 @@ absl::Status EvaluateRange(const KeySource& source, const etcdserverpb::RangeReq
                            etcdserverpb::RangeResponse* response);
 
 // Appends the same answer in its wire form, byte for byte. Cancelled if it exceeds the bounds; then
-// `out` holds anything.
+// `out` holds anything. Large values may go to `splices`, which is empty or null.
 absl::Status EncodeRange(const KeySource& source, const etcdserverpb::RangeRequest& request,
-                         const RangeBounds& bounds, std::string* out);
+                         const RangeBounds& bounds, std::string* out, Splices* splices);
 
 // The same for a single key whose newest version and value `memory` knows at `revision`, the
 // view's. False, with nothing appended, if it would take more than that.

@@ -43,12 +43,16 @@ RepeatedLists::Found RepeatedLists::Find(const etcdserverpb::RangeRequest& reque
   return {nullptr, last_ticket_};
 }
 
-void RepeatedLists::Keep(std::uint64_t ticket, std::string_view answer) {
-  if (answer.size() < limits_.answer_bytes_min || answer.size() > limits_.answer_bytes_max) {
+void RepeatedLists::KeepPieces(std::uint64_t ticket, std::span<const std::string_view> pieces) {
+  std::size_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  if (size < limits_.answer_bytes_min || size > limits_.answer_bytes_max) {
     const std::lock_guard lock(mutex_);
     return Remove(ticket);
   }
-  auto kept = std::make_shared<const std::string>(answer);
+  auto kept = std::make_shared<std::string>();
+  kept->reserve(size);
+  for (const std::string_view piece : pieces) kept->append(piece);
   const std::lock_guard lock(mutex_);
   const auto list = std::find_if(lists_.begin(), lists_.end(),
                                  [&](const List& each) { return each.ticket == ticket; });

@@ -41,7 +41,8 @@ class RepeatedLists {
   Found Find(const etcdserverpb::RangeRequest& request, std::int64_t revision,
              const RangeBounds& bounds = {});
   // The answer that was read from the view, or nothing when that failed.
-  void Keep(std::uint64_t ticket, std::string_view answer);
+  void Keep(std::uint64_t ticket, std::string_view answer) { KeepPieces(ticket, {&answer, 1}); }
+  void KeepPieces(std::uint64_t ticket, std::span<const std::string_view> pieces);
 
   // For the apply thread, before any reader learns of `revision`.
   void Record(std::span<const EventBatch> events, std::int64_t revision);

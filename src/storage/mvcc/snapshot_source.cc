@@ -1,20 +1,15 @@
 #include "src/storage/mvcc/snapshot_source.h"
 
-#include <algorithm>
-#include <numeric>
 #include <string>
 #include <utility>
 
 #include "src/storage/mvcc/key_codec.h"
-#include "src/storage/mvcc/key_value_wire.h"
 #include "src/storage/mvcc/latest_cursor.h"
+#include "src/storage/mvcc/recent_cursor.h"
 
 namespace stele::storage {
 
 namespace {
-
-// An iterator costs as much as so many lookups.
-constexpr std::size_t kFewVersions = 4;
 
 // The first record of `kHistory` for a key that is not above a revision.
 struct HistoryHit {
@@ -150,137 +145,7 @@ class HistoricalCursor : public KeyCursor {
   KeyMeta meta_;
 };
 
-absl::Status DecodeVersion(std::string_view bytes, const FoundKey& found, std::string_view* value) {
-  ChangeRecord change;
-  if (!DecodeChange(bytes, found.meta.mod, &change) || change.key != found.key ||
-      change.tombstone) {
-    return DamagedRecord("version of a key");
-  }
-  *value = change.value;
-  return absl::OkStatus();
-}
-
-// Moves forward to the record with this key; false if there is none. A few steps are cheaper than a
-// seek.
-bool Reach(std::string_view engine_key, Iterator* iterator) {
-  constexpr int kStepsMax = 8;
-  for (int step = 0; iterator->Valid() && step < kStepsMax; ++step) {
-    if (iterator->key() >= engine_key) break;
-    iterator->Next();
-  }
-  if (!iterator->Valid() || iterator->key() < engine_key) iterator->Seek(engine_key);
-  return iterator->Valid() && iterator->key() == engine_key;
-}
-
-// Calls take(position in `found`, value) for each, in any order, until it returns false; the value
-// is valid during the call.
-template <class Take>
-absl::Status ReadValues(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                        const Take& take) {
-  std::string engine_key;
-  std::string_view value;
-  if (found.size() < kFewVersions) {
-    for (std::size_t i = 0; i < found.size(); ++i) {
-      EncodeRevisionKey(found[i].meta.mod, &engine_key);
-      const absl::StatusOr<std::optional<std::string>> bytes =
-          snapshot.Get(Family::kRev, engine_key);
-      if (!bytes.ok()) return bytes.status();
-      if (!*bytes) return DamagedRecord("version of a key");
-      absl::Status status = DecodeVersion(**bytes, found[i], &value);
-      if (!status.ok()) return status;
-      if (!take(i, value)) return absl::OkStatus();
-    }
-    return absl::OkStatus();
-  }
-  // What was written together is read together.
-  std::vector<std::size_t> order(found.size());
-  std::iota(order.begin(), order.end(), std::size_t{0});
-  const auto is_older = [&](std::size_t a, std::size_t b) {
-    return found[a].meta.mod < found[b].meta.mod;
-  };
-  if (!std::is_sorted(order.begin(), order.end(), is_older)) {
-    std::sort(order.begin(), order.end(), is_older);
-  }
-  const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, "");
-  for (const std::size_t i : order) {
-    EncodeRevisionKey(found[i].meta.mod, &engine_key);
-    if (!Reach(engine_key, iterator.get())) {
-      if (!iterator->status().ok()) return iterator->status();
-      return DamagedRecord("version of a key");
-    }
-    absl::Status status = DecodeVersion(iterator->value(), found[i], &value);
-    if (!status.ok()) return status;
-    if (!take(i, value)) return absl::OkStatus();
-  }
-  return absl::OkStatus();
-}
-
-absl::Status EncodeVersion(const EngineSnapshot& snapshot, const FoundKey& found,
-                           ValueCache* values, std::string* out) {
-  if (const std::shared_ptr<const std::string> value = values->Find(found.meta.mod)) {
-    AppendKeyValue(found.key, found.meta, *value, out);
-    return absl::OkStatus();
-  }
-  return ReadValues(snapshot, {found}, [&](std::size_t, std::string_view value) {
-    AppendKeyValue(found.key, found.meta, value, out);
-    values->Put(found.meta.mod, value);
-    return true;
-  });
-}
-
 }  // namespace
-
-absl::Status LoadVersion(const EngineSnapshot& snapshot, std::string_view key, const KeyMeta& meta,
-                         mvccpb::KeyValue* kv) {
-  FillKeyValue(key, meta, kv);
-  return ReadValues(snapshot, {{std::string(key), meta}}, [&](std::size_t, std::string_view value) {
-    kv->set_value(value.data(), value.size());
-    return true;
-  });
-}
-
-absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                          KeyValues* kvs) {
-  const int first = kvs->size();
-  kvs->Reserve(first + static_cast<int>(found.size()));
-  for (const FoundKey& element : found) FillKeyValue(element.key, element.meta, kvs->Add());
-  return ReadValues(snapshot, found, [&](std::size_t i, std::string_view value) {
-    kvs->Mutable(first + static_cast<int>(i))->set_value(value.data(), value.size());
-    return true;
-  });
-}
-
-absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                            std::size_t bytes_max, ValueCache* values, std::string* out) {
-  if (values != nullptr && found.size() < kFewVersions) {
-    const std::size_t before = out->size();
-    for (const FoundKey& element : found) {
-      if (out->size() - before > bytes_max) return absl::CancelledError("a large answer");
-      absl::Status status = EncodeVersion(snapshot, element, values, out);
-      if (!status.ok()) return status;
-    }
-    return absl::OkStatus();
-  }
-  // In the order of reading, because that is not always the order of the keys.
-  std::string bytes;
-  std::vector<std::pair<std::size_t, std::size_t>> places(found.size());
-  absl::Status status = ReadValues(snapshot, found, [&](std::size_t i, std::string_view value) {
-    places[i] = {bytes.size(), value.size()};
-    bytes.append(value);
-    return bytes.size() <= bytes_max;
-  });
-  if (!status.ok()) return status;
-  if (bytes.size() > bytes_max) return absl::CancelledError("a large answer");
-  constexpr std::size_t kNumbersBytes = 48;  // at most, about
-  std::size_t size = out->size() + bytes.size();
-  for (const FoundKey& element : found) size += element.key.size() + kNumbersBytes;
-  out->reserve(size);
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    const auto [begin, length] = places[i];
-    AppendKeyValue(found[i].key, found[i].meta, std::string_view(bytes).substr(begin, length), out);
-  }
-  return absl::OkStatus();
-}
 
 absl::StatusOr<std::optional<KeyMeta>> LatestSource::Find(std::string_view key) const {
   if (memory_ != nullptr) {
@@ -317,9 +182,9 @@ absl::Status LatestSource::LoadAll(const std::vector<FoundKey>& found, KeyValues
 }
 
 absl::Status LatestSource::EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                                     std::string* out) const {
+                                     std::string* out, Splices* splices) const {
   return EncodeVersions(snapshot_, found, bytes_max,
-                        memory_ == nullptr ? nullptr : &memory_->values, out);
+                        memory_ == nullptr ? nullptr : &memory_->values, out, splices);
 }
 
 absl::StatusOr<std::optional<KeyMeta>> HistoricalSource::Find(std::string_view key) const {
@@ -327,28 +192,17 @@ absl::StatusOr<std::optional<KeyMeta>> HistoricalSource::Find(std::string_view k
   if (!latest.ok()) return latest;
   if (*latest && (*latest)->mod.main <= revision_) return latest;
 
-  std::string engine_key;
-  EncodeHistoryKey(key, Revision{0, 0}, &engine_key);
-  const std::unique_ptr<Iterator> iterator =
-      latest_.snapshot().NewIterator(Family::kHistory, engine_key);
-  EncodeHistoryKey(key, Revision{revision_, kSubMax}, &engine_key);
-  iterator->Seek(engine_key);
-  if (!iterator->Valid()) {
-    if (!iterator->status().ok()) return iterator->status();
-    return std::optional<KeyMeta>();
-  }
-  std::string found;
-  Revision revision;
-  HistoryHit hit;
-  if (!DecodeHistoryKey(iterator->key(), &found, &revision) || found != key ||
-      !DecodeHistoryMeta(iterator->value(), revision, &hit.tombstone, &hit.meta)) {
-    return DamagedRecord("history");
-  }
-  return hit.tombstone ? std::optional<KeyMeta>() : std::optional<KeyMeta>(hit.meta);
+  return FindSuperseded(latest_.snapshot(), key, revision_);
 }
 
 std::unique_ptr<KeyCursor> HistoricalSource::Scan(const KeyInterval& interval) const {
-  return std::make_unique<HistoricalCursor>(latest_, interval, revision_);
+  std::optional<std::vector<std::string>> deleted;
+  if (latest_.memory() != nullptr) {
+    deleted = latest_.memory()->counts.DeletedAfter(interval, revision_);
+  }
+  if (!deleted) return std::make_unique<HistoricalCursor>(latest_, interval, revision_);
+  return std::make_unique<RecentCursor>(latest_.snapshot(), latest_.Scan(interval),
+                                        *std::move(deleted), revision_);
 }
 
 absl::StatusOr<std::int64_t> HistoricalSource::Count(const KeyInterval& interval,
@@ -367,8 +221,8 @@ absl::Status HistoricalSource::LoadAll(const std::vector<FoundKey>& found, KeyVa
 }
 
 absl::Status HistoricalSource::EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                                         std::string* out) const {
-  return latest_.EncodeAll(found, bytes_max, out);
+                                         std::string* out, Splices* splices) const {
+  return latest_.EncodeAll(found, bytes_max, out, splices);
 }
 
 }  // namespace stele::storage

@@ -13,21 +13,9 @@
 #include "src/storage/engine/engine.h"
 #include "src/storage/mvcc/key_source.h"
 #include "src/storage/mvcc/read_memory.h"
+#include "src/storage/mvcc/value_reader.h"
 
 namespace stele::storage {
-
-// Reads the one record of `kRev` that holds the version.
-absl::Status LoadVersion(const EngineSnapshot& snapshot, std::string_view key, const KeyMeta& meta,
-                         mvccpb::KeyValue* kv);
-
-// The same for many, appended in the order of `found` and read in the order of their revisions:
-// what was written together is read together.
-absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                          KeyValues* kvs);
-
-// The same in the wire form of RangeResponse.kvs. A few values are kept in `values`, if not null.
-absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                            std::size_t bytes_max, ValueCache* values, std::string* out);
 
 class LatestSource : public KeySource {
  public:
@@ -42,7 +30,7 @@ class LatestSource : public KeySource {
   absl::Status Load(std::string_view key, const KeyMeta& meta, mvccpb::KeyValue* kv) const override;
   absl::Status LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const override;
   absl::Status EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                         std::string* out) const override;
+                         std::string* out, Splices* splices) const override;
 
   const EngineSnapshot& snapshot() const { return snapshot_; }
   ReadMemory* memory() const { return memory_; }
@@ -65,7 +53,7 @@ class HistoricalSource : public KeySource {
   absl::Status Load(std::string_view key, const KeyMeta& meta, mvccpb::KeyValue* kv) const override;
   absl::Status LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const override;
   absl::Status EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                         std::string* out) const override;
+                         std::string* out, Splices* splices) const override;
 
  private:
   const LatestSource latest_;

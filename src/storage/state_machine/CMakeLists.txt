@@ -28,11 +28,13 @@ stele_library(stele_store
     ../mvcc/meta_keys.cc
     ../mvcc/pending_writes.cc
     ../mvcc/range.cc
+    ../mvcc/recent_cursor.cc
     ../mvcc/record_codec.cc
     ../mvcc/repeated_lists.cc
     ../mvcc/revision_rollback.cc
     ../mvcc/snapshot_source.cc
     ../mvcc/value_cache.cc
+    ../mvcc/value_reader.cc
     apply_alarm.cc
     apply_auth.cc
     apply_cluster.cc

@@ -56,6 +56,12 @@ class SnapshotView : public ReadView {
 
   absl::Status EncodeRange(const etcdserverpb::RangeRequest& request, const RangeBounds& bounds,
                            std::string* out) const override {
+    return EncodeSplicedRange(request, bounds, out, nullptr);
+  }
+
+  absl::Status EncodeSplicedRange(const etcdserverpb::RangeRequest& request,
+                                  const RangeBounds& bounds, std::string* out,
+                                  Splices* splices) const override {
     RepeatedLists::Found list;
     if (RepeatedLists::IsList(request)) {
       list = memory_->lists.Find(request, state_.current_revision, bounds);
@@ -66,11 +72,14 @@ class SnapshotView : public ReadView {
     }
     const std::size_t before = out->size();
     absl::Status status = Read(request.revision(), [&](const KeySource& source) {
-      return storage::EncodeRange(source, request, bounds, out);
+      return storage::EncodeRange(source, request, bounds, out, splices);
     });
     if (list.ticket != 0) {
-      const std::string_view answer = std::string_view(*out).substr(before);
-      memory_->lists.Keep(list.ticket, status.ok() ? answer : std::string_view());
+      std::vector<std::string_view> pieces = {*out};
+      if (splices != nullptr) pieces = splices->Pieces(*out);
+      pieces.front().remove_prefix(before);
+      if (!status.ok()) pieces.clear();
+      memory_->lists.KeepPieces(list.ticket, pieces);
     }
     return status;
   }

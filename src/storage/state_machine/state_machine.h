@@ -31,6 +31,7 @@
 #include "src/storage/mvcc/range_bounds.h"
 #include "src/storage/mvcc/repeated_list_limits.h"
 #include "src/storage/mvcc/revision.h"
+#include "src/storage/mvcc/splices.h"
 
 namespace stele::storage {
 
@@ -168,6 +169,12 @@ class ReadView {
     response.clear_header();
     if (status.ok()) response.AppendToString(out);
     return status;
+  }
+  // The same, but large values may go to `splices`, which must be empty, instead of being copied.
+  virtual absl::Status EncodeSplicedRange(const etcdserverpb::RangeRequest& request,
+                                          const RangeBounds& bounds, std::string* out,
+                                          Splices* /*splices*/) const {
+    return EncodeRange(request, bounds, out);
   }
   // The same if it is known without asking the engine, and so at once; else false, with nothing
   // appended.

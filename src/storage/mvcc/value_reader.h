@@ -1,0 +1,28 @@
+// Reads the values of versions that a scan of the keys has selected.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/storage/engine/engine.h"
+#include "src/storage/mvcc/key_source.h"
+#include "src/storage/mvcc/splices.h"
+#include "src/storage/mvcc/value_cache.h"
+
+namespace stele::storage {
+
+absl::Status LoadVersion(const EngineSnapshot& snapshot, std::string_view key, const KeyMeta& meta,
+                         mvccpb::KeyValue* kv);
+
+// Appends the versions in the order of `found`.
+absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
+                          KeyValues* kvs);
+
+// See KeySource::EncodeAll. Single values are kept in `cache`, if it is not null.
+absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
+                            std::size_t bytes_max, ValueCache* cache, std::string* out,
+                            Splices* splices);
+
+}  // namespace stele::storage
