@@ -9,6 +9,7 @@
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/stele.pb.h"
 #include "src/raft/check.h"
 #include "src/server/api/validate.h"
 #include "src/server/rpc/parse_request.h"
@@ -25,7 +26,8 @@ std::vector<const Message*> RequestTypes() {
   std::vector<const Message*> types;
   for (const auto* file : {etcdserverpb::RangeRequest::descriptor()->file(),
                            v3lockpb::LockRequest::descriptor()->file(),
-                           v3electionpb::LeaderRequest::descriptor()->file()}) {
+                           v3electionpb::LeaderRequest::descriptor()->file(),
+                           stelepb::HistoryRequest::descriptor()->file()}) {
     for (int i = 0; i < file->service_count(); ++i) {
       for (int k = 0; k < file->service(i)->method_count(); ++k) {
         types.push_back(google::protobuf::MessageFactory::generated_factory()->GetPrototype(

@@ -8,6 +8,7 @@
 #include "src/server/api/cluster.h"
 #include "src/server/api/election.h"
 #include "src/server/api/health.h"
+#include "src/server/api/history_methods.h"
 #include "src/server/api/lock.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/api/reflection.h"
@@ -24,6 +25,7 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
   AddAuthMethods(limits.auth, ports, rows);
   AddKvMethods(limits.kv, ports, quota, rows);
   AddRangeStreamMethod(limits.range_stream, ports, rows);
+  AddHistoryMethods(ports, rows);
   AddLeaseMethods(limits.lease, ports, quota, rows);
   AddLockMethods({ports, quota}, rows);
   AddElectionMethods({ports, quota}, rows);

@@ -94,6 +94,7 @@ struct Kv {
   void Put(CallPtr call, std::unique_ptr<pb::PutRequest> request) const;
   void DeleteRange(const CallPtr& call, std::unique_ptr<pb::DeleteRangeRequest> request) const;
   void Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const;
+  void Commit(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const;
   void Compact(CallPtr call, std::unique_ptr<pb::CompactionRequest> request) const;
 
   // False: it would take longer than this thread has.
@@ -214,6 +215,14 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
   AnswerWithinDeleteLimit<pb::TxnResponse>(call, &command);
 }
 
+void Kv::Commit(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
+  if (!quota->HasRoomFor(storage::CostOf(*request))) return quota->Refuse(std::move(call));
+  if (absl::Status invalid = ValidateCommit(*request); !invalid.ok()) return call->Finish(invalid);
+  stelepb::Command command;
+  command.set_allocated_txn(request.release());
+  AnswerWithinDeleteLimit<pb::TxnResponse>(call, &command);
+}
+
 void Kv::Compact(CallPtr call, std::unique_ptr<pb::CompactionRequest> request) const {
   const std::int64_t revision = request->revision();
   const bool physical = request->physical();
@@ -253,6 +262,7 @@ void AddKvMethods(const KvLimits& limits, const ClientPorts& ports,
   row(pb::PutRequest(), "/etcdserverpb.KV/Put", &Kv::Put);
   row(pb::DeleteRangeRequest(), "/etcdserverpb.KV/DeleteRange", &Kv::DeleteRange);
   row(pb::TxnRequest(), "/etcdserverpb.KV/Txn", &Kv::Txn);
+  row(pb::TxnRequest(), "/stelepb.Stele/Commit", &Kv::Commit);
   row(pb::CompactionRequest(), "/etcdserverpb.KV/Compact", &Kv::Compact);
 }
 

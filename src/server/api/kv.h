@@ -15,7 +15,7 @@ struct KvLimits {
   DeleteLimits deletes = {};
 };
 
-// Adds the rows of etcdserverpb.KV but RangeStream.
+// Adds the rows of etcdserverpb.KV but RangeStream, and Stele.Commit.
 void AddKvMethods(const KvLimits& limits, const ClientPorts& ports,
                   std::shared_ptr<const Quota> quota, MethodRows* rows);
 

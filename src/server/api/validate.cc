@@ -125,6 +125,27 @@ absl::Status ValidateDeleteRange(const etcdserverpb::DeleteRangeRequest& request
   return request.key().empty() ? EmptyKeyError() : absl::OkStatus();
 }
 
+absl::Status ValidateCommit(const etcdserverpb::TxnRequest& request) {
+  constexpr int kCommitKeysMax = 10'000;
+  if (request.success_size() > kCommitKeysMax) return TooManyOpsError();
+  const auto changes_one_key = [](const RequestOp& operation) {
+    return operation.has_request_put() || (operation.has_request_delete_range() &&
+                                           operation.request_delete_range().range_end().empty());
+  };
+  const auto compares_range = [](const etcdserverpb::Compare& compare) {
+    return !compare.range_end().empty();
+  };
+  if (request.success().empty() || !request.failure().empty() ||
+      !std::ranges::all_of(request.success(), changes_one_key) ||
+      request.compare_size() > request.success_size() + 1 ||
+      std::ranges::count_if(request.compare(), compares_range) > 1) {
+    return absl::InvalidArgumentError(
+        "stele: Commit takes only puts and deletes of single keys, a compare for each, and one "
+        "compare of a range; use KV.Txn for anything else");
+  }
+  return ValidateTxn(request, kCommitKeysMax + 1);
+}
+
 absl::Status ValidateTxn(const etcdserverpb::TxnRequest& request, int ops_max) {
   absl::Status status = ValidateShape(request, ops_max);
   for (const Operations* branch : {&request.success(), &request.failure()}) {

@@ -14,6 +14,9 @@ absl::Status ValidateDeleteRange(const etcdserverpb::DeleteRangeRequest& request
 // parents leave.
 absl::Status ValidateTxn(const etcdserverpb::TxnRequest& request, int ops_max);
 
+// The transaction of Stele.Commit (proto/stele.proto).
+absl::Status ValidateCommit(const etcdserverpb::TxnRequest& request);
+
 // Whether a transaction can be answered from a view, and whether that view may be stale.
 struct TxnNature {
   bool read_only = true;

@@ -8,6 +8,7 @@
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/stele.pb.h"
 #include "src/server/auth/field_rows.h"
 #include "src/server/rpc/queue_keys.h"
 
@@ -82,6 +83,17 @@ void OfTimeToLive(const Message& message, RequestNeeds* needs) {
   if (request.keys()) needs->read_leases.push_back(request.id());
 }
 
+void OfHistory(const Message& message, RequestNeeds* needs) {
+  const auto& request = static_cast<const stelepb::HistoryRequest&>(message);
+  needs->Read(request.key(), request.range_end());
+}
+
+void OfFolder(const Message& message, RequestNeeds* needs) {
+  const std::string& prefix = static_cast<const stelepb::ListFolderRequest&>(message).prefix();
+  const std::string_view first = prefix.empty() ? std::string_view("\0", 1) : prefix;
+  needs->Read(first, needs->Made(PrefixEnd(prefix)));
+}
+
 using enum MethodAccess;
 
 // UserGet and RoleGet are root's but for oneself, LeaseLeases needs the keys of all leases: their
@@ -136,6 +148,10 @@ constexpr auto kRows = std::to_array<MethodRow>({
     {"/v3electionpb.Election/Leader", kKeys, OfLeader},
     {"/v3electionpb.Election/Observe", kKeys, OfLeader},
     {"/v3electionpb.Election/Resign", kKeys, OfResign},
+    {"/stelepb.Stele/History", kKeys, OfHistory},
+    {"/stelepb.Stele/RevisionAt", kUser},
+    {"/stelepb.Stele/ListFolder", kKeys, OfFolder},
+    {"/stelepb.Stele/Commit", kKeys, Of<pb::TxnRequest>},
     {"/grpc.health.v1.Health/Check", kOpen},
     {"/grpc.health.v1.Health/Watch", kOpen},
     {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", kOpen},

@@ -59,8 +59,17 @@ constexpr auto kPaths = std::to_array<GatewayPath>({
     {"/v3/election/resign", "v3electionpb.Election.Resign"},
 });
 
+constexpr auto kStelePaths = std::to_array<GatewayPath>({
+    {"/v3/stele/history", "stelepb.Stele.History"},
+    {"/v3/stele/revision-at", "stelepb.Stele.RevisionAt"},
+    {"/v3/stele/folder", "stelepb.Stele.ListFolder"},
+    {"/v3/stele/commit", "stelepb.Stele.Commit"},
+});
+
 }  // namespace
 
 std::span<const GatewayPath> GatewayPaths() { return kPaths; }
+
+std::span<const GatewayPath> SteleGatewayPaths() { return kStelePaths; }
 
 }  // namespace stele::server

@@ -12,5 +12,7 @@ struct GatewayPath {
 };
 
 std::span<const GatewayPath> GatewayPaths();
+// Those of proto/stele.proto.
+std::span<const GatewayPath> SteleGatewayPaths();
 
 }  // namespace stele::server

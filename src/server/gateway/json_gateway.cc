@@ -8,6 +8,7 @@
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/stele.pb.h"
 #include "src/base/absl_view.h"
 #include "src/raft/check.h"
 #include "src/server/front/grpc_headers.h"
@@ -44,6 +45,7 @@ const google::protobuf::DescriptorPool& Descriptors() {
   const auto* pool = etcdserverpb::RangeRequest::descriptor()->file()->pool();
   STELE_CHECK(v3lockpb::LockRequest::descriptor()->file()->pool() == pool);
   STELE_CHECK(v3electionpb::LeaderRequest::descriptor()->file()->pool() == pool);
+  STELE_CHECK(stelepb::HistoryRequest::descriptor()->file()->pool() == pool);
   return *pool;
 }
 
@@ -76,12 +78,14 @@ std::string GatewayMetadata(std::string_view fields) {
 
 JsonGateway::JsonGateway(Options options, const MethodTable* methods)
     : options_(std::move(options)) {
-  for (const GatewayPath& path : GatewayPaths()) {
-    const auto* descriptor = Descriptors().FindMethodByName(std::string(path.method));
-    STELE_CHECK(descriptor != nullptr);
-    const Method* method = methods->Find(PathOf(*descriptor));
-    STELE_CHECK(method != nullptr);
-    routes_.emplace(std::string(BelowPrefix(path.http).value()), Route{method, descriptor});
+  for (const std::span<const GatewayPath> paths : {GatewayPaths(), SteleGatewayPaths()}) {
+    for (const GatewayPath& path : paths) {
+      const auto* descriptor = Descriptors().FindMethodByName(std::string(path.method));
+      STELE_CHECK(descriptor != nullptr);
+      const Method* method = methods->Find(PathOf(*descriptor));
+      STELE_CHECK(method != nullptr);
+      routes_.emplace(std::string(BelowPrefix(path.http).value()), Route{method, descriptor});
+    }
   }
 }
 

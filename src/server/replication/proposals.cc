@@ -10,6 +10,14 @@
 namespace stele::server {
 namespace {
 
+// Command.time_ms, which does not count against the limit on a request's size.
+constexpr std::size_t kTimeFieldBytes = 10;
+
+bool MayChangeKeys(const stelepb::Command& command) {
+  return command.has_put() || command.has_txn() || command.has_delete_range() ||
+         command.has_lease_revoke();
+}
+
 storage::CommandResult Failure(std::uint64_t request_id, const absl::Status& status) {
   storage::CommandResult result;
   result.request_id = request_id;
@@ -48,13 +56,18 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
     }
   }
   command->set_request_id(request_id);
-  command->set_apply_rule(static_cast<std::uint32_t>(apply_rule_.load()));
+  const storage::ApplyRule rule = apply_rule_.load();
+  command->set_apply_rule(static_cast<std::uint32_t>(rule));
+  const bool is_stamped = rule >= storage::ApplyRule::kChangesStamped && MayChangeKeys(*command);
+  if (is_stamped) command->set_time_ms(clock_->UnixMilliseconds());
   std::string bytes;
   std::size_t size = 0;
   if (refusal.ok()) {
     bytes = command->SerializeAsString();
     size = bytes.size();
-    if (size > options_.command_bytes_max) refusal = RequestTooLargeError();
+    if (size > options_.command_bytes_max + (is_stamped ? kTimeFieldBytes : 0)) {
+      refusal = RequestTooLargeError();
+    }
   }
   if (refusal.ok()) {
     const std::lock_guard lock(mutex_);

@@ -12,4 +12,10 @@ absl::Duration BootTimeClock::Now() const {
   return absl::DurationFromTimespec(now);
 }
 
+std::int64_t BootTimeClock::UnixMilliseconds() const {
+  timespec now{};
+  ::clock_gettime(CLOCK_REALTIME, &now);
+  return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+}
+
 }  // namespace stele::server

@@ -15,6 +15,7 @@ namespace stele::server {
 class SystemHost final : public Host {
  public:
   absl::Duration Now() const override { return clock_.Now(); }
+  std::int64_t UnixMilliseconds() const override { return clock_.UnixMilliseconds(); }
   void Sleep(absl::Duration time) override;
   void Wait(absl::Duration time) override;
   void Notify() override;

@@ -39,6 +39,40 @@ std::shared_ptr<const mvccpb::KeyValue> MakeKeyValue(const ChangeRecord& change)
 
 }  // namespace
 
+absl::StatusOr<std::vector<Revision>> ChangesByKey(const EngineSnapshot& snapshot,
+                                                   const KeyInterval& interval, std::int64_t from,
+                                                   std::size_t records_max) {
+  const absl::Status too_many = absl::OutOfRangeError("too many records");
+  std::vector<Revision> changes;
+  std::size_t looked_at = 0;
+  const auto live = snapshot.NewBriefIterator(Family::kKey, interval.end(), records_max);
+  for (live->Seek(interval.begin()); live->Valid(); live->Next()) {
+    if (++looked_at > records_max) return too_many;
+    KeyMeta meta;
+    if (!DecodeKeyMeta(live->value(), &meta)) return DamagedRecord("key");
+    if (meta.mod.main >= from) changes.push_back(meta.mod);
+  }
+  if (!live->status().ok()) return live->status();
+  const auto former = snapshot.NewBriefIterator(
+      Family::kHistory, interval.unbounded() ? "" : HistoryLowerBound(interval.end()), records_max);
+  former->Seek(HistoryLowerBound(interval.begin()));
+  while (former->Valid()) {
+    if (++looked_at > records_max) return too_many;
+    std::string key;
+    Revision revision;
+    if (!DecodeHistoryKey(former->key(), &key, &revision)) return DamagedRecord("history");
+    if (revision.main >= from) {
+      changes.push_back(revision);
+      former->Next();
+    } else {
+      former->Seek(HistoryLowerBound(key + '\0'));  // the rest of this key is older
+    }
+  }
+  if (!former->status().ok()) return former->status();
+  std::ranges::sort(changes);
+  return changes;
+}
+
 absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> ReadPrevious(const EngineSnapshot& snapshot,
                                                                      const Event& event) {
   if (event.prev_kv != nullptr || event.prev.IsNone()) return event.prev_kv;
@@ -129,43 +163,6 @@ class Events {
   std::size_t revisions_ = 0;
   std::size_t revision_bytes_ = 0;  // of the last batch
 };
-
-// When the keys of the interval changed from revision `from` on, in order; kOutOfRange: there are
-// more than `records_max` to look at. Thousands of watches of quiet keys would else read all
-// history each.
-absl::StatusOr<std::vector<Revision>> ChangesByKey(const EngineSnapshot& snapshot,
-                                                   const KeyInterval& interval, std::int64_t from,
-                                                   std::size_t records_max) {
-  const absl::Status too_many = absl::OutOfRangeError("too many records");
-  std::vector<Revision> changes;
-  std::size_t looked_at = 0;
-  const auto live = snapshot.NewBriefIterator(Family::kKey, interval.end(), records_max);
-  for (live->Seek(interval.begin()); live->Valid(); live->Next()) {
-    if (++looked_at > records_max) return too_many;
-    KeyMeta meta;
-    if (!DecodeKeyMeta(live->value(), &meta)) return DamagedRecord("key");
-    if (meta.mod.main >= from) changes.push_back(meta.mod);
-  }
-  if (!live->status().ok()) return live->status();
-  const auto former = snapshot.NewBriefIterator(
-      Family::kHistory, interval.unbounded() ? "" : HistoryLowerBound(interval.end()), records_max);
-  former->Seek(HistoryLowerBound(interval.begin()));
-  while (former->Valid()) {
-    if (++looked_at > records_max) return too_many;
-    std::string key;
-    Revision revision;
-    if (!DecodeHistoryKey(former->key(), &key, &revision)) return DamagedRecord("history");
-    if (revision.main >= from) {
-      changes.push_back(revision);
-      former->Next();
-    } else {
-      former->Seek(HistoryLowerBound(key + '\0'));  // the rest of this key is older
-    }
-  }
-  if (!former->status().ok()) return former->status();
-  std::ranges::sort(changes);
-  return changes;
-}
 
 absl::Status ReadChanges(const EngineSnapshot& snapshot, const std::vector<Revision>& changes,
                          Events* events, std::int64_t* next) {

@@ -33,6 +33,13 @@ absl::StatusOr<RevisionPart> ReadEventPart(const EngineSnapshot& snapshot,
                                            const KeyInterval& interval, Revision from,
                                            bool with_prev_kv, std::size_t bytes_max);
 
+// When the keys of the interval changed from revision `from` on, in order; kOutOfRange: there are
+// more than `records_max` to look at. Thousands of watches of quiet keys would else read all
+// history each.
+absl::StatusOr<std::vector<Revision>> ChangesByKey(const EngineSnapshot& snapshot,
+                                                   const KeyInterval& interval, std::int64_t from,
+                                                   std::size_t records_max);
+
 // See ReadView::Previous.
 absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> ReadPrevious(const EngineSnapshot& snapshot,
                                                                      const Event& event);

@@ -52,6 +52,8 @@ class PendingWrites : public KeySource {
   std::unique_ptr<KeyCursor> Scan(const KeyInterval& interval) const override;
   absl::Status Load(std::string_view key, const KeyMeta& meta, mvccpb::KeyValue* kv) const override;
 
+  // For the changes of the next draft. Its user must stay valid until Keep or Drop.
+  void set_stamp(const ChangeStamp& stamp) { stamp_ = stamp; }
   // `before` is what Find says now.
   void Put(std::string key, std::string value, std::int64_t lease,
            const std::optional<KeyMeta>& before);
@@ -120,6 +122,7 @@ class PendingWrites : public KeySource {
   Overlay overlay_;                                        // nullopt: deleted
   absl::btree_map<std::string, bool> attachment_changes_;  // lease index key -> is attached
   std::vector<DraftChange> draft_;                         // without what has spilled
+  ChangeStamp stamp_;
   std::size_t draft_deletion_bytes_ = 0;
   std::int64_t draft_key_difference_ = 0;
   std::int64_t key_difference_ = 0;

@@ -13,6 +13,8 @@ using google::protobuf::io::CodedOutputStream;
 constexpr int kVarintBytesMax = 10;
 constexpr char kPutMark = 'P';
 constexpr char kDeleteMark = 'D';
+// Precedes the other marks if the change has a stamp.
+constexpr char kStampMark = 'S';
 
 void AppendVarint(std::uint64_t number, std::string* out) {
   std::uint8_t bytes[kVarintBytesMax];
@@ -58,6 +60,31 @@ class VarintReader {
   bool ok_ = true;
 };
 
+void AppendStamp(const ChangeStamp& stamp, std::string* out) {
+  std::uint8_t bytes[2 + 2 * kVarintBytesMax] = {kStampMark,
+                                                 static_cast<std::uint8_t>(stamp.cause)};
+  std::uint8_t* end =
+      CodedOutputStream::WriteVarint64ToArray(static_cast<std::uint64_t>(stamp.time_ms), bytes + 2);
+  end = CodedOutputStream::WriteVarint64ToArray(stamp.user.size(), end);
+  out->append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(end - bytes));
+  if (!stamp.user.empty()) out->append(stamp.user);
+}
+
+bool TakeStamp(std::string_view* bytes, ChangeStamp* stamp) {
+  VarintReader reader(bytes->substr(1));
+  const std::uint64_t cause = reader.Next();
+  stamp->time_ms = reader.NextSigned();
+  const std::uint64_t user_size = reader.Next();
+  if (!reader.ok() || cause > static_cast<std::uint64_t>(ChangeCause::kLeaseExpired) ||
+      user_size > reader.rest().size()) {
+    return false;
+  }
+  stamp->cause = static_cast<ChangeCause>(cause);
+  stamp->user = reader.rest().substr(0, user_size);
+  *bytes = reader.rest().substr(user_size);
+  return true;
+}
+
 }  // namespace
 
 void EncodeKeyMeta(const KeyMeta& meta, std::string* out) {
@@ -99,6 +126,7 @@ bool DecodeHistoryMeta(std::string_view bytes, Revision mod, bool* tombstone, Ke
 
 void EncodeChange(const ChangeRecord& change, std::string* out) {
   out->clear();
+  if (change.stamp != ChangeStamp{}) AppendStamp(change.stamp, out);
   out->push_back(change.tombstone ? kDeleteMark : kPutMark);
   AppendVarint(change.prev.main, out);
   AppendVarint(std::uint64_t{change.prev.sub}, out);
@@ -113,6 +141,8 @@ void EncodeChange(const ChangeRecord& change, std::string* out) {
 }
 
 bool DecodeChange(std::string_view bytes, Revision mod, ChangeRecord* change) {
+  change->stamp = {};
+  if (bytes.starts_with(kStampMark) && !TakeStamp(&bytes, &change->stamp)) return false;
   if (bytes.empty() || (bytes[0] != kPutMark && bytes[0] != kDeleteMark)) return false;
   change->tombstone = bytes[0] == kDeleteMark;
   VarintReader reader(bytes.substr(1));

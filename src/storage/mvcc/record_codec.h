@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "proto/mvcc.pb.h"
+#include "src/storage/mvcc/change_stamp.h"
 #include "src/storage/mvcc/revision.h"
 
 namespace stele::storage {
@@ -39,6 +40,7 @@ struct ChangeRecord {
   Revision prev;
   std::string_view key;
   std::string_view value;
+  ChangeStamp stamp = {};
 };
 
 void EncodeChange(const ChangeRecord& change, std::string* out);

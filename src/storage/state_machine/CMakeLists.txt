@@ -12,6 +12,7 @@ stele_library(stele_store
     ../lease/lease_index.cc
     ../lease/lease_table.cc
     ../membership/member_table.cc
+    ../mvcc/change_log.cc
     ../mvcc/compactor.cc
     ../mvcc/compare.cc
     ../mvcc/errors.cc
@@ -32,6 +33,7 @@ stele_library(stele_store
     ../mvcc/record_codec.cc
     ../mvcc/repeated_lists.cc
     ../mvcc/revision_rollback.cc
+    ../mvcc/revision_times.cc
     ../mvcc/snapshot_source.cc
     ../mvcc/value_cache.cc
     ../mvcc/value_reader.cc

@@ -21,9 +21,11 @@ enum class ApplyRule : std::uint32_t {
   // The digest has no names of members that never started: each founder has them from its own
   // flags.
   kNamesAnnounced = 2,
+  // Commands carry a time, and changes are stored with it and their user (store format 3).
+  kChangesStamped = 3,
 };
 // What this program announces.
-inline constexpr auto kNewestApplyRule = ApplyRule::kNamesAnnounced;
+inline constexpr auto kNewestApplyRule = ApplyRule::kChangesStamped;
 
 // The newest rule that all members know, as far as the member `self` can tell by its view: an older
 // program has not noted what others announced, so this may be too old, never too new. Members that

@@ -9,11 +9,13 @@
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/lease/lease_table.h"
 #include "src/storage/membership/member_table.h"
+#include "src/storage/mvcc/change_log.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/mvcc/event_reader.h"
 #include "src/storage/mvcc/kv_hash.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/range.h"
+#include "src/storage/mvcc/revision_times.h"
 #include "src/storage/mvcc/snapshot_source.h"
 #include "src/storage/state_machine/txn.h"
 #include "src/storage/wal/crc32c.h"
@@ -116,6 +118,16 @@ class SnapshotView : public ReadView {
     if (from.main < state_.compact_revision) return CompactedError();
     return ReadEventPart(*snapshot_, KeyInterval(key, range_end), from,
                          with_prev_kv && from.main > state_.compact_revision, bytes_max);
+  }
+
+  absl::Status ReadChangeLog(const stelepb::HistoryRequest& request,
+                             stelepb::HistoryResponse* response) const override {
+    return storage::ReadChangeLog(latest_, state_.compact_revision, request, response);
+  }
+  absl::Status RevisionAt(std::int64_t time_ms,
+                          stelepb::RevisionAtResponse* response) const override {
+    return FindRevisionAt(*snapshot_, state_.current_revision, state_.compact_revision, time_ms,
+                          response);
   }
 
   std::optional<std::uint64_t> key_count() const override { return key_count_; }

@@ -33,6 +33,12 @@
 #include "src/storage/mvcc/revision.h"
 #include "src/storage/mvcc/splices.h"
 
+namespace stelepb {
+class HistoryRequest;
+class HistoryResponse;
+class RevisionAtResponse;
+}  // namespace stelepb
+
 namespace stele::storage {
 
 // One change of one key. `kv` of a DELETE holds key and mod_revision only. `prev` is the version
@@ -212,6 +218,16 @@ class ReadView {
                                                         Revision /*from*/, bool /*with_prev_kv*/,
                                                         std::size_t /*bytes_max*/) const {
     return absl::UnimplementedError("this view has no large revisions");
+  }
+
+  // Stele.History and Stele.RevisionAt. They fill everything but the header.
+  virtual absl::Status ReadChangeLog(const stelepb::HistoryRequest& /*request*/,
+                                     stelepb::HistoryResponse* /*response*/) const {
+    return absl::UnimplementedError("this view has no change log");
+  }
+  virtual absl::Status RevisionAt(std::int64_t /*time_ms*/,
+                                  stelepb::RevisionAtResponse* /*response*/) const {
+    return absl::UnimplementedError("this view has no change log");
   }
 
   // The number of live keys; none until StateMachine::CountKeysStep has finished.

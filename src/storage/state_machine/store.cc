@@ -34,6 +34,18 @@ std::string Digested(const MemberMap& members, ApplyRule rule) {
   return bytes;
 }
 
+ChangeStamp StampOf(const stelepb::Command& command, const StoredState& state) {
+  if (command.time_ms() <= 0) return {};
+  ChangeStamp stamp;
+  stamp.time_ms = TimeToRecord(state.newest_time, state.compact_revision, command.time_ms());
+  if (command.has_caller()) stamp.user = command.caller().user();
+  if (command.has_lease_revoke()) {
+    stamp.cause = command.lease_revoke().expired_in_term() == 0 ? ChangeCause::kLeaseRevoked
+                                                                : ChangeCause::kLeaseExpired;
+  }
+  return stamp;
+}
+
 std::size_t DeletionBytesOf(std::span<const EventBatch> batches) {
   std::size_t bytes = 0;
   for (const EventBatch& batch : batches) {
@@ -248,6 +260,8 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     if (!committed.ok()) return committed;
     BeginPass(output);
   }
+  const ChangeStamp stamp = StampOf(*command, state_);
+  writes_->set_stamp(stamp);
   CommandResult result;
   result.request_id = command->request_id();
   result.index = id.index;
@@ -268,6 +282,9 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     if (writes_->has_spilled()) {
       if (absl::Status status = RollBackPartialRevision(); !status.ok()) return status;
     }
+  }
+  if (stamp.time_ms != 0 && writes_->current_revision() != state_.current_revision) {
+    state_.newest_time = {writes_->current_revision(), stamp.time_ms};
   }
   state_.current_revision = writes_->current_revision();
   result.revision = state_.current_revision;

@@ -7,11 +7,15 @@ namespace stele::storage {
 
 namespace {
 
-constexpr char kFormatVersion = 2;
-// Replaces the version while a revision is partly written, so that a program which cannot roll it
+// A store has format 2 until the first change with a time, so that it can be sent to a member with
+// an older release for as long as there may be one.
+constexpr unsigned kFormatWithoutTimes = 2;
+constexpr unsigned kFormatWithTimes = 3;
+// Added to the version while a revision is partly written, so that a program which cannot roll it
 // back refuses the store instead of applying the entry to half of its keys.
-constexpr char kPartialRevisionMark = '\x82';
+constexpr unsigned kPartialRevisionBit = 0x80;
 constexpr std::size_t kStoredStateBytes = 1 + 6 * 8 + 4 + 2 * 8;
+constexpr std::size_t kNewestTimeBytes = 16;
 
 void AppendSigned(std::int64_t number, std::string* out) {
   AppendBigEndian64(static_cast<std::uint64_t>(number), out);
@@ -24,7 +28,11 @@ std::int64_t LoadSigned(const char* bytes) {
 }  // namespace
 
 std::string EncodeStoredState(const StoredState& state) {
-  std::string bytes(1, state.has_partial_revision ? kPartialRevisionMark : kFormatVersion);
+  const bool has_times = state.newest_time != NewestTime{};
+  std::string bytes;
+  bytes.reserve(kStoredStateBytes + kNewestTimeBytes);
+  bytes.push_back(static_cast<char>((has_times ? kFormatWithTimes : kFormatWithoutTimes) |
+                                    (state.has_partial_revision ? kPartialRevisionBit : 0)));
   AppendBigEndian64(state.applied.index.value, &bytes);
   AppendBigEndian64(state.applied.term.value, &bytes);
   AppendSigned(state.current_revision, &bytes);
@@ -34,22 +42,29 @@ std::string EncodeStoredState(const StoredState& state) {
   AppendBigEndian32(state.compaction.next.sub, &bytes);
   AppendBigEndian64(state.digest.low, &bytes);
   AppendBigEndian64(state.digest.high, &bytes);
+  if (has_times) {
+    AppendSigned(state.newest_time.revision, &bytes);
+    AppendSigned(state.newest_time.time_ms, &bytes);
+  }
   return bytes;
 }
 
 absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("store: state record is empty");
-  if (bytes[0] != kFormatVersion && bytes[0] != kPartialRevisionMark) {
+  const unsigned first = static_cast<unsigned char>(bytes[0]);
+  const unsigned format = first & ~kPartialRevisionBit;
+  if (format != kFormatWithoutTimes && format != kFormatWithTimes) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the store has format version ", static_cast<unsigned char>(bytes[0]),
-                     "; this program knows only version ", static_cast<int>(kFormatVersion)));
+        absl::StrCat("the store has format version ", first, "; this program knows only versions ",
+                     kFormatWithoutTimes, " and ", kFormatWithTimes));
   }
-  if (bytes.size() != kStoredStateBytes) {
+  const bool has_times = format == kFormatWithTimes;
+  if (bytes.size() != kStoredStateBytes + (has_times ? kNewestTimeBytes : 0)) {
     return absl::DataLossError("store: state record has a wrong size");
   }
   const char* numbers = bytes.data() + 1;
   StoredState state;
-  state.has_partial_revision = bytes[0] == kPartialRevisionMark;
+  state.has_partial_revision = (first & kPartialRevisionBit) != 0;
   state.applied.index.value = LoadBigEndian64(numbers);
   state.applied.term.value = LoadBigEndian64(numbers + 8);
   state.current_revision = LoadSigned(numbers + 16);
@@ -58,6 +73,7 @@ absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   state.compaction.finished = LoadSigned(numbers + 40);
   state.compaction.next.sub = LoadBigEndian32(numbers + 48);
   state.digest = {LoadBigEndian64(numbers + 52), LoadBigEndian64(numbers + 60)};
+  if (has_times) state.newest_time = {LoadSigned(numbers + 68), LoadSigned(numbers + 76)};
   return state;
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/raft/types.h"
+#include "src/storage/mvcc/change_stamp.h"
 #include "src/storage/mvcc/compactor.h"
 #include "src/storage/state_machine/state_machine.h"
 
@@ -21,6 +22,7 @@ struct StoredState {
   StateDigest digest;  // behind `applied`
   // The engine may hold changes of revision current_revision + 1, which must be rolled back.
   bool has_partial_revision = false;
+  NewestTime newest_time = {};
 
   friend bool operator==(const StoredState&, const StoredState&) = default;
 };

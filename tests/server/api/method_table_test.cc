@@ -8,6 +8,7 @@
 #include "proto/election.pb.h"
 #include "proto/health.pb.h"
 #include "proto/lock.pb.h"
+#include "proto/stele.pb.h"
 #include "src/server/api/client_methods.h"
 #include "src/server/auth/method_access.h"
 
@@ -43,6 +44,7 @@ TEST_F(MethodTableTest, EveryMethodOfTheWireHasARow) {
   ExpectRows(rows_, etcdserverpb::RangeRequest::descriptor()->file());
   ExpectRows(rows_, v3lockpb::LockRequest::descriptor()->file());
   ExpectRows(rows_, v3electionpb::CampaignRequest::descriptor()->file());
+  ExpectRows(rows_, stelepb::HistoryRequest::descriptor()->file());
   ExpectRows(rows_, grpc::health::v1::HealthCheckRequest::descriptor()->file());
 }
 

@@ -20,6 +20,7 @@
 #include "proto/reflection.pb.h"
 #include "proto/reflection_v1alpha.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/stele.pb.h"
 #include "src/server/auth/field_rows.h"
 
 namespace stele::server {
@@ -39,6 +40,7 @@ std::vector<const MethodDescriptor*> AllMethods() {
        {etcdserverpb::RangeRequest::descriptor()->file(),
         v3lockpb::LockRequest::descriptor()->file(),
         v3electionpb::CampaignRequest::descriptor()->file(),
+        stelepb::HistoryRequest::descriptor()->file(),
         grpc::health::v1::HealthCheckRequest::descriptor()->file(),
         grpc::reflection::v1::ServerReflectionRequest::descriptor()->file(),
         grpc::reflection::v1alpha::ServerReflectionRequest::descriptor()->file()}) {

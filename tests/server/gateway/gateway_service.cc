@@ -8,6 +8,7 @@
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/stele.pb.h"
 
 namespace stele::server {
 namespace {
@@ -91,7 +92,8 @@ GatewayService::GatewayService() {
 void GatewayService::AddAll() {
   for (const auto* file :
        {pb::RangeRequest::descriptor()->file(), v3lockpb::LockRequest::descriptor()->file(),
-        v3electionpb::LeaderRequest::descriptor()->file()}) {
+        v3electionpb::LeaderRequest::descriptor()->file(),
+        stelepb::HistoryRequest::descriptor()->file()}) {
     for (int i = 0; i < file->service_count(); ++i) {
       for (int j = 0; j < file->service(i)->method_count(); ++j) {
         const std::string path = absl::StrCat("/", file->service(i)->full_name(), "/",

@@ -1,0 +1,40 @@
+// When a change was made, by whom and why (docs/internals/store.md, "Time and user").
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+namespace stele::storage {
+
+// The numbers are stored, and are those of stelepb.Change.Cause.
+enum class ChangeCause : std::uint8_t { kRequest = 0, kLeaseRevoked = 1, kLeaseExpired = 2 };
+
+struct ChangeStamp {
+  std::int64_t time_ms = 0;  // since 1970; 0: unknown
+  ChangeCause cause = ChangeCause::kRequest;
+  std::string_view user;
+
+  friend bool operator==(const ChangeStamp&, const ChangeStamp&) = default;
+};
+
+// The newest revision that has a time.
+struct NewestTime {
+  std::int64_t revision = 0;
+  std::int64_t time_ms = 0;
+
+  friend bool operator==(const NewestTime&, const NewestTime&) = default;
+};
+
+// The time to record for a command whose proposer's clock showed `proposed_ms`; 0 for unknown.
+// Recorded times never decrease among the revisions that can be read. If the clocks disagree by
+// much, one of them is wrong, and repeating the later time could date years of changes wrongly.
+inline std::int64_t TimeToRecord(const NewestTime& newest, std::int64_t compact_revision,
+                                 std::int64_t proposed_ms) {
+  constexpr std::int64_t kSkewMaxMs = std::int64_t{10} * 60 * 1000;
+  if (proposed_ms <= 0) return 0;
+  if (newest.revision < compact_revision) return proposed_ms;
+  return newest.time_ms - proposed_ms > kSkewMaxMs ? 0 : std::max(newest.time_ms, proposed_ms);
+}
+
+}  // namespace stele::storage
