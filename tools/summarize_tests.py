@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 GTEST_SKIP = re.compile(r"^\S+: Skipped\n(.*)\n(?:.*\n)*?\[  SKIPPED \] (\S+)", re.M)
 UNITTEST_SKIP = re.compile(r"^(test\w+) \(.*(?:\n(?!test).*)??skipped ['\"](.*)['\"]$", re.M)
 UNITTEST_COUNT = re.compile(r"^OK \(skipped=(\d+)", re.M)
+UNITTEST_FAILURE = re.compile(r"^(?:FAIL|ERROR): .*\n-+\n(?:(?!={10}|-{10}).*\n)+", re.M)
 
 
 def is_skipped(case: ElementTree.Element) -> bool:
@@ -40,6 +41,8 @@ def print_failure(case: ElementTree.Element) -> None:
     output = case.findtext("system-out") or ""
     for failure in re.findall(r"^.*: Failure$(?:\n.*){1,12}", output, re.M)[:5]:
         print(failure)
+    for failure in UNITTEST_FAILURE.findall(output)[:5]:
+        print("\n".join(failure.splitlines()[:40]))
 
 
 def main(report: str, code: str, tier: str) -> int:

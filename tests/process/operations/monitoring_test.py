@@ -164,12 +164,12 @@ class ClusterTest(unittest.TestCase):
 
         for title, expression in panel_queries():
             self.eventually(lambda e=expression: answers(e), f"{title}: {expression}")
-        self.assertEqual(prometheus.firing() & {"SteleMembersDown", "SteleInsufficientMembers",
-                                                "SteleNoLeader"}, set())
+        # Without their waits, the rules also fire for one late scrape or one election.
+        alerts = {"SteleMembersDown", "SteleInsufficientMembers", "SteleNoLeader"}
+        self.eventually(lambda: not prometheus.firing() & alerts, "no alert with all members up")
         for member in (1, 2):
             self.cluster.kill_member(member)
-        self.eventually(lambda: {"SteleMembersDown", "SteleInsufficientMembers",
-                                 "SteleNoLeader"} <= prometheus.firing(), "alerts fire")
+        self.eventually(lambda: alerts <= prometheus.firing(), "alerts fire")
 
 
 if __name__ == "__main__":
