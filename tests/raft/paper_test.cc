@@ -106,6 +106,24 @@ TEST_F(PaperTest, Section5_1_LeaderFollowsANewerTerm) {
   EXPECT_EQ(raw().leader(), NodeId{2});
 }
 
+TEST_F(PaperTest, ACommitNoticeIsSentOnceAndNeedsNoResponse) {
+  StartLeader();
+  Receive(2, raw().term().value, AppendResponse{false, Index{1}, {}, {}});
+  ASSERT_FALSE(Sent<AppendEntries>().empty());
+  EXPECT_TRUE(Sent<AppendEntries>().back().commit_only);
+
+  const std::uint64_t term = raw().term().value + 1;
+  AppendEntries notice = Append(Id(2, term), {}, 2);
+  notice.commit_only = true;
+  Receive(2, term, notice);
+  EXPECT_TRUE(Sent<AppendResponse>().back().rejected) << "it lacks the entry";
+  Receive(2, term, Append(Id(1, term - 1), {term}));
+  sent_.clear();
+  Receive(2, term, notice);
+  EXPECT_EQ(raw().commit_index(), Index{2});
+  EXPECT_TRUE(sent_.empty());
+}
+
 // Section 5.1: a request with a stale term is rejected; the answer carries the newer term.
 TEST_F(PaperTest, Section5_1_StaleTermIsRejected) {
   Start({1, 2});

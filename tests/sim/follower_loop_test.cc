@@ -125,6 +125,75 @@ class FollowerTest : public ::testing::Test {
   std::unique_ptr<RaftLoop> loop_;
 };
 
+// An event loop runs brief passes, and must never wait for a disk.
+class BriefPassTest : public FollowerTest {
+ protected:
+  BriefPassTest() {
+    raft::AppendEntries append;
+    append.entries.push_back({{raft::Index{1}, kTerm}, raft::EntryType::kNormal, "x"});
+    PostFromLeader(append);
+    RunOwnThread();
+    files_.SetFaultHook([this](const sim::FileOperation&) {
+      ++disk_operations_;
+      return sim::DiskFault::kNone;
+    });
+  }
+  ~BriefPassTest() override { files_.SetFaultHook({}); }
+
+  void RunOwnThread() {
+    while (loop_->RunOnce()) {
+    }
+  }
+
+  int disk_operations_ = 0;
+};
+
+TEST_F(BriefPassTest, HandsOnACommitAndForwardsAProposal) {
+  PostFromLeader(raft::AppendEntries{{raft::Index{1}, kTerm}, raft::Index{1}, {}, true});
+  EXPECT_FALSE(loop_->RunBriefly());
+  EXPECT_EQ(work_.size(), 1U);
+  Put();
+  loop_->RunBriefly();
+  EXPECT_EQ(transport_.forwarded(), 1);
+  EXPECT_EQ(disk_operations_, 0);
+}
+
+TEST_F(BriefPassTest, LeavesEntriesToTheOwnThreadInTheirOrder) {
+  for (const std::uint64_t index : {2U, 3U}) {
+    PostFromLeader(
+        raft::AppendEntries{{raft::Index{index - 1}, kTerm},
+                            raft::Index{1},
+                            {{{raft::Index{index}, kTerm}, raft::EntryType::kNormal, "y"}}});
+    if (index == 2) {
+      EXPECT_TRUE(loop_->RunBriefly());
+    }
+  }
+  EXPECT_EQ(disk_operations_, 0);
+  RunOwnThread();
+  EXPECT_EQ(log_->last_index(), raft::Index{3});
+}
+
+TEST_F(BriefPassTest, LeavesTheSyncOfANewTermToTheOwnThread) {
+  PostFromLeader(raft::Heartbeat{raft::Index{1}, 1}, raft::Term{5});
+  EXPECT_TRUE(loop_->RunBriefly());
+  EXPECT_EQ(disk_operations_, 0);
+  RunOwnThread();
+  EXPECT_GT(disk_operations_, 0);
+  EXPECT_EQ(log_->hard_state().term, raft::Term{5});
+  EXPECT_EQ(work_.size(), 1U);
+}
+
+TEST_F(BriefPassTest, LeavesAConflictToTheOwnThread) {
+  PostFromLeader(raft::Heartbeat{raft::Index{1}, 1});
+  RunOwnThread();
+  PostFromLeader(raft::AppendEntries{{raft::Index{1}, raft::Term{2}}, raft::Index{1}, {}},
+                 raft::Term{2});
+  EXPECT_TRUE(loop_->RunBriefly());
+  EXPECT_EQ(contradicted_at_, raft::Index{0});
+  loop_->RunOnce();
+  EXPECT_EQ(contradicted_at_, raft::Index{1});
+}
+
 // A bug that the simulator found (seed 871): a pass that took a snapshot from the leader and then a
 // request to release the log up to an earlier index asked the core for the config at that index,
 // which the snapshot had just replaced, and ended the process.

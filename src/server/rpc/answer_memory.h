@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 namespace stele::server {
@@ -23,9 +24,10 @@ class AnswerMemory : public std::enable_shared_from_this<AnswerMemory> {
   }
   // The same for anything that takes `size` bytes.
   template <class Content>
-  std::shared_ptr<const Content> Hold(Content content, std::size_t size) {
+    requires(!std::is_reference_v<Content>)
+  std::shared_ptr<const Content> Hold(Content&& content, std::size_t size) {
     const auto held =
-        std::make_shared<const Held<Content>>(std::move(content), size, shared_from_this());
+        std::make_shared<const Held<Content>>(std::forward<Content>(content), size, shared_from_this());
     return {held, &held->content};
   }
 

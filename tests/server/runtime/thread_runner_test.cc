@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "src/server/runtime/brief_passes.h"
 
 namespace stele::server {
 namespace {
@@ -31,6 +32,9 @@ class Counter final : public Pump {
   absl::Duration IdleTime() override {
     return hurries_ ? absl::Milliseconds(1) : absl::InfiniteDuration();
   }
+
+  BriefWork brief_work() const override { return BriefWork::kNeverBlocks; }
+  bool RunBriefly() override { return RunOnce() && !IsDone(); }
 
   void Add() { ++added_; }
   bool IsDone() const { return done_ == added_; }
@@ -70,12 +74,32 @@ TEST(ThreadRunnerTest, NothingIsLeftWhoeverDoesIt) {
       ready.arrive_and_wait();
       for (int turn = 0; turn < kEach; ++turn) {
         pump.Add();
+        const BriefPasses brief(turn % 3 == 0 ? BriefWork::kNeverBlocks : BriefWork::kNone);
         (turn + i) % 2 == 0 ? runner.Wake() : runner.RunHere();
       }
     });
   }
   for (std::thread& thread : threads) thread.join();
   EXPECT_TRUE(WaitFor([&] { return pump.IsDone(); }));
+  runner.Stop();
+}
+
+TEST(ThreadRunnerTest, ABriefPassRunsOnTheWakingThreadIfThatAcceptsIt) {
+  Counter pump;
+  ThreadRunner runner(&pump, "counter");
+  runner.Start();
+  const auto runs_here = [&](BriefWork accepted) {
+    {
+      const BriefPasses brief(accepted);
+      pump.Add();
+      runner.Wake();
+    }
+    EXPECT_TRUE(WaitFor([&] { return pump.IsDone(); }));
+    return pump.by() == std::this_thread::get_id();
+  };
+  for (int i = 0; i < 100; ++i) EXPECT_FALSE(runs_here(BriefWork::kReadsStore));
+  // Its thread may still be on its way to sleep.
+  EXPECT_TRUE(WaitFor([&] { return runs_here(BriefWork::kNeverBlocks); }));
   runner.Stop();
 }
 

@@ -468,5 +468,23 @@ TEST(StoredStateTest, OtherFormatIsRefused) {
                 "the store has format version 3; this program knows only version 2"));
 }
 
+// The history of a range may be full of records that a compaction has removed.
+TEST_F(StoreTest, ARecentRevisionIsReadWithoutScanningTheHistory) {
+  for (int i = 0; i < 200; ++i) {
+    Apply({PutCommand("k" + std::to_string(i % 100), "v").SerializeAsString()});
+  }
+  const std::int64_t past = store_->View()->current_revision();
+  Apply({PutCommand("k7", "new").SerializeAsString()});
+  etcdserverpb::RangeRequest request;
+  request.set_key("k");
+  request.set_range_end("l");
+  request.set_revision(past);
+  etcdserverpb::RangeResponse response;
+  engine_.Reset();
+  ASSERT_TRUE(store_->View()->Range(request, &response).ok());
+  EXPECT_EQ(response.kvs_size(), 100);
+  EXPECT_LE(engine_.counts.moves[static_cast<int>(Family::kHistory)], 1);
+}
+
 }  // namespace
 }  // namespace stele::storage
