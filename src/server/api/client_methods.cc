@@ -9,6 +9,7 @@
 #include "src/server/api/election.h"
 #include "src/server/api/health.h"
 #include "src/server/api/history_methods.h"
+#include "src/server/api/inspect_methods.h"
 #include "src/server/api/lock.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/api/reflection.h"
@@ -21,11 +22,15 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
       std::make_shared<const Quota>(limits.quota_bytes, ports.facts, ports.proposer, ports.reader);
   rows->set_guard(ports.guard);
   rows->set_audit(ports.audit);
+  const auto sampler =
+      std::make_shared<RequestSampler>(ports.now ? ports.now : [] { return absl::ZeroDuration(); });
+  rows->set_sampler(sampler);
   if (ports.proposer != nullptr) ports.proposer->set_guard(ports.guard);
   AddAuthMethods(limits.auth, ports, rows);
   AddKvMethods(limits.kv, ports, quota, rows);
   AddRangeStreamMethod(limits.range_stream, ports, rows);
   AddHistoryMethods(ports, rows);
+  AddInspectMethods(ports, sampler, rows);
   AddLeaseMethods(limits.lease, ports, quota, rows);
   AddLockMethods({ports, quota}, rows);
   AddElectionMethods({ports, quota}, rows);

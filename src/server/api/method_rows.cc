@@ -5,6 +5,7 @@
 
 #include "proto/health.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/stele.pb.h"
 #include "src/raft/check.h"
 #include "src/server/rpc/errors.h"
 
@@ -72,6 +73,7 @@ absl::Status MethodRows::CheckLearner(const google::protobuf::Message& request,
   const bool served =
       (range != nullptr && range->serializable()) ||
       dynamic_cast<const etcdserverpb::StatusRequest*>(&request) != nullptr ||
+      dynamic_cast<const stelepb::ReportRequest*>(&request) != nullptr ||
       dynamic_cast<const etcdserverpb::SnapshotRequest*>(&request) != nullptr ||
       request.GetDescriptor()->file() == grpc::health::v1::HealthCheckRequest::descriptor()->file();
   return served ? absl::OkStatus() : NotSupportedForLearnerError();

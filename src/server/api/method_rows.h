@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
+#include "src/server/api/request_sampler.h"
 #include "src/server/audit/audited_call.h"
 #include "src/server/rpc/call.h"
 #include "src/server/rpc/guard.h"
@@ -35,6 +36,9 @@ class MethodRows final : public MethodTable {
 
   // Who is told how requests of rows added later ended; empty: nobody.
   void set_audit(NoteAudit audit) { audit_ = std::move(audit); }
+
+  // What samples the unary requests of rows added later; may be null.
+  void set_sampler(std::shared_ptr<RequestSampler> sampler) { sampler_ = std::move(sampler); }
 
   // A unary method with parsed messages. `handler(call, request)` owns both; it answers with
   // call->Reply or call->Finish.
@@ -68,6 +72,7 @@ class MethodRows final : public MethodTable {
     row.path = path;
     row.kind = kind;
     row.on_request = [path = std::move(path), facts, guard = guard_, audit = audit_,
+                      sampler = kind == MethodKind::kUnary ? sampler_ : nullptr,
                       handler = std::make_shared<const Handler>(std::move(handler))](
                          std::shared_ptr<Call> call, std::string_view bytes) {
       if (absl::Status refused = CheckLeaderWish(*call, *facts); !refused.ok()) {
@@ -76,6 +81,9 @@ class MethodRows final : public MethodTable {
       auto request = std::make_unique<Request>();
       if (absl::Status fault = ParseRequest(bytes, request.get()); !fault.ok()) {
         return call->Finish(fault);
+      }
+      if (sampler != nullptr && sampler->is_on()) {
+        call = sampler->Offer(std::move(call), path, *request);
       }
       if (audit) call = Audited(std::move(call), path, *request, audit);
       if (absl::Status refused = CheckLearner(*request, *facts); !refused.ok()) {
@@ -95,6 +103,7 @@ class MethodRows final : public MethodTable {
 
   CallGuard* guard_ = nullptr;
   NoteAudit audit_;
+  std::shared_ptr<RequestSampler> sampler_;
   absl::flat_hash_map<std::string, Method> rows_;
   absl::flat_hash_set<std::string> services_;
   absl::flat_hash_set<std::string> unimplemented_;

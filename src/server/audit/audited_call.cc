@@ -14,6 +14,7 @@
 #include "proto/rpc.pb.h"
 #include "src/base/monotonic_time.h"
 #include "src/server/auth/method_access.h"
+#include "src/server/rpc/forwarding_call.h"
 
 namespace stele::server {
 namespace {
@@ -91,9 +92,11 @@ ordered_json KeysOf(const storage::RequestNeeds& needs) {
 }
 
 // All responses begin with the same header, or have none.
-std::int64_t RevisionOf(const std::string& response) {
+std::int64_t RevisionOf(std::string_view response) {
   etcdserverpb::DefragmentResponse only_header;
-  return only_header.ParseFromString(response) ? only_header.header().revision() : 0;
+  return only_header.ParseFromArray(response.data(), static_cast<int>(response.size()))
+             ? only_header.header().revision()
+             : 0;
 }
 
 // What is known of a request when it comes.
@@ -125,10 +128,10 @@ void AddOutcome(const Call& call, const absl::Status& status, std::int64_t revis
   if (revision != 0) (*line)["revision"] = revision;
 }
 
-class AuditedCall final : public Call {
+class AuditedCall final : public ForwardingCall {
  public:
   AuditedCall(std::shared_ptr<Call> call, ordered_json line, NoteAudit note)
-      : call_(std::move(call)),
+      : ForwardingCall(std::move(call)),
         note_(std::move(note)),
         began_(MonotonicNow()),
         line_(std::move(line)) {}
@@ -136,43 +139,11 @@ class AuditedCall final : public Call {
   AuditedCall(const AuditedCall&) = delete;
   AuditedCall& operator=(const AuditedCall&) = delete;
 
-  std::optional<std::string> Metadata(std::string_view name) const override {
-    return call_->Metadata(name);
-  }
-  absl::Time deadline() const override { return call_->deadline(); }
-  std::string peer() const override { return call_->peer(); }
-  std::string certificate_name() const override { return call_->certificate_name(); }
-  bool ended() const override { return call_->ended(); }
-  using Call::Write;
-  void Write(std::span<const Bytes> parts) override { call_->Write(parts); }
-  void Finish(const absl::Status& status) override {
-    NoteOnce(call_->ended() ? absl::CancelledError() : status, 0);
-    call_->Finish(status);
-  }
-  void Reply(std::string message) override {
-    NoteOnce(call_->ended() ? absl::CancelledError() : absl::OkStatus(), RevisionOf(message));
-    call_->Reply(std::move(message));
-  }
-  void ReplyShared(const Bytes& message) override {
-    NoteOnce(call_->ended() ? absl::CancelledError() : absl::OkStatus(), RevisionOf(*message));
-    call_->ReplyShared(message);
-  }
-  void ReplyInPieces(std::span<const std::string_view> pieces,
-                     const std::shared_ptr<const void>& owner) override {
-    NoteOnce(call_->ended() ? absl::CancelledError() : absl::OkStatus(),
-             RevisionOf(std::string(pieces.front())));
-    call_->ReplyInPieces(pieces, owner);
-  }
-  std::size_t queued_bytes() const override { return call_->queued_bytes(); }
-  void NotifyDrained(std::size_t threshold, std::function<void()> drained) override {
-    call_->NotifyDrained(threshold, std::move(drained));
-  }
-  void NotifyCancelled(std::function<void()> cancelled) override {
-    call_->NotifyCancelled(std::move(cancelled));
-  }
-  void StepAside() override { call_->StepAside(); }
-
  private:
+  void OnEnd(const absl::Status& status, std::string_view response) override {
+    NoteOnce(ended() ? absl::CancelledError() : status, RevisionOf(response));
+  }
+
   void NoteOnce(const absl::Status& status, std::int64_t revision) {
     if (noted_.exchange(true)) return;
     AddOutcome(*this, status, revision, &line_);
@@ -180,7 +151,6 @@ class AuditedCall final : public Call {
     note_(line_.dump());
   }
 
-  const std::shared_ptr<Call> call_;
   const NoteAudit note_;
   const absl::Time began_;
   ordered_json line_;

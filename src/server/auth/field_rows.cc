@@ -137,6 +137,7 @@ constexpr auto kRows = std::to_array<FieldRow>({
     {"stelepb.ListFolderRequest.separator", kNone},
     {"stelepb.ListFolderRequest.limit", kNone},
     {"stelepb.ListFolderRequest.page", kNone},
+    {"stelepb.WatchersRequest.limit", kNone},
     {"grpc.health.v1.HealthCheckRequest.service", kNone},
     {"grpc.reflection.v1.ServerReflectionRequest.host", kNone},
     {"grpc.reflection.v1.ServerReflectionRequest.file_by_filename", kNone},

@@ -1,5 +1,6 @@
 #include "src/server/node/client_services.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -7,8 +8,11 @@
 #include "src/server/api/client_methods.h"
 #include "src/server/api/large_answers.h"
 #include "src/server/audit/audited_call.h"
+#include "src/server/monitoring/member_report.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/watch/watcher_list.h"
+#include "src/storage/posix_file_system.h"
 
 namespace stele::server {
 
@@ -67,6 +71,20 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   ports.hits = common->limit_hits;
   ports.large_answers = std::make_shared<LargeAnswers>(LargeAnswers::Surroundings{
       common->answer_memory, ports.in_turn, ports.after, ports.now, common->limit_hits});
+  ports.report = [common, replica = around.replica,
+                  metrics = around.metrics](stelepb::ReportResponse* report) {
+    FillReport(metrics(), report);
+    report->set_disk_free_bytes(static_cast<std::int64_t>(
+        std::min<std::uint64_t>(storage::AvailableBytes(common->options.data_dir), INT64_MAX)));
+    for (const auto& alarm : replica->View()->Alarms()) *report->add_alarms() = alarm;
+  };
+  ports.list_watchers = [hub = &around.replica->watch_hub()](
+                            std::size_t limit, const ClientPorts::WatchersListed& listed) {
+    hub->Ask({[limit, listed](const WatcherTable& table, std::int64_t published_revision) {
+      stelepb::WatchersResponse response = ListWatchers(table, published_revision, limit);
+      listed(&response);
+    }});
+  };
   return ports;
 }
 

@@ -21,6 +21,11 @@
 #include "src/storage/backup/backup_source.h"
 #include "src/storage/state_machine/state_machine.h"
 
+namespace stelepb {
+class ReportResponse;
+class WatchersResponse;
+}  // namespace stelepb
+
 namespace stele::server {
 
 class CallGuard;
@@ -188,6 +193,10 @@ struct ClientPorts {
   // How often limits were met.
   std::shared_ptr<LimitHits> hits = std::make_shared<LimitHits>();
   std::shared_ptr<LargeAnswers> large_answers;  // none: they are made like all others
+  // For Stele.Report and Stele.Watchers; both leave the header empty.
+  std::function<void(stelepb::ReportResponse*)> report = [](stelepb::ReportResponse*) {};
+  using WatchersListed = std::function<void(stelepb::WatchersResponse*)>;
+  std::function<void(std::size_t limit, WatchersListed)> list_watchers;
 };
 
 }  // namespace stele::server

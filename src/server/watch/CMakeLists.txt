@@ -13,6 +13,7 @@ stele_library(stele_watch
     watch_requests.cc
     watch_response.cc
     watch_service.cc
+    watcher_list.cc
     watcher_table.cc
   LIBS
     stele_rpc

@@ -131,6 +131,8 @@ class WatchHub : public Pump {
   // Ends every stream, also those opened later. For shutting down.
   void EndAllStreams(absl::Status status);
 
+  void Ask(TableAsked question) { inbox_->Post(std::move(question)); }
+
   bool RunOnce() override;
   // Until the next progress notification, or the next look for a view that was too old.
   absl::Duration IdleTime() override;
@@ -156,6 +158,7 @@ class WatchHub : public Pump {
   void Handle(LeaderKnown& leader);
   void Handle(AllStreamsEnded& ended);
   void Handle(AuthChanged& changed);
+  void Handle(TableAsked& asked) { asked.read(table_, published_revision_); }
 
   bool HandleInputs();
   void JumpTo(std::int64_t current_revision);

@@ -23,6 +23,8 @@
 
 namespace stele::server {
 
+class WatcherTable;
+
 // Everything up to the view's revision is applied. `batches` are all revisions since the last
 // publication, or nothing after an overflow: watchers then read the missing ones from history.
 struct Publication {
@@ -74,6 +76,10 @@ struct StreamDrained {
 struct LeaderKnown {
   bool known;
 };
+// Runs on the hub's thread.
+struct TableAsked {
+  std::function<void(const WatcherTable& table, std::int64_t published_revision)> read;
+};
 // Every stream ends with this status, now and from now on.
 struct AllStreamsEnded {
   absl::Status status;
@@ -82,7 +88,7 @@ struct AllStreamsEnded {
 using WatchInput =
     std::variant<Publication, UnheardRevisions, StoreReset, StreamOpened, CreateAsked, CancelAsked,
                  ProgressAsked, StreamClosed, StreamDrained, LeaderKnown, AllStreamsEnded,
-                 AuthChanged, StreamHalfClosed>;
+                 AuthChanged, StreamHalfClosed, TableAsked>;
 
 class WatchInbox {
  public:

@@ -1,6 +1,7 @@
 # Tests of engine, MVCC and state machine.
 stele_test(stele_store_test OPTIMIZED WHOLE SCHEDULE WEIGHT 2 SHORT_SCALE 0.25 TIMEOUT 180
   SOURCES
+    change_log_test.cc
     engine_contract_test.cc
     history_test.cc
     key_codec_test.cc
@@ -12,6 +13,7 @@ stele_test(stele_store_test OPTIMIZED WHOLE SCHEDULE WEIGHT 2 SHORT_SCALE 0.25 T
     random_commands.cc
     read_memory_test.cc
     repeated_lists_test.cc
+    spliced_range_test.cc
     store_model.cc
     store_model_test.cc
     store_script_test.cc

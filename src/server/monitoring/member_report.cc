@@ -1,0 +1,36 @@
+#include "src/server/monitoring/member_report.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace stele::server {
+
+void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
+  const auto as_signed = [](std::uint64_t number) { return static_cast<std::int64_t>(number); };
+  const auto unix_ms = [](absl::Time time) {
+    return time == absl::InfiniteFuture() ? 0 : absl::ToUnixMillis(time);
+  };
+  report->set_version(STELE_VERSION);
+  report->set_leader(values.node.leader_id);
+  report->set_is_learner(values.node.is_learner);
+  report->set_commit_index(values.commit_index);
+  report->set_applied_index(values.node.applied_index);
+  for (const PeerValues& peer : values.peers) {
+    if (peer.connected) report->add_connected_peers(peer.member_id);
+  }
+  report->set_store_bytes(as_signed(values.node.bytes_on_disk));
+  report->set_quota_bytes(values.quota_bytes);
+  report->set_key_count(as_signed(values.node.keys_estimate));
+  report->set_compact_revision(std::max<std::int64_t>(values.compact_revision, 0));
+  report->set_disk_level(static_cast<stelepb::ReportResponse::DiskLevel>(values.disk_level));
+  report->set_in_quarantine(values.in_repair);
+  report->set_history_conflicts(as_signed(values.history_conflicts));
+  report->set_set_aside_directories(as_signed(values.set_aside_directories));
+  report->set_client_certificate_end_ms(unix_ms(values.client_certificate_end));
+  report->set_peer_certificate_end_ms(unix_ms(values.peer_certificate_end));
+  report->set_client_connections(as_signed(values.client_connections));
+  report->set_watchers(values.watch->watchers);
+  report->set_slow_watchers(values.watch->slow_watchers);
+}
+
+}  // namespace stele::server
