@@ -6,6 +6,8 @@ add_subdirectory(server)
 if(NOT STELE_WITHOUT_GRPC)
   add_subdirectory(client)
   add_subdirectory(fleet)
+  add_subdirectory(config)
+  add_subdirectory(inspect)
   add_subdirectory(stele)
 endif()
 
@@ -14,5 +16,5 @@ stele_share_headers(
   stele_audit stele_api stele_replication stele_watch stele_lease stele_membership stele_maintenance
   stele_peer stele_monitoring stele_flags stele_recovery stele_node steled)
 if(NOT STELE_WITHOUT_GRPC)
-  stele_share_headers(stele_cli_core stele_cli stele_fleet_client stele)
+  stele_share_headers(stele_cli_core stele_cli stele_fleet_client stele_client_history stele)
 endif()

@@ -8,4 +8,5 @@ stele_library(stele_client
   LIBS stele_base stele_grpc_stubs absl::status absl::statusor absl::strings absl::synchronization absl::time)
 stele_unity_group(watcher.cc)
 
+add_subdirectory(history)
 add_subdirectory(cli)

@@ -15,7 +15,9 @@
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/help.h"
 #include "src/client/cli/progress.h"
+#include "src/config/commands.h"
 #include "src/fleet/cli/commands.h"
+#include "src/inspect/commands.h"
 
 namespace stele::cli {
 namespace {
@@ -26,12 +28,23 @@ absl::Status UsageError(const std::string& message, const std::string& help_of) 
                                           help_of.empty() ? "--help" : " --help", "' for usage."));
 }
 
+// The commands that etcdctl does not have.
+std::vector<Command> ExtensionCommands() {
+  std::vector<Command> commands;
+  for (auto* group :
+       {config::HistoryCommands, config::FileCommands, config::EditCommands,
+        inspect::StatusCommands, inspect::TopCommands, inspect::ListCommands, fleet::Commands}) {
+    for (Command& command : group()) commands.push_back(std::move(command));
+  }
+  return commands;
+}
+
 class Program {
  public:
   Program(std::string argv0, std::vector<std::string> words)
       : argv0_(std::move(argv0)),
         words_(std::move(words)),
-        commands_(AllCommands(fleet::Commands)) {}
+        commands_(AllCommands(ExtensionCommands)) {}
 
   absl::Status Run() {
     FlagSet global;

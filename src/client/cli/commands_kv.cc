@@ -8,6 +8,7 @@
 #include "src/client/cli/exit_status.h"
 #include "src/client/cli/go_text.h"
 #include "src/client/cli/kv_requests.h"
+#include "src/client/history/point.h"
 
 namespace stele::cli {
 namespace {
@@ -41,8 +42,22 @@ absl::Status Get(const GetFlags& flags, Session& session, const Arguments& argum
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
+  const client::Caller caller{*client, session.call_options()};
+  if (!flags.at.empty()) {
+    if (flags.revision != 0) return Failure(kExitBadArguments, "use either --at or --rev");
+    const absl::StatusOr<int64_t> revision = client::RevisionOfText(caller, flags.at);
+    if (absl::IsInvalidArgument(revision.status())) {
+      return Failure(kExitBadArguments, absl::StrCat("--at: ", revision.status().message()));
+    }
+    if (!revision.ok()) return CallFailure(session, revision.status());
+    request->set_revision(*revision);
+  }
   auto response = flags.stream ? StreamRange(**client, *request, session.call_options())
                                : (*client)->Range(*request, session.call_options());
+  if (!response.ok() && !flags.at.empty()) {
+    response = client::ExplainRevisionError(caller, KeyRange::One(request->key()),
+                                            request->revision(), response.status());
+  }
   if (!response.ok()) return CallFailure(session, response.status());
   Session::Write(session.MakePrinter(flags.values_only)->Range(*response));
   return absl::OkStatus();
@@ -99,6 +114,15 @@ Runner Prepare(FlagSet& set, absl::Status (*run)(const Flags&, Session&, const A
   };
 }
 
+Runner PrepareGet(FlagSet& set) {
+  auto flags = std::make_shared<GetFlags>();
+  flags->Register(set);
+  set.Add("at", &flags->at, "Read at a time (\"2026-12-24 14:00\") or a time ago (10m)");
+  return [flags](Session& session, const Arguments& arguments) {
+    return Get(*flags, session, arguments);
+  };
+}
+
 Runner PrepareCompaction(FlagSet& set) {
   auto physical = std::make_shared<bool>(false);
   set.Add("physical", physical.get(), "Wait until the old revisions are removed from disk");
@@ -117,7 +141,7 @@ std::vector<Command> KvCommands() {
        "  stele get a m                       the keys from a up to, but excluding, m\n"
        "  stele get greeting --rev=7          as it was at revision 7\n"
        "  stele get --prefix '' --keys-only   all keys\n",
-       [](FlagSet& set) { return Prepare<GetFlags>(set, Get); }},
+       PrepareGet},
       {"put", "<key> [value]", "Stores a value under a key",
        "  stele put greeting hello\n"
        "  stele put config < config.yaml      the value from standard input\n"

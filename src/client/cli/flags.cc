@@ -74,6 +74,12 @@ void FlagSet::Add(const std::string& name, std::string* target, const std::strin
   flags_.push_back({name, '\0', false, *target, description, set});
 }
 
+void FlagSet::AddSwitchOrValue(const std::string& name, std::string* target,
+                               const std::string& description) {
+  Add(name, target, description);
+  flags_.back().is_bool = true;
+}
+
 void FlagSet::Add(const std::string& name, absl::Duration* target, const std::string& description) {
   const auto set = [target](const std::string& text) -> absl::Status {
     auto value = DurationFromText(text);

@@ -40,6 +40,9 @@ class FlagSet {
   // May be given several times. Unlike a list, each value is kept whole, commas included.
   void AddRepeated(const std::string& name, std::vector<std::string>* target,
                    const std::string& description);
+  // Given alone it sets "true", like a bool. It takes another value only as `--name=value`.
+  void AddSwitchOrValue(const std::string& name, std::string* target,
+                        const std::string& description);
   void Remove(const std::string& name);
   // Gives the flag added last a one-letter form.
   void Shorthand(char letter) { flags_.back().shorthand = letter; }

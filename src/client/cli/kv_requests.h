@@ -28,6 +28,7 @@ struct GetFlags {
   int64_t max_mod_revision = 0;
   int64_t min_create_revision = 0;
   int64_t max_create_revision = 0;
+  std::string at;  // only the command has this flag, not a `get` in a transaction
   std::string order;
   std::string sort_by;
   std::string consistency = "l";

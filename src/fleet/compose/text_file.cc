@@ -15,23 +15,22 @@
 namespace stele::fleet::compose {
 namespace {
 
-constexpr size_t kMaxFileBytes = 1 << 20;
-
 absl::Status ReadFailure(int error) {
   return {error == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kInvalidArgument,
           absl::StrCat("cannot be read: ", std::generic_category().message(error))};
 }
 
-absl::StatusOr<std::string> ReadBytes(const std::string& path) {
+absl::StatusOr<std::string> ReadBytes(const std::string& path, size_t mebibytes_max) {
   std::FILE* file = path == "-" ? stdin : std::fopen(path.c_str(), "rbe");
   if (file == nullptr) return ReadFailure(errno);
-  std::string bytes(kMaxFileBytes + 1, '\0');
+  const size_t bytes_max = mebibytes_max << 20U;
+  std::string bytes(bytes_max + 1, '\0');
   bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file));
   const int error = std::ferror(file) != 0 ? errno : 0;
   if (file != stdin) std::fclose(file);
   if (error != 0) return ReadFailure(error);
-  if (bytes.size() > kMaxFileBytes) return absl::InvalidArgumentError("is larger than 1 MiB");
-  return bytes;
+  if (bytes.size() <= bytes_max) return bytes;
+  return absl::InvalidArgumentError(absl::StrCat("is larger than ", mebibytes_max, " MiB"));
 }
 
 // By the byte order mark, or by the zero bytes of a first character that is ASCII. Null for UTF-8.
@@ -65,8 +64,8 @@ absl::StatusOr<std::string> ToUtf8(std::string bytes) {
 
 }  // namespace
 
-absl::StatusOr<std::string> ReadTextFile(const std::string& path) {
-  absl::StatusOr<std::string> text = ReadBytes(path);
+absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t mebibytes_max) {
+  absl::StatusOr<std::string> text = ReadBytes(path, mebibytes_max);
   if (text.ok()) text = ToUtf8(*std::move(text));
   if (!text.ok()) return text;
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";

@@ -4,8 +4,10 @@
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
 
+#include <algorithm>
 #include <map>
 #include <sstream>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -47,12 +49,28 @@ std::string WithFinalComment(const std::string& text) {
   return text.substr(0, last + 1) + "#";
 }
 
+// How a null was spelled; empty if it was left out. The mark is then that of the next token, which
+// may be a key that starts with the same word.
+std::string NullWordAt(std::string_view text, const YAML::Mark& mark, bool is_key) {
+  text.remove_prefix(std::min(text.size(), static_cast<size_t>(mark.pos)));
+  for (const std::string_view word : {"null", "Null", "NULL", "~"}) {
+    if (!text.starts_with(word)) continue;
+    const size_t next = text.find_first_not_of(" \t", word.size());
+    const bool ends_here = next == std::string_view::npos ||
+                           std::string_view("\n#,}]").find(text[next]) != std::string_view::npos;
+    if (is_key || ends_here) return std::string(word);
+  }
+  return "";
+}
+
 // The parser can be stopped only by an exception, so limits throw its ParserException.
 class TreeBuilder final : public YAML::EventHandler {
  public:
-  TreeBuilder(const std::string& text, const std::string& file, const StringMap& variables,
+  // Without `variables`, all text is literal.
+  TreeBuilder(const std::string& text, const std::string& file, const StringMap* variables,
               Report& report)
-      : badly_indented_(BadlyIndentedLines(text)),
+      : text_(text),
+        badly_indented_(BadlyIndentedLines(text)),
         file_(file),
         variables_(variables),
         report_(report) {}
@@ -72,7 +90,10 @@ class TreeBuilder final : public YAML::EventHandler {
   void OnDocumentEnd() override {}
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
-    Add({Node::Kind::kNull, mark.line + 1}, mark, anchor);
+    Node node = {Node::Kind::kNull, mark.line + 1};
+    if (variables_ == nullptr) node.text = NullWordAt(text_, mark, ExpectsKey());
+    if (!node.text.empty()) node.kind = Node::Kind::kScalar;
+    Add(std::move(node), mark, anchor);
   }
 
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
@@ -86,7 +107,8 @@ class TreeBuilder final : public YAML::EventHandler {
                 const std::string& value) override {
     CheckStart(mark, tag);
     Node node = {Node::Kind::kScalar, mark.line + 1};
-    node.text = ExpectsKey() ? value : Substitute(value, variables_, {file_, node.line}, report_);
+    const bool is_literal = ExpectsKey() || variables_ == nullptr;
+    node.text = is_literal ? value : Substitute(value, *variables_, {file_, node.line}, report_);
     if (tag == "tag:yaml.org,2002:null") node.kind = Node::Kind::kNull;
     Add(std::move(node), mark, anchor);
   }
@@ -197,9 +219,10 @@ class TreeBuilder final : public YAML::EventHandler {
     for (Node& entry : source.children) map.merged.push_back(std::move(entry));
   }
 
+  const std::string& text_;
   const std::vector<bool> badly_indented_;
   const std::string& file_;
-  const StringMap& variables_;
+  const StringMap* const variables_;
   Report& report_;
   std::vector<Collection> open_;
   std::map<YAML::anchor_t, Node> anchors_;
@@ -208,10 +231,8 @@ class TreeBuilder final : public YAML::EventHandler {
   size_t bytes_ = 0;
 };
 
-}  // namespace
-
-std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
-                                           const StringMap& variables, Report& report) {
+std::optional<std::vector<Node>> ParseDocuments(const std::string& text, const std::string& file,
+                                                const StringMap* variables, Report& report) {
   TreeBuilder builder(text, file, variables, report);
   try {
     std::istringstream stream(WithFinalComment(text));
@@ -230,6 +251,18 @@ std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::s
     return std::nullopt;
   }
   return builder.TakeDocuments();
+}
+
+}  // namespace
+
+std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
+                                           const StringMap& variables, Report& report) {
+  return ParseDocuments(text, file, &variables, report);
+}
+
+std::optional<std::vector<Node>> ParseLiteralYaml(const std::string& text, const std::string& file,
+                                                  Report& report) {
+  return ParseDocuments(text, file, nullptr, report);
 }
 
 }  // namespace stele::fleet::compose

@@ -24,5 +24,8 @@ struct Node {
 // The documents that are not empty. None after an error that leaves no tree to examine.
 std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
                                            const StringMap& variables, Report& report);
+// The same without variables. `null` and `~` are scalars too; only a missing value is null.
+std::optional<std::vector<Node>> ParseLiteralYaml(const std::string& text, const std::string& file,
+                                                  Report& report);
 
 }  // namespace stele::fleet::compose

@@ -1,0 +1,152 @@
+#include "src/client/history/point.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "absl/time/civil_time.h"
+#include "absl/time/clock.h"
+
+namespace stele::client {
+namespace {
+
+// Go's durations, with days in front.
+std::optional<absl::Duration> ParseTimeAgo(absl::string_view written) {
+  absl::ConsumeSuffix(&written, " ago");
+  absl::ConsumePrefix(&written, "-");
+  std::string text = absl::StrReplaceAll(written, {{" ", ""}, {"min", "m"}});
+  absl::Duration ago;
+  if (const std::size_t unit = text.find('d'); unit != std::string::npos) {
+    std::uint32_t days = 0;
+    if (!absl::SimpleAtoi(text.substr(0, unit), &days)) return std::nullopt;
+    ago = absl::Hours(24) * days;
+    text.erase(0, unit + 1);
+    if (text.empty()) return ago;
+  }
+  absl::Duration rest;
+  const bool starts_with_digit = !text.empty() && absl::ascii_isdigit(text.front()) != 0;
+  if (!starts_with_digit || !absl::ParseDuration(text, &rest)) return std::nullopt;
+  return ago + rest;
+}
+
+std::optional<absl::Time> ParseDateAndTime(std::string text, absl::TimeZone zone) {
+  constexpr std::size_t kDateLength = 10;
+  if (text.size() < kDateLength || text[4] != '-') return std::nullopt;
+  if (text.size() > kDateLength && text[kDateLength] == 'T') text[kDateLength] = ' ';
+  absl::StrReplaceAll({{" UTC", "Z"}}, &text);
+  absl::Time time;
+  for (const char* format : {"%Y-%m-%d %H:%M:%E*S", "%Y-%m-%d %H:%M:%E*S %Ez"}) {
+    if (!absl::ParseTime(format, text, zone, &time, nullptr)) continue;
+    // History is shown in whole seconds, and such a time should include what is shown with it.
+    return absl::StrContains(text, '.') ? time : time + absl::Milliseconds(999);
+  }
+  for (const char* format : {"%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M %Ez", "%Y-%m-%d"}) {
+    if (absl::ParseTime(format, text, zone, &time, nullptr)) return time;
+  }
+  return std::nullopt;
+}
+
+std::optional<absl::Time> ParseTimeOfDay(const std::string& text, absl::Time now,
+                                         absl::TimeZone zone) {
+  const absl::CivilDay today = absl::ToCivilDay(now, zone);
+  for (const absl::CivilDay day : {today, today - 1}) {
+    const std::optional<absl::Time> time =
+        ParseDateAndTime(absl::StrCat(absl::FormatCivilTime(day), " ", text), zone);
+    if (!time || *time <= now + absl::Seconds(1)) return time;
+  }
+  return std::nullopt;
+}
+
+std::string WithTime(std::int64_t revision, std::int64_t time_ms) {
+  return time_ms == 0 ? absl::StrCat(revision)
+                      : absl::StrCat(revision, " (", TimeText(time_ms), ")");
+}
+
+}  // namespace
+
+absl::StatusOr<Point> ParsePoint(const std::string& text, absl::Time now, absl::TimeZone zone) {
+  const std::string bare(absl::StripAsciiWhitespace(text));
+  std::int64_t revision = 0;
+  if (absl::SimpleAtoi(bare, &revision)) {
+    if (revision > 0) return Point(revision);
+  } else if (bare == "now") {
+    return Point(now);
+  } else if (const std::optional<absl::Duration> ago = ParseTimeAgo(bare)) {
+    return Point(now - *ago);
+  } else if (const std::optional<absl::Time> time = ParseDateAndTime(bare, zone)) {
+    return Point(*time);
+  } else if (absl::StrContains(bare, ':')) {
+    if (const std::optional<absl::Time> today = ParseTimeOfDay(bare, now, zone)) {
+      return Point(*today);
+    }
+  }
+  return absl::InvalidArgumentError(
+      "expected a revision (1042), a time ago (10m, 2h, 3d) or a time (\"2026-12-24 14:00\")");
+}
+
+std::string TimeText(std::int64_t time_ms, absl::TimeZone zone) {
+  if (time_ms == 0) return "unknown";
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S", absl::FromUnixMillis(time_ms), zone);
+}
+
+absl::StatusOr<std::int64_t> RevisionOf(const Caller& caller, const Point& point) {
+  if (const auto* revision = std::get_if<std::int64_t>(&point)) return *revision;
+  const absl::Time time = std::get<absl::Time>(point);
+  const absl::StatusOr<stelepb::RevisionAtResponse> found = RevisionAt(caller, time);
+  if (absl::IsUnimplemented(found.status())) {
+    return absl::FailedPreconditionError(
+        "this server does not record when keys change; name a revision instead of a time");
+  }
+  if (!found.ok()) return found.status();
+  const std::string when = TimeText(absl::ToUnixMillis(time));
+  const std::string other = WithTime(found->revision(), found->time_ms());
+  switch (found->outcome()) {
+    case stelepb::RevisionAtResponse::FOUND:
+      return found->revision();
+    case stelepb::RevisionAtResponse::COMPACTED:
+      return absl::OutOfRangeError(absl::StrCat(
+          "the history at ", when, " is compacted; the oldest revision available is ", other));
+    default:
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the revisions around ", when, " have no recorded time; name a revision instead",
+          found->revision() == 0 ? "" : absl::StrCat(", or a time from revision ", other, " on")));
+  }
+}
+
+absl::StatusOr<std::int64_t> RevisionOfText(const Caller& caller, const std::string& text) {
+  const absl::StatusOr<Point> point = ParsePoint(text, absl::Now(), absl::LocalTimeZone());
+  if (!point.ok()) return point.status();
+  return RevisionOf(caller, *point);
+}
+
+absl::Status ExplainRevisionError(const Caller& caller, const KeyRange& range,
+                                  std::int64_t revision, const absl::Status& status) {
+  if (!absl::IsOutOfRange(status)) return status;
+  const auto read_at = [&](std::int64_t at) {
+    return caller.client->Range(
+        GetOf(KeyRange::One(range.key), {.revision = at, .count_only = true}), caller.options);
+  };
+  const auto newest = read_at(0);
+  if (!newest.ok()) return status;
+  std::int64_t readable = newest->header().revision();
+  if (revision > readable) {
+    return absl::OutOfRangeError(
+        absl::StrCat("revision ", revision, " does not exist yet; the newest is ", readable));
+  }
+  // etcd's API has no call for the compact revision.
+  for (std::int64_t compacted = revision; readable - compacted > 1;) {
+    const std::int64_t middle = compacted + (readable - compacted) / 2;
+    const absl::Status read = read_at(middle).status();
+    if (!read.ok() && !absl::IsOutOfRange(read)) return status;
+    (read.ok() ? readable : compacted) = middle;
+  }
+  return absl::OutOfRangeError(absl::StrCat(
+      "revision ", revision, " is compacted; the oldest revision available is ", readable));
+}
+
+}  // namespace stele::client

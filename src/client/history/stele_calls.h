@@ -1,0 +1,30 @@
+// The calls of proto/stele.proto. etcd and release 0.1.0 answer all of them with Unimplemented.
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "proto/stele.pb.h"
+#include "src/client/client.h"
+
+namespace stele::client {
+
+// A client and the time that each of its calls may take.
+struct Caller {
+  Client* client = nullptr;  // not in a namespace
+  CallOptions options = {};
+};
+
+absl::StatusOr<stelepb::HistoryResponse> History(const Caller& caller,
+                                                 const stelepb::HistoryRequest& request);
+absl::StatusOr<stelepb::RevisionAtResponse> RevisionAt(const Caller& caller, absl::Time time);
+absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
+                                                       const stelepb::ListFolderRequest& request);
+absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
+                                                 const etcdserverpb::TxnRequest& request);
+
+// These describe the member that answers, so use a client of one endpoint.
+absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller);
+absl::StatusOr<stelepb::ActivityResponse> Activity(const Caller& caller);
+absl::StatusOr<stelepb::WatchersResponse> Watchers(const Caller& caller,
+                                                   const stelepb::WatchersRequest& request);
+
+}  // namespace stele::client

@@ -1,0 +1,130 @@
+// stele export and apply.
+#include <cstddef>
+#include <cstdio>
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/config/command_parts.h"
+#include "src/config/commands.h"
+#include "src/config/key_file.h"
+#include "src/fleet/compose/text_file.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::config {
+namespace {
+
+constexpr std::size_t kFileMebibytesMax = 16;
+
+class ExportCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    keys_.Register(flags);
+    flags.Add("at", &at_, "Export the keys as they were at a revision or time");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const Arguments& arguments) const {
+    absl::StatusOr<std::string> prefix = keys_.Text(arguments);
+    if (!prefix.ok()) return prefix.status();
+    const absl::StatusOr<std::int64_t> at = at_.empty() ? 0 : RevisionOfFlag(caller, "--at", at_);
+    if (!at.ok()) return at.status();
+    const absl::Status too_large = absl::ResourceExhaustedError(
+        absl::StrCat("the file would be larger than ", kFileMebibytesMax,
+                     " MiB; export longer prefixes, or make a backup with `stele snapshot save`"));
+    KeyFile file{.prefix = *std::move(prefix), .values = {}};
+    client::RangeReader reader(caller, client::KeyRange::Prefix(file.prefix), *at);
+    std::size_t leased = 0;
+    std::size_t bytes = 0;
+    for (mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr; reader.Next(), kv = reader.Peek()) {
+      if (kv->lease() != 0) {
+        ++leased;
+        continue;
+      }
+      bytes += kv->key().size() - file.prefix.size() + kv->value().size();
+      if (bytes > kFileMebibytesMax << 20U) return too_large;
+      file.values.emplace(kv->key(), std::move(*kv->mutable_value()));
+    }
+    if (!reader.status().ok()) return reader.status();
+    const std::string text =
+        session.format() == cli::Format::kJson ? KeyFileJson(file) : KeyFileYaml(file);
+    if (text.size() > kFileMebibytesMax << 20U) return too_large;
+    cli::Session::Write(text);
+    if (!std::cout || std::ferror(stdout) != 0) return absl::DataLossError("cannot write the file");
+    if (leased > 0) std::cerr << "Keys left out because they have a lease: " << leased << "\n";
+    return absl::OkStatus();
+  }
+
+ private:
+  KeyArgument keys_;
+  std::string at_;
+};
+
+class ApplyCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("file", &path_, "A YAML or JSON file as `stele export` writes it; - for stdin");
+    flags.Shorthand('f');
+    flags.Add("prune", &prunes_, "Delete keys under the file's prefix that it does not list");
+    flags.Add("dry-run", &is_dry_run_, "Only show the diff");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const Arguments& arguments) const {
+    if (absl::Status refused = session.Refuse(cli::Format::kJson); !refused.ok()) return refused;
+    if (arguments.size() != (path_.empty() ? 1 : 0)) {
+      return cli::Failure(cli::kExitBadArguments, "name one file with -f");
+    }
+    const std::string& path = path_.empty() ? arguments[0] : path_;
+    const std::string name = path == "-" ? "standard input" : fleet::Printable(path);
+    const absl::StatusOr<std::string> text = fleet::compose::ReadTextFile(path, kFileMebibytesMax);
+    if (!text.ok()) {
+      return cli::Failure(cli::kExitInvalidInput, absl::StrCat(name, " ", text.status().message()));
+    }
+    const absl::StatusOr<KeyFile> file = ParseKeyFile(*text, name);
+    if (!file.ok())
+      return cli::Failure(cli::kExitInvalidInput, std::string(file.status().message()));
+    WarnOfRepeatedPrefix(*file);
+    const absl::StatusOr<client::ChangePlan> plan =
+        client::PlanValues(caller, client::KeyRange::Prefix(file->prefix), file->values, prunes_);
+    if (!plan.ok()) return plan.status();
+    PrintPlan(*plan, name, "it has a lease");
+    if (plan->changes.empty()) return absl::OkStatus();
+    if (!is_dry_run_) return CommitAndReport(caller, *plan, "Applied");
+    cli::Session::Write(absl::StrCat("Would apply ", PlanSummary(*plan), ".\n"));
+    return absl::OkStatus();
+  }
+
+ private:
+  static void WarnOfRepeatedPrefix(const KeyFile& file) {
+    const auto repeated = file.values.lower_bound(file.prefix + file.prefix);
+    if (!file.prefix.empty() && repeated != file.values.end() &&
+        repeated->first.starts_with(file.prefix + file.prefix)) {
+      std::cerr << "Warning: names under `keys:` are added to the prefix, which gives "
+                << fleet::Quoted(repeated->first) << "\n";
+    }
+  }
+
+  std::string path_;
+  bool prunes_ = false;
+  bool is_dry_run_ = false;
+};
+
+}  // namespace
+
+std::vector<cli::Command> FileCommands() {
+  return {
+      {"export", "--prefix <prefix>", "Writes the keys under a prefix as YAML or JSON",
+       "  stele export --prefix /config/ > config.yaml\n"
+       "  stele export --prefix /config/ --at 1d -w json\n\n"
+       "Keys with a lease are left out.\n",
+       Prepare<ExportCommand>},
+      {"apply", "-f <file>", "Makes the keys under a prefix match a file",
+       "  stele apply -f config.yaml --dry-run\n"
+       "  stele apply -f config.yaml --prune\n\n"
+       "Shows the diff and applies it in one revision, or fails if the keys change meanwhile.\n",
+       Prepare<ApplyCommand>},
+  };
+}
+
+}  // namespace stele::config

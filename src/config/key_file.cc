@@ -1,0 +1,183 @@
+#include "src/config/key_file.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "src/client/cli/utf8.h"
+#include "src/fleet/compose/report.h"
+#include "src/fleet/compose/yaml_tree.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::config {
+namespace {
+
+using fleet::compose::Node;
+using Kind = Node::Kind;
+
+// Builds the tree that YAML would give, with numbers as they were typed. yaml-cpp reads most JSON,
+// but not its surrogate pairs or indentation with tabs.
+class JsonTree final : public nlohmann::json_sax<nlohmann::json> {
+ public:
+  bool null() override { return Scalar("null"); }
+  bool boolean(bool value) override { return Scalar(value ? "true" : "false"); }
+  // Only a number with a minus sign comes here.
+  bool number_integer(number_integer_t value) override {
+    return Scalar(value == 0 ? "-0" : std::to_string(value));
+  }
+  bool number_unsigned(number_unsigned_t value) override { return Scalar(std::to_string(value)); }
+  bool number_float(number_float_t /*value*/, const string_t& text) override {
+    return Scalar(text);
+  }
+  bool string(string_t& value) override { return Scalar(value); }
+  bool binary(binary_t& /*value*/) override { return false; }
+  bool start_object(std::size_t /*size*/) override { return Open(Kind::kMap); }
+  bool start_array(std::size_t /*size*/) override { return Open(Kind::kList); }
+  bool end_object() override { return Close(); }
+  bool end_array() override { return Close(); }
+  bool key(string_t& value) override {
+    key_ = value;
+    return true;
+  }
+  bool parse_error(std::size_t /*position*/, const std::string& /*token*/,
+                   const nlohmann::detail::exception& /*error*/) override {
+    return false;
+  }
+
+  std::vector<Node> TakeDocuments() { return std::move(open_.front().children); }
+
+ private:
+  bool Scalar(std::string text) {
+    open_.back().children.push_back({Kind::kScalar, 0, key_, std::move(text)});
+    return true;
+  }
+  bool Open(Kind kind) {
+    constexpr std::size_t kDepthMax = 64;
+    open_.push_back({kind, 0, key_});
+    return open_.size() <= kDepthMax;
+  }
+  bool Close() {
+    Node done = std::move(open_.back());
+    open_.pop_back();
+    open_.back().children.push_back(std::move(done));
+    return true;
+  }
+
+  std::vector<Node> open_ = {Node{Kind::kList}};
+  std::string key_;
+};
+
+class KeyFileReader {
+ public:
+  KeyFileReader(const std::string& file, fleet::compose::Report* report)
+      : file_(file), report_(*report) {}
+
+  KeyFile Read(const Node& document) {
+    const auto prefix = std::ranges::find(document.children, "prefix", &Node::key);
+    const bool has_keys = std::ranges::any_of(document.children, [](const Node& section) {
+      return section.key == "keys" || section.key == "base64_keys";
+    });
+    // Without this check, --prune would take a file that was cut short for an empty list.
+    if (document.kind != Kind::kMap || prefix == document.children.end() || !has_keys) {
+      Error(document, "the file needs `prefix:` and `keys:`; `stele export` writes an example");
+      return {};
+    }
+    if (prefix->kind == Kind::kNull) Error(*prefix, "the prefix is missing; \"\" means all keys");
+    keys_.prefix = BytesOf(*prefix);
+    for (const Node& section : document.children) {
+      if (section.key == "keys" || section.key == "base64_keys") {
+        ReadKeys(section);
+      } else if (&section != &*prefix) {
+        Error(section, absl::StrCat("unexpected ", fleet::Quoted(section.key),
+                                    "; a key must be indented under `keys:`"));
+      }
+    }
+    return std::move(keys_);
+  }
+
+ private:
+  void Error(const Node& node, const std::string& message) {
+    report_.Error({file_, node.line}, message);
+  }
+
+  void ReadKeys(const Node& section) {
+    if (section.kind != Kind::kMap) {
+      return Error(section, absl::StrCat("`", section.key,
+                                         ":` needs indented lines `name: value`, or {} for none"));
+    }
+    for (const Node& entry : section.children) {
+      const std::string key =
+          keys_.prefix + (section.key == "keys" ? entry.key : FromBase64(entry, entry.key));
+      if (key.empty()) Error(entry, "a key cannot be empty");
+      if (!keys_.values.emplace(key, BytesOf(entry)).second) {
+        Error(entry, absl::StrCat("key ", fleet::Quoted(entry.key), " is there twice"));
+      }
+    }
+  }
+
+  std::string BytesOf(const Node& node) {
+    if (node.kind == Kind::kScalar || node.kind == Kind::kNull) return node.text;
+    const bool is_base64 = node.kind == Kind::kMap && node.children.size() == 1 &&
+                           node.children[0].key == "base64" && node.children[0].children.empty();
+    if (is_base64) return FromBase64(node, node.children[0].text);
+    Error(node, absl::StrCat("the value of ", fleet::Quoted(node.key),
+                             " must be text: put it in quotes or in a | block, or write nested "
+                             "keys as a/b"));
+    return "";
+  }
+
+  std::string FromBase64(const Node& node, const std::string& text) {
+    std::string bytes;
+    if (!absl::Base64Unescape(text, &bytes)) {
+      Error(node, absl::StrCat(fleet::Quoted(text), " is not base64"));
+    }
+    return bytes;
+  }
+
+  const std::string& file_;
+  fleet::compose::Report& report_;
+  KeyFile keys_;
+};
+
+// Reports the first line that is not UTF-8, as in a file saved in Latin-1.
+void CheckEncoding(const std::string& text, const std::string& file,
+                   fleet::compose::Report* report) {
+  int line = 1;
+  for (std::string_view rest = text; !rest.empty();) {
+    const cli::Rune rune = cli::DecodeRune(rest);
+    if (!rune.valid) return report->Error({file, line}, "is not UTF-8; save the file as UTF-8");
+    if (rune.code_point == '\n') ++line;
+    rest.remove_prefix(rune.length);
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<KeyFile> ParseKeyFile(const std::string& text, const std::string& file) {
+  fleet::compose::Report report;
+  CheckEncoding(text, file, &report);
+  if (!report.status().ok()) return report.status();
+  std::optional<std::vector<Node>> documents;
+  if (JsonTree json; nlohmann::json::sax_parse(text, &json, nlohmann::json::input_format_t::json,
+                                               /*strict=*/true, /*ignore_comments=*/true)) {
+    documents = json.TakeDocuments();
+  } else {
+    documents = fleet::compose::ParseLiteralYaml(text, file, report);
+  }
+  KeyFile keys;
+  if (documents && documents->size() > 1) {
+    report.Error({file, (*documents)[1].line}, "a second document; use one file for each prefix");
+  } else if (documents) {
+    keys = KeyFileReader(file, &report).Read(documents->empty() ? Node() : documents->front());
+  }
+  if (!report.status().ok()) return report.status();
+  return keys;
+}
+
+}  // namespace stele::config
