@@ -4,7 +4,7 @@ option(STELE_UNITY "Compile the sources of each target as one translation unit" 
 
 # Unity files include the sources by absolute path. With relative paths in __FILE__, ccache can
 # share objects between checkouts.
-add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
 # stele_unity(TARGET): compiles the target's sources as one translation unit, so that the headers
 # are parsed and their templates instantiated once.
@@ -47,8 +47,8 @@ function(stele_share_headers)
     return()
   endif()
   if(NOT TARGET stele_shared_headers)
-    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/shared_headers.cc CONTENT "")
-    add_library(stele_shared_headers OBJECT ${CMAKE_BINARY_DIR}/gen/shared_headers.cc)
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/gen/shared_headers.cc CONTENT "")
+    add_library(stele_shared_headers OBJECT ${PROJECT_BINARY_DIR}/gen/shared_headers.cc)
     target_link_libraries(stele_shared_headers PRIVATE stele_options stele_proto spdlog::spdlog)
     target_compile_options(stele_shared_headers PRIVATE -pthread)
     target_precompile_headers(stele_shared_headers PRIVATE

@@ -1,8 +1,16 @@
+# Other compilers and processors have warnings that we have not seen, which must not stop a build.
+set(werror OFF)
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND
+   CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\." AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  set(werror ON)
+endif()
+option(STELE_WERROR "Treat compiler warnings as errors" ${werror})
+
 # Flags of our own code, as the interface target `stele_options`. Generated code does not link it.
 add_library(stele_options INTERFACE)
-target_include_directories(stele_options INTERFACE ${CMAKE_SOURCE_DIR})
+target_include_directories(stele_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(stele_options INTERFACE
-  -Wall -Wextra -Werror -Wconversion -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
+  -Wall -Wextra $<$<BOOL:${STELE_WERROR}>:-Werror> -Wconversion -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
   -fno-omit-frame-pointer -fstack-protector-strong)
 target_compile_definitions(stele_options INTERFACE _GLIBCXX_ASSERTIONS
   STELE_VERSION="${PROJECT_VERSION}"
@@ -30,11 +38,11 @@ elseif(STELE_SANITIZE)
 endif()
 
 find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
+if(CCACHE_PROGRAM AND PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
 endif()
 find_program(MOLD_PROGRAM mold)
-if(MOLD_PROGRAM)
+if(MOLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
   add_link_options(-fuse-ld=mold)
 endif()
 
@@ -42,6 +50,12 @@ endif()
 function(stele_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBS" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
-  target_link_libraries(${name} PUBLIC stele_options ${ARG_LIBS})
+  # Our flags must not reach another project, whether it includes this one or finds it installed.
+  if(PROJECT_IS_TOP_LEVEL)
+    target_link_libraries(${name} PUBLIC $<BUILD_INTERFACE:stele_options>)
+  else()
+    target_link_libraries(${name} PRIVATE stele_options)
+  endif()
+  target_link_libraries(${name} PUBLIC ${ARG_LIBS})
   stele_unity(${name})
 endfunction()

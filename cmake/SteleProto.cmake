@@ -1,6 +1,6 @@
 # Generated code lands in <build>/gen/proto and is included as "proto/x.pb.h". It is built without
 # our warnings.
-set(STELE_GEN_DIR ${CMAKE_BINARY_DIR}/gen)
+set(STELE_GEN_DIR ${PROJECT_BINARY_DIR}/gen)
 
 # stele_proto_library(NAME GRPC|MESSAGES proto...)
 function(stele_proto_library name kind)
@@ -19,20 +19,20 @@ function(stele_proto_library name kind)
     endif()
     add_custom_command(
       OUTPUT ${generated}
-      COMMAND protobuf::protoc -I ${CMAKE_SOURCE_DIR} ${arguments} proto/${stem}.proto
-      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-      DEPENDS ${CMAKE_SOURCE_DIR}/proto/${stem}.proto VERBATIM)
+      COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} ${arguments} proto/${stem}.proto
+      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+      DEPENDS ${PROJECT_SOURCE_DIR}/proto/${stem}.proto VERBATIM)
     list(APPEND outputs ${generated})
   endforeach()
   add_library(${name} STATIC ${outputs})
   target_compile_options(${name} PRIVATE -w -g0)
-  target_include_directories(${name} SYSTEM PUBLIC ${STELE_GEN_DIR})
+  target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${STELE_GEN_DIR}>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
   stele_unity(${name})
   if(kind STREQUAL "MESSAGES")
     # protoc gives two static arrays the same names in every file.
     set_target_properties(${name} PROPERTIES
       UNITY_BUILD_UNIQUE_ID STELE_FILE_ID
-      UNITY_BUILD_CODE_BEFORE_INCLUDE "#include \"${CMAKE_SOURCE_DIR}/cmake/proto_unity.h\"")
+      UNITY_BUILD_CODE_BEFORE_INCLUDE "#include \"${PROJECT_SOURCE_DIR}/cmake/proto_unity.h\"")
   endif()
 endfunction()

@@ -4,6 +4,10 @@
 //
 // Start it several times with different names: one leads, the others wait. End the leader (Ctrl-C,
 // or kill -9): the next one takes over, at once or when the leader's lease has run out.
+#include <stele/client.h>
+#include <stele/election.h>
+#include <stele/session.h>
+#include <stele/txn_builder.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -12,10 +16,6 @@
 #include <thread>
 
 #include "absl/strings/str_split.h"
-#include "src/client/client.h"
-#include "src/client/election.h"
-#include "src/client/session.h"
-#include "src/client/txn_builder.h"
 
 namespace {
 

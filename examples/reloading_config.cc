@@ -8,13 +8,14 @@
 //
 // The program reads its settings from a copy in memory, which costs nothing and works while the
 // cluster is away; the copy follows the cluster by itself.
+#include <stele/client.h>
+#include <stele/local_copy.h>
+
 #include <csignal>
 #include <cstdio>
 #include <string>
 
 #include "absl/strings/str_split.h"
-#include "src/client/client.h"
-#include "src/client/local_copy.h"
 
 namespace {
 

@@ -4,14 +4,15 @@
 //   service_discovery 127.0.0.1:2379 watch web                      prints who comes and goes
 //
 // A registration hangs on a lease: it goes away when its process does, whatever ended it.
+#include <stele/client.h>
+#include <stele/local_copy.h>
+#include <stele/session.h>
+
 #include <csignal>
 #include <cstdio>
 #include <string>
 
 #include "absl/strings/str_split.h"
-#include "src/client/client.h"
-#include "src/client/local_copy.h"
-#include "src/client/session.h"
 
 namespace {
 

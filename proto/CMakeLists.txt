@@ -5,3 +5,10 @@ stele_proto_library(stele_grpc_stubs GRPC rpc lock election health stele)
 stele_optimize(0 stele_grpc_stubs)
 set_target_properties(stele_grpc_stubs PROPERTIES EXCLUDE_FROM_ALL TRUE)
 target_link_libraries(stele_grpc_stubs PUBLIC stele_proto gRPC::grpc++)
+
+# gRPC's standard services get objects of their own. A program that links the client library may
+# have its own copy of them, and the linker then leaves ours out.
+set(generated ${STELE_GEN_DIR}/proto)
+stele_unity_group(${generated}/health.pb.cc ${generated}/reflection.pb.cc
+                  ${generated}/reflection_v1alpha.pb.cc)
+stele_unity_group(${generated}/health.grpc.pb.cc)

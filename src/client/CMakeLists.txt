@@ -8,5 +8,13 @@ stele_library(stele_client
   LIBS stele_base stele_grpc_stubs absl::status absl::statusor absl::strings absl::synchronization absl::time)
 stele_unity_group(watcher.cc)
 
-add_subdirectory(history)
-add_subdirectory(cli)
+# Other projects include these as <stele/NAME.h>. The second list is what those headers include.
+stele_export_client(
+  HEADERS client client_options election keep_alive local_copy lock requests session txn_builder watcher
+  INCLUDED_HEADERS boot_time keep_alive_stream queue_place stop_signal
+  MESSAGES auth mvcc rpc)
+
+if(NOT STELE_CLIENT_ONLY)
+  add_subdirectory(history)
+  add_subdirectory(cli)
+endif()

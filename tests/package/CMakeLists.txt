@@ -1,7 +1,14 @@
 # The packages, made of this build's programs, in a Debian of their own.
-stele_add_test(stele_package_test TIMEOUT 600 LONG WEIGHT 2
+stele_add_test(stele_package_test TIMEOUT 900 LONG WEIGHT 2
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py
           --build ${CMAKE_BINARY_DIR} --packages ${CMAKE_SOURCE_DIR}/build/packages)
 
 add_test(NAME stele_system_calls_test
          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/system_calls_test.py)
+
+set(python /usr/bin/python3 -B)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+stele_add_test(stele_install_test TIMEOUT 300
+  COMMAND ${python} ${here}/install_test.py ${CMAKE_BINARY_DIR} FilesTest)
+stele_add_test(stele_other_projects_test TIMEOUT 1800 LONG WEIGHT 2
+  COMMAND ${python} ${here}/install_test.py ${CMAKE_BINARY_DIR} ProjectsTest)

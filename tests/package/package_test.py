@@ -21,6 +21,7 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(SOURCE / "tests/process/harness/python"))
 
 from debian_root import BootedRoot, DebianRoot, make_base  # noqa: E402
+from round_trip import check_round_trip  # noqa: E402
 
 NAMES = ["stele-server", "stele-client"]
 UNIT = "stele.service"
@@ -105,6 +106,7 @@ def check_used(root):
     lease = root.run("stele", "lease", "grant", "3600").split()[1]
     root.run("stele", "put", f"--lease={lease}", "leased", "yes")
     assert root.run("stele", "get", "greeting") == "greeting\nhello\n"
+    check_round_trip(*root.enter, "/usr/bin/stele")
     root.run("stele-bench", "put", "--total=200")
     cases = root.run("stele-conformance", "cases", "--endpoint=127.0.0.1:2379", "--no-reference",
                      "--only=delete.txt")
@@ -185,6 +187,19 @@ def check_agent(root, package):
     root.apt("purge", "stele-agent")
 
 
+def check_library(root, packages):
+    """With libstele-dev and a compiler, another project builds against the client library."""
+    step("the client library")
+    root.apt("install", *packages)
+    assert not (root.path / "usr/include/rocksdb").exists()
+    shutil.copytree(SOURCE / "tests/package/consumer", root.path / "srv/consumer")
+    root.run("cmake", "-S", "/srv/consumer", "-B", "/srv/consumer/build")
+    root.run("cmake", "--build", "/srv/consumer/build", "--target", "consumer")
+    root.start(UNIT)
+    assert root.run("/srv/consumer/build/consumer", "127.0.0.1:2379") == "watch hello\nget hello\n"
+    root.stop(UNIT)
+
+
 def run_inside(arguments):
     packages = [next(arguments.packages.glob(f"{name}_*.deb")) for name in NAMES]
     kind = BootedRoot if arguments.boot else DebianRoot
@@ -193,11 +208,15 @@ def run_inside(arguments):
     old, new = bring(packages, root)
     agent = next(arguments.packages.glob("stele-agent_*.deb"))
     shutil.copy(agent, root.path / "srv/packages")
-    root.download([*new, f"/srv/packages/{agent.name}"])
+    library = next(arguments.packages.glob("libstele-dev_*.deb"))
+    shutil.copy(library, root.path / "srv/packages")
+    for_library = [*new, f"/srv/packages/{library.name}", "g++", "cmake", "make"]
+    root.download([*for_library, f"/srv/packages/{agent.name}"])
     root.boot()
     check_life(root, old, new)
     check_beside_etcd(root, new)
     check_agent(root, f"/srv/packages/{agent.name}")
+    check_library(root, for_library)
 
 
 def main():

@@ -3,7 +3,7 @@ stele_library(stele_manual_page SOURCES page.cc LIBS absl::strings fmt::fmt)
 
 set(STELE_MANUAL_DIR ${CMAKE_BINARY_DIR}/manual)
 file(MAKE_DIRECTORY ${STELE_MANUAL_DIR})
-add_custom_target(stele_manual)
+add_custom_target(stele_manual ALL)
 
 # stele_manual_file(NAME COMPONENT component DESTINATION dir COMMAND program argument...): a file
 # with what the command prints, installed in share/.
@@ -35,12 +35,14 @@ stele_manual_file(stele.1 COMPONENT client DESTINATION man/man1 COMMAND stele_pa
 
 add_executable(help_page help_page.cc)
 target_link_libraries(help_page PRIVATE stele_manual_page)
-stele_manual_file(stele-bench.1 COMPONENT client DESTINATION man/man1
-  COMMAND stele-bench --help | $<TARGET_FILE:help_page> stele-bench "loads a server of the etcd v3 API")
 stele_manual_file(stele-agent.1 COMPONENT agent DESTINATION man/man1
   COMMAND stele-agent --help | $<TARGET_FILE:help_page> stele-agent "runs the containers of a fleet")
-stele_manual_file(stele-conformance.1 COMPONENT client DESTINATION man/man1
-  COMMAND stele-conformance --help | $<TARGET_FILE:help_page> stele-conformance "compares a server with etcd")
+if(NOT STELE_PROGRAMS_ONLY)
+  stele_manual_file(stele-bench.1 COMPONENT client DESTINATION man/man1
+    COMMAND stele-bench --help | $<TARGET_FILE:help_page> stele-bench "loads a server of the etcd v3 API")
+  stele_manual_file(stele-conformance.1 COMPONENT client DESTINATION man/man1
+    COMMAND stele-conformance --help | $<TARGET_FILE:help_page> stele-conformance "compares a server with etcd")
+endif()
 
 stele_manual_file(stele COMPONENT client DESTINATION bash-completion/completions
                   COMMAND stele completion bash)
