@@ -32,6 +32,11 @@ step() {
 # listed_packages FILE...: the package names in the lists, one a line.
 listed_packages() { sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/^$/d' "$@"; }
 
+# release_name BUILD_DIR: stele-VERSION-linux-ARCH, the name of the tarball and of the image's archive.
+release_name() {
+  echo "stele-$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$1/CMakeCache.txt")-linux-$(dpkg --print-architecture)"
+}
+
 # download_packages PACKAGE...: into the current directory.
 download_packages() {
   apt-get "${APT_OPTIONS[@]}" download "$@" && return
@@ -40,6 +45,25 @@ download_packages() {
   mkdir -p lists/partial cache
   apt-get "${private[@]}" update || echo "apt-get update failed; going on with the lists it fetched"
   apt-get "${private[@]}" download "$@"
+}
+
+# download_source PACKAGE...: fetches and unpacks source packages in the current directory. They come
+# from the system's Debian mirrors, which may have no deb-src entries.
+download_source() {
+  local options=("${APT_OPTIONS[@]}" -o "Dir::Etc::SourceList=$PWD/sources.list"
+    -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$PWD/source-lists" -o "Dir::Cache=$PWD/cache")
+  local codename keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+  # shellcheck source=/dev/null
+  codename=$(. /etc/os-release && echo "${VERSION_CODENAME:-}")
+  # shellcheck disable=SC2016  # fields of apt's, not commands
+  apt-get indextargets --no-release-info 'Identifier: Packages' 'Component: main' \
+    --format "deb-src [signed-by=$keyring] "'$(REPO_URI) $(RELEASE) main' |
+    grep -E " $codename(-updates|-security)? main\$" | sort -u >sources.list
+  [[ -s sources.list ]] || { echo "apt has no source for $codename"; return 1; }
+  mkdir -p source-lists/partial cache || return
+  # Another vendor's repository may use the same release name, and have no sources.
+  apt-get "${options[@]}" update || echo "apt-get update failed; going on with the lists it fetched"
+  apt-get "${options[@]}" source "$@"
 }
 
 # `step` calls this with errexit off, so every command is checked.

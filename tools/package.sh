@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# ./dev package: builds the Debian packages. Sourced by ./dev.
+# ./dev package: builds the Debian packages, the tarball or the container image. Sourced by ./dev.
 
 # What only the full test of the packages needs: a linter, and containers to run systemd in.
-package() {
-  local directory=build/packages
+debian_packages() {
+  local directory=$1
   bootstrap_with_references
   build stele_package
-  case ${1:-} in
+  case $2 in
     --test)
       if ! command -v lintian >/dev/null || ! command -v systemd-nspawn >/dev/null; then
         tools/install_packages --allow-services lintian systemd-container
@@ -16,8 +16,29 @@ package() {
       step "lintian" lintian --fail-on error,warning "$directory"/stele_*.changes
       ;;
     '') step "Making packages" cmake/pack "build/$preset" "$directory" ;;
-    *) fail "package: unknown option '$1'; see ./dev help" ;;
   esac
   say "The packages:"
   ls -sh1 "$directory"/*.deb
+}
+
+tarball() {
+  bootstrap
+  programs_only=ON build steled stele
+  tools/static/build_libraries
+  tools/make_tarball "build/$preset" "$1"
+}
+
+package() {
+  local directory=build/packages
+  (($# <= 1)) || fail "package: give one option at a time; see ./dev help"
+  case ${1:-} in
+    '' | --test) debian_packages "$directory" "${1:-}" ;;
+    --tarball) tarball "$directory" ;;
+    --image)
+      bootstrap_engine
+      tarball "$directory"
+      tools/make_image "$directory/$(release_name "build/$preset").tar.gz"
+      ;;
+    *) fail "package: unknown option '$1'; see ./dev help" ;;
+  esac
 }
