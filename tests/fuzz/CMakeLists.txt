@@ -1,5 +1,5 @@
 # Every decoder of outside bytes, under libFuzzer and replayed; docs/testing/fuzzing.md.
-set(targets apply backup config connection etcd flags gateway grpc grpc_client http1 http2 json member_files
+set(targets apply backup config connection etcd etcd_wal flags gateway grpc grpc_client http1 http2 json member_files
     peer request snapshot token wal)
 set(libraries stele_flags stele_peer stele_gateway stele_engine_mem stele_sim_file_system)
 if(NOT STELE_WITHOUT_GRPC)

@@ -5,22 +5,24 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/storage/etcd/bolt_format.h"
 #include "src/storage/wal/fixed_codec.h"
 
 namespace stele::storage {
 namespace {
 
+using bolt::Fnv1a64;
+using bolt::kBranchPage;
+using bolt::kBucketBytes;
+using bolt::kBucketElement;
+using bolt::kElementBytes;
+using bolt::kLeafPage;
+using bolt::kMagic;
+using bolt::kPageHeadBytes;
+using bolt::kVersion;
 using wal::FixedReader;
 
-constexpr std::uint32_t kMagic = 0xED0CDAED;
-constexpr std::uint32_t kVersion = 2;
-constexpr std::size_t kPageHeadBytes = 16;
-constexpr std::size_t kElementBytes = 16;  // of a leaf and of a branch
-constexpr std::size_t kBucketBytes = 16;
 constexpr std::size_t kHeadBytes = 64;  // behind a page's own
-constexpr std::uint16_t kBranchPage = 1;
-constexpr std::uint16_t kLeafPage = 2;
-constexpr std::uint32_t kBucketElement = 1;
 constexpr std::uint64_t kPageBytesMin = 1024;
 constexpr std::uint64_t kPageBytesMax = 64 * 1024;
 // A page has two elements at least.
@@ -32,12 +34,6 @@ struct Head {
   std::uint64_t page_count = 0;
   std::uint64_t transaction = 0;
 };
-
-std::uint64_t Fnv1a64(std::string_view bytes) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char byte : bytes) hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
-  return hash;
-}
 
 std::optional<Head> ParseHead(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return std::nullopt;
@@ -146,6 +142,7 @@ absl::Status BoltFile::ReadHeads() {
   page_size_ = newest->page_size;
   page_count_ = newest->page_count;
   root_page_ = newest->root_page;
+  transaction_ = newest->transaction;
   if (page_size_ < kPageBytesMin || page_size_ > kPageBytesMax ||
       page_count_ > *size / page_size_) {
     return Damaged("it is truncated");

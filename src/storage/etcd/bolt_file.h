@@ -32,6 +32,8 @@ class BoltFile {
   absl::Status ForEach(std::string_view bucket, Visit visit) const;
   // Of all pages that were ever in use, in bytes.
   std::uint64_t size() const { return page_count_ * page_size_; }
+  // The ID of the last committed transaction.
+  std::uint64_t transaction() const { return transaction_; }
 
  private:
   class Walk;
@@ -47,6 +49,7 @@ class BoltFile {
   std::string path_;
   std::uint64_t page_size_ = 0;
   std::uint64_t page_count_ = 0;
+  std::uint64_t transaction_ = 0;
   std::uint64_t root_page_ = 0;  // of the bucket that holds all others
   std::map<std::string, std::string, std::less<>> buckets_;
 };

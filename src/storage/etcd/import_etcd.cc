@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "proto/auth.pb.h"
 #include "proto/command.pb.h"
@@ -15,6 +14,7 @@
 #include "proto/rpc.pb.h"
 #include "src/storage/alarm/alarm_table.h"
 #include "src/storage/auth/auth_table.h"
+#include "src/storage/etcd/key_index.h"
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/key_codec.h"
@@ -40,8 +40,9 @@ bool Parse(std::string_view bytes, Message* message) {
 
 class Import {
  public:
-  Import(const BoltFile& file, Engine* engine, absl::FunctionRef<void(std::uint64_t)> moved)
-      : file_(file), engine_(engine), moved_(moved), batch_(engine->NewBatch()) {
+  Import(const BoltFile& file, Engine* engine, absl::FunctionRef<void(std::uint64_t)> moved,
+         const std::atomic<bool>* stop)
+      : file_(file), engine_(engine), moved_(moved), stop_(stop), batch_(engine->NewBatch()) {
     auth_.set_revision(AuthState().revision());
   }
 
@@ -75,6 +76,7 @@ class Import {
 
   absl::Status WriteIfLarge() {
     if (batch_->ByteSize() < kBatchBytes) return absl::OkStatus();
+    if (stop_ != nullptr && *stop_) return absl::CancelledError("asked to stop");
     absl::Status status = engine_->Write(batch_.get());
     batch_->Clear();
     return status;
@@ -92,14 +94,14 @@ class Import {
     ChangeRecord change;
     change.meta.mod = *revision;
     change.tombstone = IsTombstone(key);
-    mvccpb::KeyValue kv;
+    mvccpb::KeyValue& kv = kv_;
     if (!Parse(value, &kv) || kv.key().empty()) return Undecodable("a change of a key");
     change.key = kv.key();
-    const auto before = live_.find(kv.key());
-    if (before != live_.end()) {
-      change.prev = before->second.mod;
+    KeyMeta& newest = keys_[kv.key()];
+    if (!newest.mod.IsNone()) {
+      change.prev = newest.mod;
       EncodeHistoryKey(change.key, change.prev, &engine_key_);
-      EncodeHistoryMeta(before->second, &engine_value_);
+      EncodeHistoryMeta(newest, &engine_value_);
       batch_->Put(Family::kHistory, engine_key_, engine_value_);
     }
     if (change.tombstone) {
@@ -117,11 +119,7 @@ class Import {
     EncodeRevisionKey(change.meta.mod, &engine_key_);
     EncodeChange(change, &engine_value_);
     batch_->Put(Family::kRev, engine_key_, engine_value_);
-    if (!change.tombstone) {
-      live_[kv.key()] = change.meta;
-    } else if (before != live_.end()) {
-      live_.erase(before);
-    }
+    newest = change.tombstone ? KeyMeta() : change.meta;
     return absl::OkStatus();
   }
 
@@ -134,14 +132,20 @@ class Import {
     return absl::OkStatus();
   }
 
+  // In key order, which costs RocksDB a fraction of random inserts and leaves nothing to compact.
   absl::Status AddLiveKeys() {
     absl::Status status;
-    for (auto key = live_.begin(); key != live_.end() && status.ok(); ++key) {
-      const KeyMeta& meta = key->second;
+    const std::vector<KeyIndex::Key> live = keys_.TakeLive();
+    for (auto key = live.begin(); key != live.end() && status.ok(); ++key) {
+      if (constexpr std::ptrdiff_t kAhead = 8; live.end() - key > kAhead) {
+        __builtin_prefetch(key[kAhead].meta);
+        __builtin_prefetch(key[kAhead].key.data());
+      }
+      const KeyMeta& meta = *key->meta;
       EncodeKeyMeta(meta, &engine_value_);
-      batch_->Put(Family::kKey, key->first, engine_value_);
+      batch_->Put(Family::kKey, key->key, engine_value_);
       if (meta.lease != 0 && leases_.Contains(meta.lease)) {
-        batch_->Put(Family::kMeta, AttachmentKey(meta.lease, key->first), "");
+        batch_->Put(Family::kMeta, AttachmentKey(meta.lease, key->key), "");
       }
       status = WriteIfLarge();
     }
@@ -193,10 +197,11 @@ class Import {
   const BoltFile& file_;
   Engine* const engine_;
   const absl::FunctionRef<void(std::uint64_t)> moved_;
+  const std::atomic<bool>* const stop_;
   const std::unique_ptr<WriteBatch> batch_;
   StoredState state_;
   Revision last_change_;
-  absl::flat_hash_map<std::string, KeyMeta> live_;
+  KeyIndex keys_;
   LeaseTable leases_;
   AlarmTable alarms_;
   stelepb::AuthRecord auth_;
@@ -204,6 +209,7 @@ class Import {
   std::vector<authpb::Role> roles_;
   std::string engine_key_;  // memory for reuse
   std::string engine_value_;
+  mvccpb::KeyValue kv_;
 };
 
 }  // namespace
@@ -220,8 +226,21 @@ std::optional<Revision> RevisionOfEtcdKey(std::string_view key) {
 }
 
 absl::StatusOr<std::int64_t> ImportEtcd(const BoltFile& file, Engine* engine,
-                                        absl::FunctionRef<void(std::uint64_t)> moved) {
-  return Import(file, engine, moved).Run();
+                                        absl::FunctionRef<void(std::uint64_t)> moved,
+                                        const std::atomic<bool>* stop) {
+  return Import(file, engine, moved, stop).Run();
+}
+
+absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file) {
+  std::uint64_t index = 0;
+  absl::Status status = file.ForEach("meta", [&](std::string_view key, std::string_view value) {
+    if (key != "consistent_index") return absl::OkStatus();
+    if (value.size() != sizeof(index)) return Undecodable("the consistent index");
+    index = LoadBigEndian64(value.data());
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  return index;
 }
 
 }  // namespace stele::storage

@@ -2,6 +2,7 @@
 // alarms, users and roles. Who its members were does not count.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -18,9 +19,14 @@ namespace stele::storage {
 std::optional<Revision> RevisionOfEtcdKey(std::string_view key);
 
 // Fills `engine`, which is empty, and answers the current revision. Equal files make equal stores.
-// Holds the live keys in memory, as etcd does, without their values. Nothing is flushed. kDataLoss:
-// the file is damaged. `moved` hears of the bytes that were taken over.
+// Holds the keys in memory, as etcd does, without their values. Nothing is flushed. kDataLoss:
+// the file is damaged. `moved` hears of the bytes that were taken over. kCancelled once `*stop` is
+// set.
 absl::StatusOr<std::int64_t> ImportEtcd(const BoltFile& file, Engine* engine,
-                                        absl::FunctionRef<void(std::uint64_t)> moved);
+                                        absl::FunctionRef<void(std::uint64_t)> moved,
+                                        const std::atomic<bool>* stop = nullptr);
+
+// The index of the last Raft entry that the database is known to hold; 0 if it records none.
+absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file);
 
 }  // namespace stele::storage

@@ -1,0 +1,33 @@
+// The members of an etcd cluster, from a snapshot file and the entries after it. Pure.
+//
+// The buckets of the database are not used: up to 3.5 they are only a copy of the v2 store, and
+// keep members of an earlier cluster after `snapshot restore` of 3.4.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/command.pb.h"
+#include "proto/etcd_files.pb.h"
+
+namespace stele::storage {
+
+struct EtcdMembers {
+  std::map<std::uint64_t, stelepb::MemberRecord> members;
+  std::set<std::uint64_t> removed;
+  bool has_v2_keys = false;  // or may have: a v2 write was seen
+  // The last entry that tried to change the members; 0 if none follows the snapshot.
+  std::uint64_t changed_at = 0;
+};
+
+// `file` is the content of a .snap file. kDataLoss if it is corrupt.
+absl::StatusOr<EtcdMembers> ParseEtcdSnapshotFile(const std::string& file);
+
+// A change that etcd rejects when it applies it has no effect here either.
+absl::Status ApplyToEtcdMembers(const etcdfilespb::Entry& entry, EtcdMembers* cluster);
+
+}  // namespace stele::storage
