@@ -1,4 +1,4 @@
-// snapshot save, snapshot status and snapshot restore.
+// snapshot save, snapshot status, snapshot restore and snapshot export.
 #include <filesystem>
 #include <memory>
 
@@ -11,10 +11,12 @@
 #include "src/client/cli/kv_requests.h"
 #include "src/client/cli/progress.h"
 #include "src/client/cli/snapshot_download.h"
+#include "src/client/cli/snapshot_file.h"
 #include "src/client/cli/snapshot_offline.h"
 #include "src/member/listed_urls.h"
 #include "src/member/restore_backup.h"
 #include "src/storage/backup/backup_state.h"
+#include "src/storage/etcd/export_etcd.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::cli {
@@ -76,6 +78,40 @@ absl::Status Status(Session& session, const Arguments& arguments) {
   if (!state.ok()) return state.status();
   Session::Write(
       session.MakePrinter()->Snapshot({state->hash, state->revision, state->keys, state->bytes}));
+  return absl::OkStatus();
+}
+
+absl::Status Export(Session& /*session*/, const Arguments& arguments) {
+  constexpr uint64_t kEtcdQuotaBytes = uint64_t{2} << 30U;
+  if (arguments.size() != 2) {
+    return Failure(kExitBadArguments, "snapshot export requires a backup and a file to write");
+  }
+  const std::string backup = Resolved(arguments[0]);
+  const std::string& path = arguments[1];
+  if (backup == Resolved(path) || backup == Resolved(path + ".part")) {
+    return Failure(kExitBadArguments,
+                   absl::StrCat(path, " would overwrite the backup: choose another path"));
+  }
+  storage::EtcdExport result;
+  absl::Status status = WriteSnapshotFile(path, [&](storage::FileSystem* fs,
+                                                    const std::string& part) {
+    const absl::StatusOr<uint64_t> size = fs->FileSize(backup);
+    if (!size.ok()) return size.status();
+    Progress progress("exporting snapshot", static_cast<int64_t>(*size), Progress::Unit::kBytes);
+    const absl::StatusOr<storage::EtcdExport> exported = storage::ExportBackup(
+        fs, backup, part, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
+    result = exported.value_or(result);
+    return exported.status();
+  });
+  if (!status.ok()) return status;
+  if (result.database_bytes > kEtcdQuotaBytes) {
+    absl::FPrintF(stderr,
+                  "Warning: the database has %d bytes, more than etcd's default quota of 2 GiB, so "
+                  "etcd would reject writes. Start it with a larger --quota-backend-bytes, or "
+                  "compact and save a new backup\n",
+                  result.database_bytes);
+  }
+  Session::Write(absl::StrCat("Revision ", result.revision, " exported to ", path, "\n"));
   return absl::OkStatus();
 }
 
@@ -207,6 +243,12 @@ std::vector<Command> SnapshotCommands() {
        "  Every member of the new cluster is restored from the same file with the same members,\n"
        "  token and bump; then each is started with --name, --data-dir and its URLs.\n",
        PrepareRestore, /*is_local=*/true},
+      {"snapshot export", "<backup> <file>", "Converts a backup to a snapshot that etcd restores",
+       "  stele snapshot export monday.snapshot monday.db\n"
+       "  etcdutl snapshot restore monday.db --data-dir /var/lib/etcd/new\n"
+       "  The snapshot has the keys with their history and revisions, leases, alarms, users and\n"
+       "  roles.\n",
+       [](FlagSet&) -> Runner { return Export; }, /*is_local=*/true},
   };
 }
 

@@ -8,6 +8,7 @@
 #include "src/storage/backup/backup_file.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/etcd/bolt_file.h"
+#include "src/storage/etcd/export_etcd.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/snapshot_hash.h"
 #include "src/storage/state_machine/state_machine.h"
@@ -48,11 +49,11 @@ struct StoreInBackup {
   std::unique_ptr<Engine> engine;
 };
 
-absl::StatusOr<StoreInBackup> OpenStoreInBackup(const std::string& path, const HeaderSink& head) {
+absl::StatusOr<StoreInBackup> OpenStoreInBackup(const std::string& path, const HeaderSink& head,
+                                                RocksEngineOptions options = {}) {
   absl::StatusOr<std::unique_ptr<rocksdb::Env>> env =
       OpenBackupEnv(path, head.header(), head.head_bytes());
   if (!env.ok()) return env.status();
-  RocksEngineOptions options;
   options.read_only_env = env->get();
   absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(kBackupEnvDir, options);
   if (!engine.ok()) return engine.status();
@@ -165,6 +166,39 @@ absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& p
   if (!size.ok()) return size.status();
   state->bytes = *size - kSha256Bytes;
   return state;
+}
+
+absl::StatusOr<EtcdExport> ExportBackup(FileSystem* fs, const std::string& path,
+                                        const std::string& etcd_path,
+                                        absl::FunctionRef<void(std::uint64_t)> moved) {
+  if (BoltFile::IsAt(fs, path)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(path, ": is a snapshot of etcd already: give it to etcd's snapshot restore"));
+  }
+  HeaderSink head;
+  std::uint64_t half = 0;  // of the progress; the export is the other one
+  const auto checked = [&](std::uint64_t bytes) {
+    half += bytes / 2;
+    moved(bytes / 2);
+  };
+  if (auto read = ReadBackupFile(fs, path, /*check_hash=*/true, &head, checked); !read.ok()) {
+    return read.status();
+  }
+  RocksEngineOptions options;
+  options.block_cache_bytes = std::size_t{8} << 20U;  // values are read once
+  const absl::StatusOr<StoreInBackup> store = OpenStoreInBackup(path, head, options);
+  if (!store.ok()) return At(path, store.status());
+  std::int64_t first = 0;
+  std::uint64_t reported = 0;
+  const auto reached = [&](std::int64_t revision, std::int64_t last) {
+    if (first == 0) first = revision;
+    const double part =
+        static_cast<double>(revision - first) / static_cast<double>(last - first + 1);
+    const auto done = static_cast<std::uint64_t>(part * static_cast<double>(half));
+    moved(done - reported);
+    reported = done;
+  };
+  return ExportEtcd(*store->engine->Snapshot(), fs, etcd_path, reached);
 }
 
 }  // namespace stele::storage

@@ -10,6 +10,7 @@
 
 namespace stele::storage {
 
+struct EtcdExport;
 struct KvHash;
 
 // Of a snapshot of etcd: what `etcdctl snapshot status` says of it.
@@ -28,5 +29,11 @@ absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& p
 // etcd. The latter is imported into `work_dir`, an empty directory that the caller removes.
 absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& path,
                                            std::int64_t revision, const std::string& work_dir);
+
+// Checks the backup at `path`, then writes it to `etcd_path` as a snapshot of etcd (export_etcd.h).
+// The calls of `moved` add up to about the size of the backup.
+absl::StatusOr<EtcdExport> ExportBackup(FileSystem* fs, const std::string& path,
+                                        const std::string& etcd_path,
+                                        absl::FunctionRef<void(std::uint64_t)> moved);
 
 }  // namespace stele::storage
