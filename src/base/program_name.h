@@ -14,16 +14,20 @@ struct NameBehavior {
   std::string_view data_dir_suffix;
   // If false, --force-new-cluster acts again only after a start without it.
   bool force_new_cluster_at_every_start = false;
+  // The default of --import-etcd-data.
+  bool import_etcd_data = false;
 };
 
 inline constexpr NameBehavior kUnderOwnName = {.reports_etcd_version = false,
                                                .removed_exit_code = 3,
                                                .data_dir_suffix = ".stele",
-                                               .force_new_cluster_at_every_start = false};
+                                               .force_new_cluster_at_every_start = false,
+                                               .import_etcd_data = false};
 inline constexpr NameBehavior kUnderEtcdName = {.reports_etcd_version = true,
                                                 .removed_exit_code = 0,
                                                 .data_dir_suffix = ".etcd",
-                                                .force_new_cluster_at_every_start = true};
+                                                .force_new_cluster_at_every_start = true,
+                                                .import_etcd_data = true};
 
 // The last component of `argv0`.
 constexpr std::string_view ProgramNameOf(std::string_view argv0) {

@@ -59,13 +59,6 @@ bool HasEntries(storage::FileSystem* fs, const std::string& dir) {
   return !names.ok() || !names->empty();
 }
 
-// Provisioning scripts may create member/snap and member/wal before the first start.
-bool HoldsEtcdData(storage::FileSystem* fs, const std::string& member) {
-  return HasEntries(fs, member + "/snap") ||
-         (fs->Exists(member + "/snap") && HasEntries(fs, member + "/wal") &&
-          !fs->Exists(member + "/boot"));
-}
-
 // Nothing below follows links.
 std::string WithoutLink(const std::string& path) {
   std::error_code error;
@@ -114,6 +107,22 @@ bool DataDir::IsBootstrapped(const std::string& path) {
          std::filesystem::exists(member / "store" / kStorePointerName, ignored);
 }
 
+// Provisioning scripts may create member/snap and member/wal before the first start.
+bool DataDir::HoldsEtcdData(storage::FileSystem* fs, const std::string& path) {
+  const std::string member = path + "/member";
+  return HasEntries(fs, member + "/snap") ||
+         (fs->Exists(member + "/snap") && HasEntries(fs, member + "/wal") &&
+          !fs->Exists(member + "/boot"));
+}
+
+// Exists() is also true for a path that cannot be inspected, which is for CheckPath to report.
+std::string DataDir::Resolve(storage::FileSystem* fs, const std::string& path) {
+  const std::string inside = InsideEtcds(path);
+  const bool is_imported =
+      fs->Exists(inside + "/" + kImportRecordName) && fs->FileSize(inside).ok();
+  return is_imported ? inside : path;
+}
+
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(storage::FileSystem* fs,
                                                        const std::string& given) {
   absl::Status status = CheckPath(given);
@@ -123,10 +132,10 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(storage::FileSystem* fs,
   std::unique_ptr<DataDir> data_dir(new DataDir(fs, path));
   if (!fs->Exists(path + "/member")) status = MakeDirs(fs, path);
   if (!status.ok()) return Explain(path, status);
-  if (HoldsEtcdData(fs, path + "/member")) {
+  if (HoldsEtcdData(fs, path)) {
     return absl::FailedPreconditionError(fmt::format(
-        "data directory {}: holds the data of an etcd server: bring it over with 'etcdctl snapshot "
-        "save' and 'stele snapshot restore'; with another --data-dir this member would begin empty",
+        "data directory {}: holds the data of an etcd server: stop etcd on all members, and start "
+        "each with --import-etcd-data; with another --data-dir this member would begin empty",
         path));
   }
   status = data_dir->Lock();

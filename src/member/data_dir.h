@@ -11,6 +11,11 @@
 //   <dir>/renewed/       the same, complete and durable, for the moment before it is member/
 //   <dir>/former/        set aside: member/ before --force-new-cluster
 //   <dir>/discarded/     set aside: member/, moved by the operator after a history conflict
+//
+// In a data directory of etcd (etcd_dir.h), member/ stays etcd's. All of the above is then in:
+//
+//   <dir>/stele/            with the file etcd-import (import_record.h)
+//   <dir>/stele.importing/  until the import is complete (import_staging.h)
 #pragma once
 
 #include <memory>
@@ -26,6 +31,7 @@ namespace stele::server {
 // Below store(): the file that names the store in force, and the first store.
 inline constexpr char kStorePointerName[] = "CURRENT";
 inline constexpr char kFirstStoreName[] = "store-0";
+inline constexpr char kImportRecordName[] = "etcd-import";
 
 // Creates the directory and its parents, durably.
 absl::Status MakeDirs(storage::FileSystem* fs, const std::string& path);
@@ -38,6 +44,11 @@ class DataDir {
   // Whether the data directory has both a boot record and a store. Until it has, a start may need
   // the initial members.
   static bool IsBootstrapped(const std::string& path);
+
+  static bool HoldsEtcdData(storage::FileSystem* fs, const std::string& path);
+  static std::string InsideEtcds(const std::string& path) { return path + "/stele"; }
+  // InsideEtcds(path) if etcd's data in `path` was imported, otherwise `path`.
+  static std::string Resolve(storage::FileSystem* fs, const std::string& path);
 
   // The error is one line that names the path and the cause.
   static absl::StatusOr<std::unique_ptr<DataDir>> Open(storage::FileSystem* fs,

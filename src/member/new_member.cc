@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "src/member/boot_record.h"
 #include "src/member/data_dir.h"
@@ -37,8 +38,8 @@ absl::StatusOr<storage::LogEnd> MakeLog(Disk* disk, const std::string& member_di
   return (*log)->end();
 }
 
-stelepb::BootRecord BootRecordOf(const NewMember& member, const storage::LogEnd& log_end) {
-  stelepb::BootRecord boot;
+stelepb::BootRecord BootRecordOf(const NewMember& member, const storage::LogEnd& log_end,
+                                 stelepb::BootRecord boot) {
   boot.set_cluster_id(member.plan.identity.cluster_id);
   boot.set_member_id(member.plan.identity.self.value);
   boot.mutable_members()->Assign(member.plan.members.begin(), member.plan.members.end());
@@ -46,7 +47,6 @@ stelepb::BootRecord BootRecordOf(const NewMember& member, const storage::LogEnd&
   boot.set_log_segment(log_end.segment);
   boot.set_log_offset(log_end.offset);
   boot.set_id_salt(member.id_salt);
-  boot.set_newly_restored(true);
   boot.set_forced(member.forced);
   return boot;
 }
@@ -64,14 +64,21 @@ absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& memb
 }
 
 absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, const NewMember& member) {
-  storage::FileSystem* const fs = disk->files();
   const absl::StatusOr<raft::EntryId> last = RewriteStore(disk, NewStoreDir(member_dir), member);
   if (!last.ok()) return last.status();
+  stelepb::BootRecord boot;
+  boot.set_newly_restored(true);
+  return CompleteMemberDir(disk, member_dir, member, *last, std::move(boot));
+}
+
+absl::Status CompleteMemberDir(Disk* disk, const std::string& member_dir, const NewMember& member,
+                               raft::EntryId last, stelepb::BootRecord boot) {
+  storage::FileSystem* const fs = disk->files();
   absl::Status status = PutNewStoreInForce(fs, member_dir);
   if (!status.ok()) return status;
-  const absl::StatusOr<storage::LogEnd> log_end = MakeLog(disk, member_dir, member, *last);
+  const absl::StatusOr<storage::LogEnd> log_end = MakeLog(disk, member_dir, member, last);
   if (!log_end.ok()) return log_end.status();
-  status = WriteBootRecord(fs, member_dir, BootRecordOf(member, *log_end));
+  status = WriteBootRecord(fs, member_dir, BootRecordOf(member, *log_end, std::move(boot)));
   return status.ok() ? fs->SyncDir(member_dir) : status;
 }
 

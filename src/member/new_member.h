@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "proto/boot.pb.h"
 #include "src/member/disk.h"
 #include "src/member/founding.h"
 #include "src/storage/file_system.h"
@@ -28,5 +29,10 @@ absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& memb
 // changed: log, boot record, pointer. Durable when this returns, but for the directory's own name.
 // After a failure the directory is worthless.
 absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, const NewMember& member);
+
+// The same around a store that already has the members and ends at `last`. `boot` has the fields of
+// the boot record that do not follow from `member`.
+absl::Status CompleteMemberDir(Disk* disk, const std::string& member_dir, const NewMember& member,
+                               raft::EntryId last, stelepb::BootRecord boot);
 
 }  // namespace stele::server

@@ -31,7 +31,7 @@ struct Layout {
 
 absl::StatusOr<Layout> FindLayout(storage::FileSystem* fs, const std::string& given) {
   std::error_code error;
-  files::path dir = files::canonical(given, error);
+  files::path dir = files::canonical(DataDir::Resolve(fs, given), error);
   if (error) return absl::NotFoundError(fmt::format("{}: {}", given, error.message()));
   if (const auto listed = fs->List(dir); !listed.ok()) return listed.status();
   if (fs->Exists(dir / "member")) dir /= "member";

@@ -22,7 +22,9 @@
 #include "src/member/listed_urls.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/srv_discovery.h"
+#include "src/server/node/etcd_import.h"
 #include "src/server/node/node.h"
+#include "src/server/recovery/etcd_origin.h"
 #include "src/server/runtime/logging.h"
 #include "src/server/runtime/open_files.h"
 #include "src/server/runtime/service_notify.h"
@@ -154,6 +156,21 @@ void ResolveOwnPeerUrls(stele::server::Options* options) {
   urls = stele::server::AsListed(options->initial_members, options->name, urls);
 }
 
+// If the data directory is etcd's, imports its data unless that was done before.
+absl::StatusOr<stele::server::EtcdOrigin> TakeOverFromEtcd(stele::server::Options* options) {
+  stele::storage::PosixFileSystem fs;
+  absl::StatusOr<stele::server::EtcdOrigin> origin = stele::server::FindEtcdOrigin(&fs, options);
+  if (!origin.ok() || !origin->needs_import) return origin;
+  const stele::server::BootTimeClock clock;
+  stele::server::StartReport report(&clock, stele::server::NotifyServiceManager);
+  const absl::Status status = stele::server::ImportEtcdData(*options, origin->paths, [&report] {
+    report.Turn("importing etcd's data", true);
+    return StopAsked();
+  });
+  if (!status.ok()) return status;
+  return origin;
+}
+
 // Whether this process took the place of an earlier one (Replacement). Marks the next one so.
 bool TakeRestartMark() {
   constexpr char kVariable[] = "_STELED_PID";
@@ -230,6 +247,9 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread; main waits for them
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
+  const absl::StatusOr<stele::server::EtcdOrigin> etcd_origin = TakeOverFromEtcd(&options);
+  if (absl::IsCancelled(etcd_origin.status())) DieOf(PendingStopSignal());
+  if (!etcd_origin.ok()) return FailToStart(Describe(options, etcd_origin.status()));
   // Only now that signals wait: the resolver may take its time.
   if (absl::Status status = stele::server::DiscoverMembers(&options, kDiscoveryTimeout, StopAsked);
       !status.ok()) {

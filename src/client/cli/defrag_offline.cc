@@ -15,8 +15,9 @@
 namespace stele::cli {
 namespace {
 
-absl::Status ReclaimSpaceIn(const std::string& data_dir) {
+absl::Status ReclaimSpaceIn(const std::string& given) {
   storage::PosixFileSystem fs;
+  const std::string data_dir = server::DataDir::Resolve(&fs, given);
   // Opening the directory, or the store in it, would create what is missing.
   if (!fs.Exists(absl::StrCat(data_dir, "/member/store/", server::kStorePointerName))) {
     return absl::NotFoundError("it has no store; give the --data-dir of a stopped steled");

@@ -124,6 +124,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
   result.options.removed_exit_code = behavior.removed_exit_code;
   result.options.force_new_cluster_at_every_start = behavior.force_new_cluster_at_every_start;
   result.options.data_dir_suffix = behavior.data_dir_suffix;
+  result.options.import_etcd_data = behavior.import_etcd_data;
   absl::StatusOr<std::vector<GivenFlag>> given = Collect(words->flags, environment, &result);
   if (!given.ok()) return given.status();
   for (const GivenFlag& flag : *given) {

@@ -21,6 +21,12 @@ FlagGroup MemberFlags() {
           Works("wal-dir", FlagKind::kText, "", &Options::wal_dir,
                 "A separate directory for the WAL, usually on a disk of its own. A WAL that "
                 "already exists is not moved."),
+          Works("import-etcd-data", FlagKind::kBool, "false", &Options::import_etcd_data,
+                "If --data-dir holds the data of a stopped etcd, import it. etcd's files are not "
+                "changed. The default is true under the name etcd."),
+          Works("import-etcd-without", FlagKind::kTexts, "", &Options::import_etcd_without,
+                "Names or IDs of etcd members that the import does not wait for. The other voters "
+                "must be a majority."),
       },
   };
 }

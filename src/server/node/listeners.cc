@@ -109,6 +109,22 @@ absl::Status CheckAddresses(const Options& options) {
   return absl::OkStatus();
 }
 
+FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<TlsLayer> tls) {
+  FrontOptions peer;
+  peer.max_connections = ShareConnections(options.max_connections, OpenFileLimit()).others;
+  ListenOn(options.listen_peer_urls, std::move(tls), &peer);
+  peer.max_running_calls = std::numeric_limits<std::size_t>::max();  // members wait for each other
+  peer.max_receive_message_bytes = MaxPeerMessageBytes(options);
+  // Other members send what clients were allowed to, and nobody else gets in here.
+  peer.max_partial_request_bytes = std::numeric_limits<std::size_t>::max();
+  peer.client_memory_bytes = std::numeric_limits<std::size_t>::max();
+  peer.receive_stall_timeout = absl::InfiniteDuration();
+  // A member that hangs keeps its connections open, and what it began here with them.
+  peer.keepalive_interval = absl::Seconds(10);
+  peer.keepalive_timeout = absl::Seconds(5);
+  return peer;
+}
+
 void Listeners::ServeHttp(FrontOptions* front) const {
   front->service = services_.gateway();
   front->access = {.cors_origins = options_.cors, .hosts = options_.host_whitelist};
@@ -118,19 +134,7 @@ void Listeners::ServeHttp(FrontOptions* front) const {
 
 absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   const ConnectionShares shares = ShareConnections(options_.max_connections, OpenFileLimit());
-  FrontOptions peer;
-  peer.max_connections = shares.others;
-  ListenOn(options_.listen_peer_urls, security_.peer_tls(), &peer);
-  peer.max_running_calls = std::numeric_limits<std::size_t>::max();  // members wait for each other
-  peer.max_receive_message_bytes = MaxPeerMessageBytes(options_);
-  // Other members send what clients were allowed to, and nobody else gets in here.
-  peer.max_partial_request_bytes = std::numeric_limits<std::size_t>::max();
-  peer.client_memory_bytes = std::numeric_limits<std::size_t>::max();
-  peer.receive_stall_timeout = absl::InfiniteDuration();
-  // A member that hangs keeps its connections open, and what it began here with them.
-  peer.keepalive_interval = absl::Seconds(10);
-  peer.keepalive_timeout = absl::Seconds(5);
-  peer_front_ = std::make_unique<Front>(std::move(peer));
+  peer_front_ = std::make_unique<Front>(PeerFrontOptions(options_, security_.peer_tls()));
   FrontOptions client =
       ClientFrontOptions(options_, options_.listen_client_urls, security_.client_tls());
   if (options_.listen_client_http_urls.empty()) ServeHttp(&client);

@@ -15,6 +15,8 @@ namespace stele::server {
 // Before a first start founds a member whose id comes from an address that may be a mistake.
 absl::Status CheckAddresses(const Options& options);
 
+FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<TlsLayer> tls);
+
 class Listeners {
  public:
   // All outlive this object.

@@ -4,6 +4,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/server/flags/tls_options.h"
+#include "src/server/node/etcd_import.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
@@ -19,6 +20,9 @@ Node::~Node() { Stop(); }
 
 absl::Status Node::Start(const std::function<bool()>& give_up) {
   absl::Status status = Open();
+  if (status.ok() && !common_.options.etcd_data_dir.empty()) {
+    status = AwaitEtcdStopped(&file_system_, data_dir_->member(), *security_.dialer(), give_up);
+  }
   if (!status.ok()) return status;
   network_ = std::make_unique<GrpcPeerNetwork>(security_.dialer());
   member_ = std::make_unique<ClusterMember>(ClusterMember::Surroundings{

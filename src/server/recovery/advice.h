@@ -2,8 +2,10 @@
 // simulator runs what they say.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
+#include "absl/status/status.h"
 #include "src/member/data_dir.h"
 #include "src/server/flags/options.h"
 
@@ -31,6 +33,20 @@ struct Advice {
   std::string JoinOrRestore() const { return Join() + ". " + Restore(); }
   // For a member that has had no leader for a long time.
   std::string NoQuorum() const;
+};
+
+// The same for a member in a data directory of etcd.
+struct ImportAdvice {
+  std::string etcd_data_dir;
+
+  // For when both have data, and it differs.
+  std::string KeepSteles() const;
+  std::string KeepEtcds() const;
+  // Sets etcd's data aside, and gets the data from the other members.
+  std::string Rejoin() const;
+  std::string ChooseAfterMismatch(std::uint64_t source_id) const;
+  // Adds the directory and the remedy to an error of the import.
+  absl::Status Explain(const absl::Status& status) const;
 };
 
 }  // namespace stele::server

@@ -1,0 +1,107 @@
+#include "src/member/import_staging.h"
+
+#include <utility>
+
+#include "src/member/boot_record.h"
+#include "src/member/data_dir.h"
+#include "src/member/import_record.h"
+#include "src/member/new_member.h"
+#include "src/member/wal_dir.h"
+#include "src/storage/engine/rocks_options.h"
+#include "src/storage/etcd/imported_state.h"
+#include "src/storage/replace_file.h"
+
+namespace stele::server {
+namespace {
+
+constexpr char kRefusalName[] = "refused";
+
+NewMember NewMemberOf(const ImportedMember& imported) {
+  NewMember member;
+  member.plan.identity = imported.identity;
+  for (const stelepb::MemberRecord& each : imported.state.members()) {
+    member.plan.members.push_back(each);
+    raft::ConfState& conf = member.plan.conf_state;
+    (each.is_learner() ? conf.learners : conf.voters).push_back({each.id()});
+  }
+  member.id_salt = SaltOfImport(imported.state.origin());
+  member.wal_dir = imported.wal_dir;
+  return member;
+}
+
+}  // namespace
+
+std::string ImportStaging::PathIn(const std::string& etcd_data_dir) {
+  return DataDir::InsideEtcds(etcd_data_dir) + ".importing";
+}
+
+ImportStaging::ImportStaging(Disk* disk, const std::string& etcd_data_dir)
+    : disk_(disk),
+      fs_(disk->files()),
+      etcd_data_dir_(etcd_data_dir),
+      path_(PathIn(etcd_data_dir)) {}
+
+ImportStaging::~ImportStaging() {
+  store_.reset();
+  if (lock_ != nullptr) RemoveWithWal(fs_, member_dir()).IgnoreError();
+}
+
+absl::StatusOr<std::unique_ptr<ImportStaging>> ImportStaging::Begin(
+    Disk* disk, const std::string& etcd_data_dir) {
+  std::unique_ptr<ImportStaging> staging(new ImportStaging(disk, etcd_data_dir));
+  storage::FileSystem* const fs = disk->files();
+  if (absl::Status made = MakeDirs(fs, staging->path_); !made.ok()) return made;
+  auto lock = fs->Lock(staging->path_ + "/LOCK");
+  if (!lock.ok()) return lock.status();
+  staging->lock_ = *std::move(lock);
+  const absl::StatusOr<std::string> refusal = fs->ReadAll(staging->path_ + "/" + kRefusalName);
+  if (refusal.ok()) return absl::FailedPreconditionError(*refusal);
+  if (!absl::IsNotFound(refusal.status())) return refusal.status();
+  if (absl::Status opened = staging->OpenEmptyStore(); !opened.ok()) return opened;
+  return staging;
+}
+
+absl::Status ImportStaging::OpenEmptyStore() {
+  store_.reset();
+  absl::Status status = RemoveWithWal(fs_, member_dir());
+  if (status.ok()) status = MakeDirs(fs_, NewStoreDir(member_dir()));
+  if (!status.ok()) return status;
+  storage::RocksEngineOptions options;
+  options.block_cache_bytes = std::size_t{8} << 20U;  // every block is read once at most
+  Disk::OpenedEngine store = disk_->OpenStore(NewStoreDir(member_dir()), options);
+  if (!store.ok()) return store.status();
+  store_ = *std::move(store);
+  return absl::OkStatus();
+}
+
+absl::Status ImportStaging::Refuse(const std::string& message) {
+  return storage::ReplaceFile(fs_, path_, kRefusalName, message);
+}
+
+absl::Status ImportStaging::Complete(const ImportedMember& member) {
+  absl::Status status = member.has_state ? absl::OkStatus() : OpenEmptyStore();
+  if (!status.ok()) return status;
+  status = member.has_state ? storage::AdoptImport(member.state, store_.get())
+                            : storage::AdoptImportedMembers(member.state, store_.get());
+  store_.reset();
+  const stelepb::ImportOrigin& origin = member.state.origin();
+  raft::EntryId start;
+  stelepb::BootRecord boot;
+  if (member.has_state) {
+    start = {{origin.last_index()}, {origin.term()}};
+  } else {
+    // Otherwise members without the state could elect one of themselves.
+    boot.mutable_vote_floor()->set_term(origin.term());
+    boot.mutable_vote_floor()->set_last_term(origin.term());
+    boot.mutable_vote_floor()->set_last_index(origin.last_index());
+  }
+  if (status.ok())
+    status = CompleteMemberDir(disk_, member_dir(), NewMemberOf(member), start, boot);
+  if (status.ok()) status = WriteImportRecord(fs_, path_, member.fingerprint);
+  if (status.ok()) status = fs_->Rename(path_, DataDir::InsideEtcds(etcd_data_dir_));
+  if (!status.ok()) return status;
+  lock_.reset();
+  return fs_->SyncDir(etcd_data_dir_);
+}
+
+}  // namespace stele::server

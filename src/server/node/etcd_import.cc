@@ -1,0 +1,430 @@
+#include "src/server/node/etcd_import.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <future>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/time/clock.h"
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/base/monotonic_time.h"
+#include "src/base/prefix.h"
+#include "src/member/boot_record.h"
+#include "src/member/etcd_dir.h"
+#include "src/member/import_staging.h"
+#include "src/member/wal_dir.h"
+#include "src/server/node/listeners.h"
+#include "src/server/node/security.h"
+#include "src/server/peer/import_service.h"
+#include "src/server/recovery/advice.h"
+#include "src/server/recovery/bootstrapper.h"
+#include "src/server/recovery/import_plan.h"
+#include "src/server/recovery/import_survey.h"
+#include "src/server/runtime/system_host.h"
+#include "src/storage/etcd/import_etcd.h"
+#include "src/storage/etcd/imported_state.h"
+#include "src/storage/etcd/replay_etcd.h"
+#include "src/storage/posix_file_system.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kStepInterval = absl::Milliseconds(50);
+constexpr absl::Duration kProgressInterval = absl::Seconds(2);
+constexpr absl::Duration kRepeatInterval = absl::Seconds(30);
+// How long the source waits for the others to fetch its state. Those that miss it get a snapshot.
+constexpr absl::Duration kFetchTimeout = absl::Seconds(10);
+
+absl::Status Stopped() { return absl::CancelledError("asked to stop"); }
+
+std::string EtcdRunsAt(const std::vector<std::string>& urls) {
+  return fmt::format("etcd still responds at {}: stop it on all members", fmt::join(urls, ", "));
+}
+
+// Logs why the member waits: not for a moment's wait, and the same reason only now and then.
+class WaitLog {
+ public:
+  void Say(const std::string& reason) {
+    const absl::Time now = MonotonicNow();
+    if (now < said_at_ + (reason == said_ ? kRepeatInterval : absl::Seconds(1))) return;
+    spdlog::warn("{}", reason);
+    said_ = reason;
+    said_at_ = now;
+  }
+
+ private:
+  std::string said_;
+  absl::Time said_at_ = MonotonicNow();
+};
+
+class NotFoundRoutes final : public HttpRoutes {
+ public:
+  void Handle(const HttpRequest& /*request*/, HttpRespond respond) override {
+    HttpResponse response;
+    response.status = 404;
+    respond(std::move(response));
+  }
+};
+
+// Fills the store from etcd's database on a thread of its own, while the members find each other.
+class DatabaseImport {
+ public:
+  DatabaseImport(const storage::BoltFile* database, storage::Engine* store)
+      : database_bytes_(database->size()),
+        result_(std::async(std::launch::async, [this, database, store] {
+          const auto moved = [this](std::uint64_t bytes) { read_bytes_ += bytes; };
+          return storage::ImportEtcd(*database, store, moved, &stop_).status();
+        })) {}
+  DatabaseImport(const DatabaseImport&) = delete;
+  DatabaseImport& operator=(const DatabaseImport&) = delete;
+  ~DatabaseImport() { Cancel(); }
+
+  // Waits for a moment if it is still running, and logs its progress.
+  std::optional<absl::Status> Poll() {
+    if (result_.wait_for(absl::ToChronoMilliseconds(kStepInterval)) == std::future_status::ready) {
+      return result_.get();
+    }
+    if (MonotonicNow() >= report_at_) {
+      report_at_ = MonotonicNow() + kProgressInterval;
+      spdlog::info("import: read {} MB of etcd's database of {} MB", read_bytes_ / kMegabyte,
+                   database_bytes_ / kMegabyte);
+    }
+    return std::nullopt;
+  }
+
+  void Cancel() {
+    stop_ = true;
+    result_.wait();
+  }
+
+ private:
+  static constexpr std::uint64_t kMegabyte = 1'000'000;
+
+  const std::uint64_t database_bytes_;
+  absl::Time report_at_ = MonotonicNow() + kProgressInterval;
+  std::atomic<std::uint64_t> read_bytes_ = 0;
+  std::atomic<bool> stop_ = false;
+  const std::shared_future<absl::Status> result_;
+};
+
+// One member's part, from the first request to the others until its data directory is in place.
+class MemberImport {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Common* common;
+    const PeerDialer* dialer;
+    const EtcdDir* etcd;
+    ImportStaging* staging;
+    ImportService* service;
+    const std::function<bool()>* give_up;
+  };
+
+  explicit MemberImport(const Surroundings& around)
+      : around_(around),
+        options_(around.common->options),
+        etcd_(*around.etcd),
+        advice_{options_.etcd_data_dir},
+        database_(&etcd_.database, around.staging->store()) {}
+
+  absl::Status Run() {
+    stelepb::ImportRequest request;
+    request.set_cluster_id(etcd_.log.cluster_id());
+    request.set_member_id(etcd_.log.member_id());
+    request.set_applied_index(etcd_.applied_index);
+    AddUrls(etcd_.log);
+    if (etcd_.log.members().empty()) AddUrlsOfFlags();
+    const absl::Time began = MonotonicNow();
+    while (!(*around_.give_up)()) {
+      ImportSurvey survey = SurveyImport(*around_.dialer, urls_, request);
+      if (survey.source) return Follow(*survey.source);
+      if (survey.running) return JoinRunning(*survey.running);
+      const std::size_t asked = urls_.size();
+      for (const stelepb::EtcdLog& log : survey.logs) AddUrls(log);
+      if (urls_.size() > asked) continue;
+      if (std::optional<absl::Status> result = TryAsSource(std::move(survey))) return *result;
+      if (const std::optional<absl::Status> read = database_.Poll()) {
+        if (!read->ok()) return Failed(*read);
+        const bool has_waited_long = MonotonicNow() > began + kRepeatInterval;
+        absl::SleepFor(has_waited_long ? 10 * kStepInterval : kStepInterval);
+      }
+    }
+    return Stopped();
+  }
+
+ private:
+  void AddUrls(const stelepb::EtcdLog& log) {
+    const std::vector<stelepb::MemberRecord> members(log.members().begin(), log.members().end());
+    for (std::string& url : UrlsOfOthers(members, {etcd_.log.member_id()})) {
+      urls_.insert(std::move(url));
+    }
+  }
+
+  // For a member that had joined, but had not received an entry.
+  void AddUrlsOfFlags() {
+    for (const InitialMember& member : options_.initial_members) {
+      if (member.name != options_.name) {
+        urls_.insert(member.peer_urls.begin(), member.peer_urls.end());
+      }
+    }
+  }
+
+  // None while this member must wait.
+  std::optional<absl::Status> TryAsSource(ImportSurvey survey) {
+    if (!survey.etcd_urls.empty()) {
+      waiting_.Say("import: " + EtcdRunsAt(survey.etcd_urls));
+      return std::nullopt;
+    }
+    if (options_.force_new_cluster) return BeSource(etcd_.log.term(), {});
+    std::vector<stelepb::EtcdLog> logs = survey.logs;
+    logs.push_back(etcd_.log);
+    const SourceChoice choice = ChooseSource(logs, options_.import_etcd_without);
+    switch (choice.verdict) {
+      case SourceChoice::Verdict::kWait:
+        waiting_.Say(WaitingFor(choice.missing, survey));
+        break;
+      case SourceChoice::Verdict::kNoQuorum:
+        return absl::FailedPreconditionError(fmt::format(
+            "{}: the other voters are not a majority, so they may lack acknowledged writes. Leave "
+            "out fewer members. If a majority is lost for good, start the member with the newest "
+            "data once with --force-new-cluster",
+            options_.Origin("import-etcd-without")));
+      case SourceChoice::Verdict::kChosen:
+        if (choice.source == etcd_.log.member_id()) return BeSource(choice.term, survey.logs);
+        waiting_.Say(fmt::format("import: waiting for member {:x}, which has the most advanced log",
+                                 choice.source));
+        break;
+    }
+    return std::nullopt;
+  }
+
+  static std::string WaitingFor(const std::vector<stelepb::MemberRecord>& missing,
+                                const ImportSurvey& survey) {
+    if (missing.empty()) return "import: waiting for the voters: start Stele on them";
+    std::vector<std::string> members;
+    std::vector<std::string> ids;
+    for (const stelepb::MemberRecord& member : missing) {
+      ids.push_back(fmt::format("{:x}", member.id()));
+      members.push_back(DescribeMember(member));
+      for (const std::string& url : member.peer_urls()) {
+        const auto failure = survey.failures.find(url);
+        if (failure != survey.failures.end()) members.back() += " (" + failure->second + ")";
+      }
+    }
+    return fmt::format(
+        "import: waiting for member {}: start Stele there. If it cannot return, make sure that its "
+        "etcd stays stopped, and start the others with --import-etcd-without={}",
+        fmt::join(members, " and "), fmt::join(ids, ","));
+  }
+
+  absl::Status BeSource(std::uint64_t term, const std::vector<stelepb::EtcdLog>& others) {
+    const stelepb::EtcdLog& log = etcd_.log;
+    if (etcd_.is_changing_members || log.last_index() == 0) {
+      return Failed(absl::FailedPreconditionError("etcd stopped during a membership change"));
+    }
+    absl::Status status = AwaitDatabase();
+    const auto read = [this](std::uint64_t index) { return etcd_.wal.Read(index); };
+    if (status.ok()) status = Replay(log.last_index(), read);
+    if (!status.ok()) return Failed(status);
+    absl::StatusOr<stelepb::ImportedState> state =
+        storage::DescribeImport(*around_.staging->store()->Snapshot(), !others.empty());
+    if (!state.ok()) return Failed(state.status());
+    stelepb::ImportOrigin* const origin = state->mutable_origin();
+    origin->set_history_id(around_.common->host.RandomId());
+    origin->set_last_term(log.last_term());
+    origin->set_last_index(log.last_index());
+    origin->set_term(term);
+    *state->mutable_members() = log.members();
+    *state->mutable_removed() = log.removed();
+    status = Complete(*state, /*has_state=*/true);
+    if (!status.ok() || others.empty()) return status;
+    around_.service->Publish(*std::move(state));
+    const absl::Time until = MonotonicNow() + kFetchTimeout;
+    const auto has_fetched = [this](const stelepb::EtcdLog& other) {
+      return around_.service->HasFetched(other.member_id());
+    };
+    while (!std::ranges::all_of(others, has_fetched) && MonotonicNow() < until) {
+      if ((*around_.give_up)()) return Stopped();
+      absl::SleepFor(kStepInterval / 5);
+    }
+    return absl::OkStatus();
+  }
+
+  // Applies the source's entries, and keeps the result only if it is the source's.
+  absl::Status Follow(const stelepb::ImportResponse& source) {
+    const stelepb::ImportedState& state = source.state();
+    if (absl::Status fit = CheckFits(state); !fit.ok()) return fit;
+    const std::uint64_t last = state.origin().last_index();
+    if (std::cmp_not_equal(source.entries_size(), last - etcd_.applied_index)) {
+      return StartEmpty(state, "this member is too far behind");
+    }
+    if (absl::Status read = AwaitDatabase(); !read.ok()) return Failed(read);
+    const absl::Status replayed = Replay(last, [&](std::uint64_t index) {
+      return source.entries(static_cast<int>(index - etcd_.applied_index - 1));
+    });
+    if (absl::IsFailedPrecondition(replayed)) {
+      return StartEmpty(state, std::string(replayed.message()));
+    }
+    if (!replayed.ok()) return Failed(replayed);
+    const absl::StatusOr<stelepb::ImportedState> own =
+        storage::DescribeImport(*around_.staging->store()->Snapshot(), /*with_hash=*/true);
+    if (!own.ok()) return Failed(own.status());
+    const std::string difference = storage::CompareImports(*own, state);
+    if (difference.empty()) return Complete(state, /*has_state=*/true);
+    // Recorded, because at the next start this member would simply join the source.
+    const std::uint64_t source_id = source.log().member_id();
+    const std::string message = fmt::format(
+        "data directory {}: after the same entries, etcd's data differs from that of member {:x}: "
+        "{}. One of them is corrupt. {}",
+        options_.etcd_data_dir, source_id, difference, advice_.ChooseAfterMismatch(source_id));
+    const absl::Status recorded = around_.staging->Refuse(message);
+    return recorded.ok() ? absl::FailedPreconditionError(message) : Failed(recorded);
+  }
+
+  absl::Status JoinRunning(const stelepb::ImportedState& state) {
+    const absl::Status fit = CheckFits(state);
+    return fit.ok() ? StartEmpty(state, "other members have finished the import") : fit;
+  }
+
+  absl::Status StartEmpty(const stelepb::ImportedState& state, const std::string& why) {
+    spdlog::info("import: {}; the leader will send the data", why);
+    database_.Cancel();
+    return Complete(state, /*has_state=*/false);
+  }
+
+  absl::Status CheckFits(const stelepb::ImportedState& state) const {
+    const stelepb::EtcdLog& log = etcd_.log;
+    switch (JudgeImport(log, etcd_.commit_index, state)) {
+      case ImportFit::kFits:
+        break;
+      case ImportFit::kRemoved:
+        return absl::FailedPreconditionError(
+            fmt::format("data directory {}: etcd's member {:x} was removed from the cluster. {}",
+                        options_.etcd_data_dir, log.member_id(), advice_.Rejoin()));
+      case ImportFit::kAhead:
+        return absl::FailedPreconditionError(fmt::format(
+            "data directory {}: etcd's log ends at entry {} of term {}, but other members have "
+            "imported one that ends at entry {} of term {}. Either etcd has run since then, or "
+            "this member was left out and its last entries were never acknowledged. {}. {}",
+            options_.etcd_data_dir, log.last_index(), log.last_term(), state.origin().last_index(),
+            state.origin().last_term(), advice_.KeepEtcds(), advice_.Rejoin()));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AwaitDatabase() {
+    while (!(*around_.give_up)()) {
+      if (std::optional<absl::Status> result = database_.Poll()) return *result;
+    }
+    return Stopped();
+  }
+
+  // Applies the entries after those of etcd's database, up to `last`.
+  absl::Status Replay(
+      std::uint64_t last,
+      const std::function<absl::StatusOr<etcdfilespb::Entry>(std::uint64_t)>& read) const {
+    if (last == etcd_.applied_index) return absl::OkStatus();
+    spdlog::info("import: applying the entries {} to {}, which etcd's database lacks",
+                 etcd_.applied_index + 1, last);
+    const auto store = storage::StateMachine::Open(around_.staging->store(),
+                                                   around_.common->memory_budget.state_machine);
+    if (!store.ok()) return store.status();
+    // etcd's minimum is one and a half election timeouts, in whole heartbeats, rounded up.
+    const std::int64_t ticks = 3 * (options_.election_timeout_ms / options_.heartbeat_interval_ms);
+    const std::int64_t ttl_seconds_min = (ticks / 2 * options_.heartbeat_interval_ms + 999) / 1000;
+    for (std::uint64_t index = etcd_.applied_index; index++ < last;) {
+      if ((*around_.give_up)()) return Stopped();
+      const absl::StatusOr<etcdfilespb::Entry> entry = read(index);
+      if (!entry.ok()) return entry.status();
+      absl::Status status = storage::ReplayEtcdEntry(*entry, ttl_seconds_min, store->get());
+      if (!status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Complete(const stelepb::ImportedState& state, bool has_state) const {
+    const std::string own_dir = DataDir::InsideEtcds(options_.etcd_data_dir);
+    const absl::Status status =
+        around_.staging->Complete({.identity = {etcd_.log.cluster_id(), {etcd_.log.member_id()}},
+                                   .state = state,
+                                   .has_state = has_state,
+                                   .fingerprint = etcd_.fingerprint,
+                                   .wal_dir = SeparateWalDir(options_.wal_dir, own_dir)});
+    if (!status.ok()) return Failed(status);
+    spdlog::info("import: finished{}. The data is in {}, and etcd's files are unchanged",
+                 has_state ? fmt::format(" at revision {}", state.revision()) : "", own_dir);
+    return absl::OkStatus();
+  }
+
+  absl::Status Failed(const absl::Status& status) const { return advice_.Explain(status); }
+
+  const Surroundings around_;
+  const Options& options_;
+  const EtcdDir& etcd_;
+  const ImportAdvice advice_;
+  DatabaseImport database_;
+  std::set<std::string> urls_;
+  WaitLog waiting_;
+};
+
+}  // namespace
+
+absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
+                            const std::function<bool()>& give_up) {
+  storage::PosixFileSystem fs;
+  LocalDisk disk(&fs);
+  const ImportAdvice advice{options.etcd_data_dir};
+  spdlog::info("import: reading etcd's data in {}", options.etcd_data_dir);
+  const absl::StatusOr<EtcdDir> etcd = ReadEtcdDir(&fs, paths);
+  if (!etcd.ok()) return advice.Explain(etcd.status());
+  spdlog::info("import: member {:x} of cluster {:x}: etcd's database is at entry {}, its WAL at {}",
+               etcd->log.member_id(), etcd->log.cluster_id(), etcd->applied_index,
+               etcd->log.last_index());
+  const auto staging = ImportStaging::Begin(&disk, options.etcd_data_dir);
+  if (!staging.ok()) return staging.status();
+
+  // Self-signed certificates are made in the data directory, which is still the staging one.
+  Options staged = options;
+  staged.data_dir = (*staging)->path();
+  SystemHost host;
+  const Common common{staged, host};
+  Security security(&common);
+  if (absl::Status status = security.OpenTls(); !status.ok()) return status;
+  ImportService service(&*etcd);
+  NotFoundRoutes routes;
+  Front port(PeerFrontOptions(staged, security.peer_tls()));
+  if (absl::Status status = port.Start(&service, &routes); !status.ok()) {
+    return Prefix("--listen-peer-urls: ", status);
+  }
+  absl::Status status =
+      MemberImport({&common, security.dialer(), &*etcd, staging->get(), &service, &give_up}).Run();
+  port.GracefulStop(kProgressInterval);  // the last response may still be on its way
+  return status;
+}
+
+absl::Status AwaitEtcdStopped(storage::FileSystem* fs, const std::string& member_dir,
+                              const PeerDialer& dialer, const std::function<bool()>& give_up) {
+  // A missing or corrupt boot record is for the recovery to deal with.
+  const stelepb::BootRecord boot =
+      ReadBootRecord(fs, member_dir).value_or(std::nullopt).value_or(stelepb::BootRecord());
+  const std::vector<std::string> urls =
+      UrlsOfOthers({boot.members().begin(), boot.members().end()}, {boot.member_id()});
+  WaitLog waiting;
+  while (!give_up()) {
+    const std::vector<std::string> found =
+        FindEtcdMembers(dialer, {urls.begin(), urls.end()}, boot.cluster_id());
+    if (found.empty()) return absl::OkStatus();
+    waiting.Say(EtcdRunsAt(found));
+    absl::SleepFor(4 * kStepInterval);
+  }
+  return Stopped();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,28 @@
+// Imports the data directory of a stopped etcd member, together with the other members of its
+// cluster, before the Node starts (docs/internals/etcd_import.md).
+//
+// Both functions block. They call `give_up` while they work or wait, and return kCancelled when it
+// says so.
+#pragma once
+
+#include <functional>
+
+#include "absl/status/status.h"
+#include "src/server/flags/options.h"
+#include "src/server/peer/peer_dialer.h"
+#include "src/storage/file_system.h"
+
+namespace stele::server {
+
+struct EtcdPaths;
+
+// Creates `options.data_dir`. REQUIRES: FindEtcdOrigin has asked for it, and its lock is held.
+absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
+                            const std::function<bool()>& give_up);
+
+// Returns when no etcd of this cluster responds at the peer URLs in the boot record of
+// `member_dir`.
+absl::Status AwaitEtcdStopped(storage::FileSystem* fs, const std::string& member_dir,
+                              const PeerDialer& dialer, const std::function<bool()>& give_up);
+
+}  // namespace stele::server
