@@ -33,7 +33,8 @@ MemberState AskMember(const client::Caller& caller, const std::string& endpoint)
   // etcd refuses unknown calls on a learner with another error.
   if (absl::IsUnimplemented(report.status()) || absl::IsFailedPrecondition(report.status())) {
     const auto status = caller.client->Status(caller.options);
-    report = status.ok() ? absl::StatusOr(ReportOfStatus(*status)) : status.status();
+    report = status.ok() ? absl::StatusOr<stelepb::ReportResponse>(ReportOfStatus(*status))
+                         : status.status();
   }
   if (report.ok()) {
     member.id = report->header().member_id();
