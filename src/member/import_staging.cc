@@ -95,8 +95,9 @@ absl::Status ImportStaging::Complete(const ImportedMember& member) {
     boot.mutable_vote_floor()->set_last_term(origin.term());
     boot.mutable_vote_floor()->set_last_index(origin.last_index());
   }
-  if (status.ok())
+  if (status.ok()) {
     status = CompleteMemberDir(disk_, member_dir(), NewMemberOf(member), start, boot);
+  }
   if (status.ok()) status = WriteImportRecord(fs_, path_, member.fingerprint);
   if (status.ok()) status = fs_->Rename(path_, DataDir::InsideEtcds(etcd_data_dir_));
   if (!status.ok()) return status;

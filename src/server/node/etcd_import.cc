@@ -37,6 +37,7 @@ namespace stele::server {
 namespace {
 
 constexpr absl::Duration kStepInterval = absl::Milliseconds(50);
+constexpr absl::Duration kSlowStepInterval = absl::Milliseconds(500);
 constexpr absl::Duration kProgressInterval = absl::Seconds(2);
 constexpr absl::Duration kRepeatInterval = absl::Seconds(30);
 // How long the source waits for the others to fetch its state. Those that miss it get a snapshot.
@@ -88,7 +89,8 @@ class DatabaseImport {
 
   // Waits for a moment if it is still running, and logs its progress.
   std::optional<absl::Status> Poll() {
-    if (result_.wait_for(absl::ToChronoMilliseconds(kStepInterval)) == std::future_status::ready) {
+    if (result_.wait_for(absl::ToChronoMilliseconds(kSlowStepInterval)) ==
+        std::future_status::ready) {
       return result_.get();
     }
     if (MonotonicNow() >= report_at_) {
@@ -143,17 +145,17 @@ class MemberImport {
     if (etcd_.log.members().empty()) AddUrlsOfFlags();
     const absl::Time began = MonotonicNow();
     while (!(*around_.give_up)()) {
-      ImportSurvey survey = SurveyImport(*around_.dialer, urls_, request);
+      const ImportSurvey survey = SurveyImport(*around_.dialer, urls_, request);
       if (survey.source) return Follow(*survey.source);
       if (survey.running) return JoinRunning(*survey.running);
       const std::size_t asked = urls_.size();
       for (const stelepb::EtcdLog& log : survey.logs) AddUrls(log);
       if (urls_.size() > asked) continue;
-      if (std::optional<absl::Status> result = TryAsSource(std::move(survey))) return *result;
+      if (std::optional<absl::Status> result = TryAsSource(survey)) return *result;
       if (const std::optional<absl::Status> read = database_.Poll()) {
         if (!read->ok()) return Failed(*read);
         const bool has_waited_long = MonotonicNow() > began + kRepeatInterval;
-        absl::SleepFor(has_waited_long ? 10 * kStepInterval : kStepInterval);
+        absl::SleepFor(has_waited_long ? kSlowStepInterval : kStepInterval);
       }
     }
     return Stopped();
@@ -177,7 +179,7 @@ class MemberImport {
   }
 
   // None while this member must wait.
-  std::optional<absl::Status> TryAsSource(ImportSurvey survey) {
+  std::optional<absl::Status> TryAsSource(const ImportSurvey& survey) {
     if (!survey.etcd_urls.empty()) {
       waiting_.Say("import: " + EtcdRunsAt(survey.etcd_urls));
       return std::nullopt;

@@ -23,8 +23,9 @@ TEST(KeyIndexTest, AgreesWithAnOrderedMap) {
   }
   std::erase_if(expected, [](const auto& each) { return each.second == 0; });
   std::vector<std::pair<const std::string, std::int64_t>> live;
-  for (const KeyIndex::Key& each : index.TakeLive())
+  for (const KeyIndex::Key& each : index.TakeLive()) {
     live.emplace_back(each.key, each.meta->mod.main);
+  }
   EXPECT_TRUE(std::ranges::equal(live, expected));
 }
 
