@@ -340,19 +340,24 @@ class InterruptionTest(MovingTest):
         expected = members[0].hash_kv()
         end_all(members)
         files = [member.etcd_files() for member in members]
-        for step in range(20):
-            for member in members:
-                member.start_stele()
-            # The kills sweep the import from its start to its end, in every order of the members.
-            time.sleep(0.025 * step)
-            for member in members[step % 3:] + members[:step % 3]:
-                end_all([member])
-                time.sleep(0.01)
-            start_all(members, Member.start_stele)
-            self.assertEqual({member.hash_kv() for member in members}, {expected}, step)
+        began = time.monotonic()
+        start_all(members, Member.start_stele)
+        duration, steps, imported = time.monotonic() - began, 20, []
+        for step in range(steps):
             end_all(members)
             for member in members:
                 shutil.rmtree(member.data_dir / "stele")
+            for member in members:
+                member.start_stele()
+            # The kills sweep the import from its start to its end, in changing order.
+            time.sleep(duration * step / steps)
+            for member in members[step % 3:] + members[:step % 3]:
+                end_all([member])
+                time.sleep(0.01)
+            imported.append(sum((member.data_dir / "stele").exists() for member in members))
+            start_all(members, Member.start_stele)
+            self.assertEqual({member.hash_kv() for member in members}, {expected}, step)
+        print(f"\nmembers that had finished at each kill: {imported}")
         self.assertEqual([member.etcd_files() for member in members], files)
 
 
