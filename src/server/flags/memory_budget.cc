@@ -125,6 +125,7 @@ MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_
   budget.state_machine.spill_bytes =
       std::min(budget.state_machine.spill_bytes, budget.memtable_bytes);
   budget.block_cache_bytes = cache_bytes - budget.cache_bytes();  // the rest
+  budget.state_machine.written_value_bytes = budget.block_cache_bytes / 2;
   budget.large_response_bytes = large_response_bytes != 0
                                     ? large_response_bytes
                                     : std::min<std::uint64_t>(available / 8 * 3, kMessageBytesMax);

@@ -130,6 +130,10 @@ class Engine {
 
   virtual EngineStats Stats() = 0;
 
+  // The caller now uses about this much of the memory meant for the engine's cache, which shrinks
+  // accordingly. For the thread that writes.
+  virtual void LendCache(std::size_t /*bytes*/) {}
+
   // Gives space back that removed and overwritten records still hold, where that is worth the work;
   // returns at once where not. Any thread; blocks, but nobody else: reads and writes go on. Gives
   // up soon after `given_up` is set.

@@ -276,6 +276,7 @@ class RocksEngine : public Engine {
       : db_(std::move(db)),
         handles_(handles),
         cache_(std::move(cache)),
+        cache_bytes_(options.block_cache_bytes),
         room_beside_reclaiming_(options.room_beside_reclaiming),
         lacks_room_(options.compaction_lacks_room),
         damaged_(
@@ -352,6 +353,15 @@ class RocksEngine : public Engine {
     return stats;
   }
 
+  void LendCache(std::size_t bytes) override {
+    // Resizing locks every shard, so it happens in steps, and not back and forth at one of them.
+    const std::size_t step = cache_bytes_ / 32;
+    bytes = std::min(bytes, cache_bytes_ / 2);
+    if (bytes <= lent_bytes_ && bytes + 2 * step > lent_bytes_) return;
+    lent_bytes_ = bytes == 0 ? 0 : bytes + step;
+    cache_->SetCapacity(cache_bytes_ - lent_bytes_);
+  }
+
   std::vector<StoredFile> Files() override {
     std::vector<rocksdb::LiveFileMetaData> tables;
     db_->GetLiveFilesMetaData(&tables);
@@ -389,6 +399,8 @@ class RocksEngine : public Engine {
   const std::unique_ptr<rocksdb::DB> db_;
   const Handles handles_;
   const std::shared_ptr<rocksdb::Cache> cache_;
+  const std::size_t cache_bytes_;
+  std::size_t lent_bytes_ = 0;
   const std::uint64_t room_beside_reclaiming_;
   const std::function<void()> lacks_room_;
   const DamageListener damaged_;

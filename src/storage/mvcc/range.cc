@@ -273,8 +273,13 @@ bool EncodeRemembered(ReadMemory* memory, std::int64_t revision, const RangeRequ
   const std::optional<MetaCache::Meta> known = memory->metas.FindAt(request.key(), revision);
   if (!known) return false;
   if (const MetaCache::Meta& meta = *known) {
-    const std::shared_ptr<const std::string> value = memory->values.Find(meta->mod);
-    if (value == nullptr) return false;
+    constexpr std::size_t kCopiedAtOnceBytesMax = std::size_t{64} << 10U;
+    std::shared_ptr<const std::string> value = memory->values.Find(meta->mod);
+    if (value == nullptr) {
+      const WrittenValues::Version version = memory->written.Find(meta->mod);
+      if (version == nullptr || version->value().size() > kCopiedAtOnceBytesMax) return false;
+      value = {version, &version->value()};
+    }
     AppendKeyValue(request.key(), *meta, *value, out);
   }
   AppendMoreAndCount(/*more=*/false, *known ? 1 : 0, out);

@@ -9,20 +9,24 @@
 #include "src/storage/mvcc/meta_cache.h"
 #include "src/storage/mvcc/repeated_lists.h"
 #include "src/storage/mvcc/value_cache.h"
+#include "src/storage/mvcc/written_values.h"
 
 namespace stele::storage {
 
 struct ReadMemory {
-  ReadMemory(std::size_t meta_bytes, std::size_t value_bytes, const KeyCountLimits& count_limits,
-             const EmptySpanLimits& span_limits, const RepeatedListLimits& list_limits)
+  ReadMemory(std::size_t meta_bytes, std::size_t value_bytes, std::size_t written_bytes,
+             const KeyCountLimits& count_limits, const EmptySpanLimits& span_limits,
+             const RepeatedListLimits& list_limits)
       : metas(meta_bytes),
         values(value_bytes),
+        written(written_bytes),
         counts(count_limits),
         empty_spans(span_limits),
         lists(list_limits) {}
 
   MetaCache metas;
   ValueCache values;
+  WrittenValues written;
   KeyCounts counts;
   EmptySpans empty_spans;
   RepeatedLists lists;

@@ -183,8 +183,7 @@ absl::Status LatestSource::LoadAll(const std::vector<FoundKey>& found, KeyValues
 
 absl::Status LatestSource::EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
                                      std::string* out, Splices* splices) const {
-  return EncodeVersions(snapshot_, found, bytes_max,
-                        memory_ == nullptr ? nullptr : &memory_->values, out, splices);
+  return EncodeVersions(snapshot_, found, bytes_max, memory_, out, splices);
 }
 
 absl::StatusOr<std::optional<KeyMeta>> HistoricalSource::Find(std::string_view key) const {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
-#include <numeric>
 #include <span>
 #include <utility>
 
@@ -44,10 +43,14 @@ class ValueReader {
   ValueReader(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found, TakeValue take)
       : snapshot_(snapshot), found_(found), take_(take) {}
 
-  absl::Status Run() {
-    if (found_.size() < kFewVersions) return ReadFew();
-    order_.resize(found_.size());
-    std::iota(order_.begin(), order_.end(), std::size_t{0});
+  // Leaves out the versions that are not null in `known`, which may be empty.
+  absl::Status Run(std::span<const WrittenValues::Version> known) {
+    if (found_.size() < kFewVersions && known.empty()) return ReadFew();
+    order_.reserve(found_.size());
+    for (std::size_t i = 0; i < found_.size(); ++i) {
+      if (known.empty() || known[i] == nullptr) order_.push_back(i);
+    }
+    if (order_.empty()) return absl::OkStatus();
     const auto revision_of = [this](std::size_t i) { return found_[i].meta.mod; };
     if (!std::ranges::is_sorted(order_, {}, revision_of)) {
       std::ranges::sort(order_, {}, revision_of);
@@ -68,7 +71,7 @@ class ValueReader {
     const std::int64_t revisions =
         found_[order_.back()].meta.mod.main - found_[order_.front()].meta.mod.main + 1;
     return static_cast<double>(revisions) * (sub_max + 1.0) <=
-           kRecordsPerVersionMax * static_cast<double>(found_.size());
+           kRecordsPerVersionMax * static_cast<double>(order_.size());
   }
 
   absl::Status ReadFew() {
@@ -149,8 +152,8 @@ class ValueReader {
 };
 
 absl::Status ReadValues(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                        TakeValue take) {
-  return ValueReader(snapshot, found, take).Run();
+                        TakeValue take, std::span<const WrittenValues::Version> known = {}) {
+  return ValueReader(snapshot, found, take).Run(known);
 }
 
 // Copies of values, which stay where they are.
@@ -177,18 +180,22 @@ class ValueCopies {
 absl::Status LargeResponse() { return absl::CancelledError("a large answer"); }
 
 absl::Status EncodeFew(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                       std::size_t bytes_max, ValueCache* cache, std::string* out) {
+                       std::size_t bytes_max, ReadMemory* memory, std::string* out) {
   const std::size_t before = out->size();
   for (const FoundKey& each : found) {
     if (out->size() - before > bytes_max) return LargeResponse();
-    if (const std::shared_ptr<const std::string> value = cache->Find(each.meta.mod)) {
+    if (const std::shared_ptr<const std::string> value = memory->values.Find(each.meta.mod)) {
       AppendKeyValue(each.key, each.meta, *value, out);
+      continue;
+    }
+    if (const WrittenValues::Version version = memory->written.Find(each.meta.mod)) {
+      AppendKeyValue(each.key, each.meta, version->value(), out);
       continue;
     }
     absl::Status status =
         ReadValues(snapshot, {each}, [&](std::size_t, std::string_view value, const Owner&) {
           AppendKeyValue(each.key, each.meta, value, out);
-          cache->Put(each.meta.mod, value);
+          memory->values.Put(each.meta.mod, value);
           return true;
         });
     if (!status.ok()) return status;
@@ -220,10 +227,10 @@ absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<Foun
 }
 
 absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                            std::size_t bytes_max, ValueCache* cache, std::string* out,
+                            std::size_t bytes_max, ReadMemory* memory, std::string* out,
                             Splices* splices) {
-  if (cache != nullptr && found.size() < kFewVersions) {
-    return EncodeFew(snapshot, found, bytes_max, cache, out);
+  if (memory != nullptr && found.size() < kFewVersions) {
+    return EncodeFew(snapshot, found, bytes_max, memory, out);
   }
   const auto is_spliced = [splices](std::string_view value) {
     return splices != nullptr && value.size() >= kLargeValueBytes;
@@ -231,10 +238,17 @@ absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<Fo
   std::vector<std::string_view> values(found.size());
   ValueCopies copies;
   const auto spliced_copies = std::make_shared<ValueCopies>();
-  std::vector<Owner> owners = {spliced_copies};
+  const auto known = std::make_shared<const std::vector<WrittenValues::Version>>(
+      memory == nullptr ? std::vector<WrittenValues::Version>() : memory->written.FindAll(found));
+  std::vector<Owner> owners = {spliced_copies, known};
   std::size_t bytes = 0;
-  absl::Status status =
-      ReadValues(snapshot, found, [&](std::size_t i, std::string_view value, const Owner& owner) {
+  for (std::size_t i = 0; i < known->size(); ++i) {
+    if ((*known)[i] != nullptr) values[i] = (*known)[i]->value();
+    bytes += values[i].size();
+  }
+  absl::Status status = ReadValues(
+      snapshot, found,
+      [&](std::size_t i, std::string_view value, const Owner& owner) {
         if (owner == nullptr) {
           value = is_spliced(value) ? spliced_copies->Add(value) : copies.Add(value);
         } else if (owner != owners.back()) {
@@ -243,7 +257,8 @@ absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<Fo
         values[i] = value;
         bytes += value.size();
         return bytes <= bytes_max;
-      });
+      },
+      *known);
   if (!status.ok()) return status;
   if (bytes > bytes_max) return LargeResponse();
 

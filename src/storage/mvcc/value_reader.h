@@ -8,8 +8,8 @@
 
 #include "src/storage/engine/engine.h"
 #include "src/storage/mvcc/key_source.h"
+#include "src/storage/mvcc/read_memory.h"
 #include "src/storage/mvcc/splices.h"
-#include "src/storage/mvcc/value_cache.h"
 
 namespace stele::storage {
 
@@ -20,9 +20,9 @@ absl::Status LoadVersion(const EngineSnapshot& snapshot, std::string_view key, c
 absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
                           KeyValues* kvs);
 
-// See KeySource::EncodeAll. Single values are kept in `cache`, if it is not null.
+// See KeySource::EncodeAll. `memory` may be null.
 absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                            std::size_t bytes_max, ValueCache* cache, std::string* out,
+                            std::size_t bytes_max, ReadMemory* memory, std::string* out,
                             Splices* splices);
 
 }  // namespace stele::storage

@@ -37,6 +37,7 @@ stele_library(stele_store
     ../mvcc/snapshot_source.cc
     ../mvcc/value_cache.cc
     ../mvcc/value_reader.cc
+    ../mvcc/written_values.cc
     apply_alarm.cc
     apply_auth.cc
     apply_cluster.cc

@@ -141,6 +141,7 @@ class SnapshotView : public ReadView {
 
   absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> Previous(
       const Event& event) const override {
+    if (WrittenValues::Version version = memory_->written.Find(event.prev)) return version;
     return ReadPrevious(*snapshot_, event);
   }
 

@@ -296,6 +296,9 @@ struct StateMachineOptions {
   std::size_t meta_cache_bytes = std::size_t{32} << 20;
   // For the values that were read last (value_cache.h).
   std::size_t value_cache_bytes = std::size_t{16} << 20;
+  // For the large values that were written last (written_values.h). What they use is taken from the
+  // engine's cache.
+  std::size_t written_value_bytes = std::size_t{64} << 20;
   KeyCountLimits key_counts = {};
   EmptySpanLimits empty_spans = {};
   RepeatedListLimits repeated_lists = {};

@@ -70,8 +70,8 @@ Store::Store(Engine* engine, const StateMachineOptions& options)
     : engine_(engine),
       options_(options),
       memory_(std::make_shared<ReadMemory>(options.meta_cache_bytes, options.value_cache_bytes,
-                                           options.key_counts, options.empty_spans,
-                                           options.repeated_lists)),
+                                           options.written_value_bytes, options.key_counts,
+                                           options.empty_spans, options.repeated_lists)),
       batch_(engine->NewBatch()) {}
 
 absl::Status Store::Load() {
@@ -190,6 +190,7 @@ absl::Status Store::CommitPass() {
   if (Planted(Mutation::kStateApart) && engine_->Write(batch_.get()).ok()) batch_->Clear();
   absl::Status written = WriteState(batch_.get());
   if (!written.ok()) return written;
+  engine_->LendCache(memory_->written.Record(events));
   if (has_spilled) {
     memory_->counts.Reset(state_.current_revision);
     memory_->empty_spans.Reset(state_.current_revision);

@@ -4,6 +4,7 @@
 #include <memory>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "src/storage/state_machine/state_machine.h"
@@ -27,6 +28,16 @@ class SplicedRangeTest : public ::testing::TestWithParam<EngineKind> {
                               raft::EntryType::kNormal,
                               command.SerializeAsString()};
       ASSERT_TRUE(store_->Apply({entry}, &output).ok());
+      // The version before is the same from memory as from the engine's history.
+      std::vector<EventBatch> history;
+      std::int64_t next = 0;
+      const std::shared_ptr<const ReadView> view = store_->View();
+      ASSERT_TRUE(
+          view->ReadEvents("k", "l", output.current_revision, true, 1, 1, &history, &next).ok());
+      const auto previous = view->Previous(output.events[0].events[0]).value();
+      const auto stored = history.at(0).events.at(0).prev_kv;
+      ASSERT_EQ(previous ? previous->SerializeAsString() : "",
+                stored ? stored->SerializeAsString() : "");
       if (index == 500) {
         ASSERT_TRUE(engine_->engine().Flush().ok());
       }
@@ -66,7 +77,9 @@ class SplicedRangeTest : public ::testing::TestWithParam<EngineKind> {
   }
 
   std::unique_ptr<TestEngine> engine_ = MakeTestEngine(GetParam());
-  std::unique_ptr<StateMachine> store_ = StateMachine::Open(&engine_->engine(), {}).value();
+  // A part of the values comes from memory, and the rest from the engine.
+  std::unique_ptr<StateMachine> store_ =
+      StateMachine::Open(&engine_->engine(), {.written_value_bytes = 200'000}).value();
 };
 
 TEST_P(SplicedRangeTest, GivesTheSameBytesAlsoWhenRepeated) {
