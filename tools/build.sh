@@ -7,22 +7,30 @@ export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
 preset=release
 programs_only=OFF
 
+# check_distribution FILE...: fails unless these package lists are meant for this system.
 check_distribution() {
-  [[ -r /etc/os-release ]] || fail "no /etc/os-release here: Stele is built on Debian 12 (bookworm)"
-  local id codename
+  [[ -r /etc/os-release ]] || fail "no /etc/os-release here: Stele is built on Debian 12 and 13"
+  local system
   # shellcheck source=/dev/null
-  id=$(. /etc/os-release && echo "${ID:-}")
-  # shellcheck source=/dev/null
-  codename=$(. /etc/os-release && echo "${VERSION_CODENAME:-}")
-  [[ $id == debian && $codename == bookworm ]] ||
-    fail "this is '$id $codename'; Stele is built on Debian 12 (bookworm). On another system, install" \
-      "the packages in packages.txt (for tests, in packages*.txt) by hand and set STELE_SKIP_BOOTSTRAP=1"
+  system=$(. /etc/os-release && echo "${ID:-} ${VERSION_CODENAME:-}")
+  case $system in
+    'debian bookworm') ;;
+    'debian trixie')
+      [[ $* == packages.txt ]] ||
+        fail "on Debian 13, only ./dev up installs its packages. For this command, use Debian 12, or" \
+          "install the equivalents of $* by hand and set STELE_SKIP_BOOTSTRAP=1"
+      ;;
+    *)
+      fail "this is '$system'; Stele is built on Debian 12 and 13. On another system, install the" \
+        "packages in packages.txt (for tests, in packages*.txt) by hand and set STELE_SKIP_BOOTSTRAP=1"
+      ;;
+  esac
 }
 
 # install_listed FILE...: installs what is missing of the packages in these lists.
 install_listed() {
   [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
-  check_distribution
+  check_distribution "$@"
   local packages
   mapfile -t packages < <(listed_packages "$@")
   tools/install_packages "${packages[@]}"
