@@ -42,7 +42,7 @@ include(SteleClientExport)
 include(SteleDependencies)
 
 if(STELE_CLIENT_ONLY)
-  add_subdirectory(proto)
+  add_subdirectory(proto EXCLUDE_FROM_ALL)
   add_subdirectory(src/base)
   add_subdirectory(src/client)
   return()
