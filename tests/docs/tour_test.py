@@ -114,6 +114,8 @@ class TourTest(MembersTest):
         self.follow("README.md")
         self.assertEqual(self.output("stele get greeting"), "greeting\nhello\n")
         self.assertIn("PUT\n", self.output("stele watch greeting --rev=1"))
+        self.assertIn("-2\n+20\nReverted 1 key",
+                      self.output("stele revert --prefix /config/ --to 3 --yes"))
 
     def test_quick_start(self):
         self.follow("docs/quickstart.md")

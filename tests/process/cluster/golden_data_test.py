@@ -106,6 +106,8 @@ def questions(member):
         {"words": ["get", "--prefix", "", "--rev=20"]},
         {"words": ["get", "--prefix", "", f"--rev={revision - 10}"]},
         {"words": ["get", "key/1", "key/5"], "user": "alice:secret"},
+        {"words": ["history", "key/1", "--limit=1"]},
+        {"words": ["history", "leased"]},
         {"words": ["lease", "timetolive", lease, "--keys"]},
         {"words": ["user", "get", "alice"]},
         {"words": ["role", "get", "reader"]},

@@ -64,9 +64,20 @@ class UpgradeTest(MembersTest):
         for member in members:
             self.expect_all(member, writers.acknowledged)
             self.assertNotRegex(member.log_path.read_text(), "quarantine|history conflict")
+        self.expect_times(members)
         print(f"{len(writers.acknowledged)} writes acknowledged, 0 lost; set aside: "
               f"{sum(len(member.set_aside()) for member in members)}")
         self.expect_protection(members, writers.acknowledged, self.server)
+
+    def expect_times(self, members):
+        """The first writes have no time, and every member now records one."""
+        def change(member, key):
+            return member.call("stele/history", key=b64(key))["changes"][0]
+
+        for member in members:
+            member.call("kv/put", key=b64(member.name))
+            self.assertIn("time_ms", change(members[0], member.name))
+            self.assertNotIn("time_ms", change(member, f"old/{members[0].name}/0"))
 
     def expect_protection(self, members, keys, binary_of_the_wiped):
         *wiped, late = members

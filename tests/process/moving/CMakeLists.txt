@@ -1,5 +1,4 @@
-# From a real etcd to Stele in place, and back. `etcd` is 3.4; the long tier also runs 3.5 if
-# tools/unpack_bench_reference has unpacked it.
+# From a real etcd to Stele in place, and back. `etcd` is 3.4; the long tier also runs 3.5.
 set(etcd_3_5 --etcd ${CMAKE_SOURCE_DIR}/build/bench-reference/usr/bin/etcd)
 stele_python_test(stele_move_in_test move_in_test.py TIMEOUT 300 WEIGHT 2
   SHORT_ARGS UnderLoadTest ChoicesTest)
