@@ -4,6 +4,22 @@
 
 namespace stele::server {
 
+namespace {
+
+// Idle connections keep no buffer, and busy ones allocate none: each thread lends its own.
+std::string& SpareBuffer() {
+  static thread_local std::string spare;
+  return spare;
+}
+
+}  // namespace
+
+void RecordQueue::Reserve(std::size_t bytes) {
+  // A small write that blocks must not hold a large buffer.
+  if (bytes > SpareBuffer().capacity() / 2) bytes_.swap(SpareBuffer());
+  bytes_.reserve(bytes);
+}
+
 ByteStream::Transfer RecordQueue::WriteTo(ByteStream* stream) {
   // An alert that OpenSSL appended on its own leaves with the record before it.
   if (!records_.empty()) records_.back().end = bytes_.size();
@@ -21,7 +37,9 @@ ByteStream::Transfer RecordQueue::WriteTo(ByteStream* stream) {
   }
   records_.erase(records_.begin(), record);
   if (written_ == bytes_.size()) {
-    std::string().swap(bytes_);  // idle connections keep no buffer
+    bytes_.clear();
+    if (bytes_.capacity() > SpareBuffer().capacity()) bytes_.swap(SpareBuffer());
+    std::string().swap(bytes_);
     written_ = 0;
   }
   return {plain_bytes > 0 ? ByteStream::Outcome::kDone : outcome, plain_bytes};

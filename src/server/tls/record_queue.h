@@ -13,7 +13,8 @@ namespace stele::server {
 class RecordQueue {
  public:
   bool empty() const { return bytes_.empty(); }
-  void Reserve(std::size_t bytes) { bytes_.reserve(bytes); }
+  // REQUIRES: empty()
+  void Reserve(std::size_t bytes);
   void Append(std::string_view encrypted) { bytes_.append(encrypted); }
   // What was appended since the last call holds this much of the writer's plain text.
   void EndRecord(std::size_t plain_bytes) { records_.push_back({bytes_.size(), plain_bytes}); }
