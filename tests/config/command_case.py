@@ -68,7 +68,8 @@ class CommandCase(unittest.TestCase):
 
     def put(self, key, value, **more):
         """Returns the revision."""
-        return int(self.call("kv/put", key=b64(key), value=b64(value), **more)["header"]["revision"])
+        response = self.call("kv/put", key=b64(key), value=b64(value), **more)
+        return int(response["header"]["revision"])
 
     def values(self, prefix):
         return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))

@@ -32,7 +32,8 @@ class HistoryTest(CommandCase):
         self.stele("del", "/c/host")
         rows = [line.split() for line in self.stele("history", "--prefix", "/c/").splitlines()]
         self.assertEqual([row[:1] + row[3:] for row in rows[1:4]],
-                         [["6", "-", "deleted", "/c/host"], ["5", "-", "created", "/c/debug", "yes"],
+                         [["6", "-", "deleted", "/c/host"],
+                          ["5", "-", "created", "/c/debug", "yes"],
                           ["4", "-", "changed", "/c/pool", "2"]])
         self.assertEqual(len(self.stele("history", "/c/", "--prefix", "--since", before)
                              .splitlines()), 4)
@@ -78,7 +79,8 @@ class HistoryTest(CommandCase):
         self.assertIn("revoked", self.stele("history", "/c/2"))
         self.assertIn("Skipped /c/2: its lease",
                       self.stele("revert", "--prefix", "/c/", "--to", good, "--yes"))
-        self.assertEqual([kv["lease"] for kv in self.call("kv/range", **under("/c/"))["kvs"]], ["1"])
+        kvs = self.call("kv/range", **under("/c/"))["kvs"]
+        self.assertEqual([kv["lease"] for kv in kvs], ["1"])
 
     def test_a_large_revert_is_one_revision_or_refused_whole(self):
         puts = [{"request_put": {"key": b64(f"/c/{i}")}} for i in range(10_000)]
@@ -129,8 +131,9 @@ class HistoryTest(CommandCase):
     def test_a_folder_lists_its_keys_and_counts_its_folders(self):
         for key in ("/a", "/a/1", "/a/2/x", "/b", "/c/1", "other", b"\xff/1"):
             self.put(key, "v")
-        for prefix, expected in ((b"/", [(b"/a", None), (b"/a/", "2"), (b"/b", None), (b"/c/", "1")]),
-                                 (b"", [(b"/", "5"), (b"other", None), (b"\xff/", "1")])):
+        folders = {b"/": [(b"/a", None), (b"/a/", "2"), (b"/b", None), (b"/c/", "1")],
+                   b"": [(b"/", "5"), (b"other", None), (b"\xff/", "1")]}
+        for prefix, expected in folders.items():
             for limit in (1, 2, 100):
                 entries, page = [], {"next_page": ""}
                 while "next_page" in page:
@@ -143,7 +146,8 @@ class HistoryTest(CommandCase):
 
 class FileTest(CommandCase):
     def test_an_export_applies_to_the_same_bytes(self):
-        for key, value in ((b"/c/no", "no"), (b"/c/text", "a\n b\n"), (b"/c/\xff", bytes(range(256)))):
+        for key, value in ((b"/c/no", "no"), (b"/c/text", "a\n b\n"),
+                           (b"/c/\xff", bytes(range(256)))):
             self.put(key, value)
         expected = self.values("/c/")
         for form in ("simple", "json"):

@@ -86,11 +86,10 @@ class ModelTest(CommandCase):
 
     def check_history(self):
         prefix = self.random.choice(PREFIXES)
-        last_before_compaction = {key: (revision, key, value) for revision, key, value in self.changes
-                                  if revision <= self.oldest}
-        expected = [change for change in reversed(self.changes) if change[1].startswith(prefix) and (
-            change[0] >= self.oldest
-            or (change[2] is not None and last_before_compaction[change[1]] == change))]
+        last_compacted = {change[1]: change for change in self.changes if change[0] <= self.oldest}
+        survivors = [change for change in last_compacted.values() if change[2] is not None]
+        expected = [change for change in reversed(self.changes) if change[1].startswith(prefix)
+                    and (change[0] >= self.oldest or change in survivors)]
         listed = self.lines("history", "--prefix", prefix, "--limit=0")
         self.assertEqual([(each["kv"]["mod_revision"], text(each["kv"], "key"),
                            None if each.get("type") == 2 else text(each["kv"], "value"))
@@ -111,8 +110,8 @@ class ModelTest(CommandCase):
         prefix, revision = self.random.choice(PREFIXES), self.readable_revision()
         self.stele("revert", "--prefix", prefix, "--to", revision, "--yes")
         self.record({key: new for key, _, new in self.differences(prefix, -1, revision)})
-        self.assertEqual({key.decode(): value.decode() for key, value in self.values(prefix).items()},
-                         within(self.states[revision], prefix))
+        found = {key.decode(): value.decode() for key, value in self.values(prefix).items()}
+        self.assertEqual(found, within(self.states[revision], prefix))
 
     def test_against_the_model(self):
         weights = {self.write: 20, self.delete: 4, self.compact: 2, self.crash: 1,

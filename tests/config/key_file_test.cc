@@ -100,6 +100,7 @@ TEST(KeyFileTest, ErrorsNameTheLineAndTheCause) {
   EXPECT_THAT(ErrorOf(R"({"prefix": "/", "keys": {"a": 1, "a": 2}})"), HasSubstr("twice"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  a: {base64: '*'}\n"), HasSubstr("not base64"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  a: caf\xe9\n"), HasSubstr("UTF-8"));
+  EXPECT_THAT(ErrorOf("prefix:\xc2\xa0/\nkeys:\n  a: 1\n"), HasSubstr("no-break space"));
 }
 
 }  // namespace

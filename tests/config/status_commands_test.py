@@ -73,7 +73,8 @@ class ActivityTest(CommandCase):
         listed = self.eventually(
             lambda: len(found := json.loads(self.stele("locks", "-w", "json"))) == 3 and found)
         self.assertEqual([(each["name"], each["state"], each["value"]) for each in listed],
-                         [("boss", "leads", "ann"), ("deploy", "holds", ""), ("deploy", "waits", "")])
+                         [("boss", "leads", "ann"), ("deploy", "holds", ""),
+                          ("deploy", "waits", "")])
         self.assertEqual(json.loads(self.stele("locks", "dep", "-w", "json")), listed[1:])
         self.assertGreater(listed[1]["since_ms"], 0)
 

@@ -17,8 +17,10 @@ struct HelpSubject {
 };
 
 // The last subject takes every command that no other one names.
-constexpr std::array<HelpSubject, 8> kHelpSubjects = {{
+constexpr std::array<HelpSubject, 10> kHelpSubjects = {{
     {"Keys", "get put del txn watch"},
+    {"History and configuration files", "history diff revert export apply edit"},
+    {"Status", "status top watchers locks console"},
     {"Leases, locks and elections", "lease lock elect"},
     {"Cluster", "member move-leader endpoint"},
     {"Maintenance", "compaction defrag alarm downgrade hashkv check"},

@@ -245,6 +245,9 @@ std::optional<std::vector<Node>> ParseDocuments(const std::string& text, const s
     if (message == YAML::ErrorMsg::MAP_VALUE || message == YAML::ErrorMsg::END_OF_MAP) {
       message += "; check the indentation, and put values that contain \": \" in quotes";
     }
+    if (text.find(":\xc2\xa0") != std::string::npos) {
+      message += "; a colon is followed by a no-break space, where YAML needs a plain one";
+    }
     if (text.starts_with("```")) message = "remove the Markdown fence (```) around the file";
     if (builder.IsBadlyIndented(error.mark)) message = kIndentWithSpaces;
     report.Error({file, error.mark.line + 1}, "invalid YAML: " + message);

@@ -214,9 +214,9 @@ TEST_F(StoreTest, CountReadsNoValues) {
   ASSERT_TRUE(store_->View()->Range(request, &response).ok());
   EXPECT_EQ(response.kvs_size(), 10);
   EXPECT_TRUE(response.more());
-  // Nine moves of an iterator at most for a value.
-  EXPECT_EQ(engine_.counts.gets[static_cast<int>(Family::kRev)], 0);
-  EXPECT_LE(engine_.counts.moves[static_cast<int>(Family::kRev)], 90);
+  // The values are far apart, so each is one lookup.
+  EXPECT_EQ(engine_.counts.gets[static_cast<int>(Family::kRev)], 10);
+  EXPECT_EQ(engine_.counts.moves[static_cast<int>(Family::kRev)], 0);
 }
 
 TEST_F(StoreTest, OpeningReadsNoKeys) {
@@ -462,10 +462,10 @@ TEST(StoredStateTest, OtherFormatIsRefused) {
   std::string bytes = EncodeStoredState({});
   ASSERT_TRUE(DecodeStoredState(bytes).ok());
   EXPECT_FALSE(DecodeStoredState(bytes + "x").ok());
-  bytes[0] = 3;
+  bytes[0] = 4;
   EXPECT_EQ(DecodeStoredState(bytes).status(),
             absl::FailedPreconditionError(
-                "the store has format version 3; this program knows only version 2"));
+                "the store has format version 4; this program knows only versions 2 and 3"));
 }
 
 // The history of a range may be full of records that a compaction has removed.
