@@ -5,7 +5,7 @@ import json
 import subprocess
 import time
 
-from . import accounting
+from . import accounting, etcd_benchmark
 from .member import die_with_parent, wait_or_kill
 
 SERVER_CORES = accounting.machine_description()["cores"]
@@ -35,8 +35,13 @@ def attempt(case, measure):
 class Generator:
     """The load generator's program. `nice` is not touched: all run at the caller's priority."""
 
-    def __init__(self, binary):
+    def __init__(self, binary, flags=()):
         self._binary = binary
+        self._flags = flags
+
+    def with_flags(self, flags):
+        """A generator that adds `flags`, such as those for TLS, to every run."""
+        return Generator(self._binary, flags)
 
     def answers(self, endpoint):
         """Whether one put succeeds."""
@@ -68,24 +73,28 @@ class Generator:
             raise LoadFailed(f"fill: {result['ok']} of {keys} keys written; {result['errors_by_kind']}")
         return result
 
-    def measure(self, case, cluster):
+    def measure(self, case, cluster, endpoints=None):
         """One run: a flat record of numbers, all of them of this run alone."""
         cluster.come_to_rest()
         cluster.reset_peak_memory()
+        rss_before = cluster.memory_bytes("VmRSS")
         began = time.monotonic()
         machine_before = accounting.machine_cpu_seconds()
         server_before = cluster.cpu_seconds()
-        result = self.run(cluster.endpoints, case.arguments, case.seconds_max, cluster.pids)
+        result = self.run(endpoints or cluster.endpoints, case.arguments, case.seconds_max,
+                          cluster.pids)
         server_whole = cluster.cpu_seconds() - server_before
         machine_cpu = accounting.machine_cpu_seconds() - machine_before
         # Wider than elapsed_s: the machine's time contains the generator's start and end as well.
         capacity = (time.monotonic() - began) * SERVER_CORES
         if result["ok"] == 0:
-            raise LoadFailed(f"{case.name}: nothing succeeded; {result['errors_by_kind']}")
+            raise LoadFailed(f"{case.name}: nothing succeeded; "
+                             f"{result.get('skipped') or result['errors_by_kind']}")
         return {
             **self.figures(result),
             "arguments": list(case.arguments),
             "peak_rss_bytes": cluster.memory_bytes("VmHWM"),
+            "rss_rise_bytes": cluster.memory_bytes("VmHWM") - rss_before,
             "disk_bytes": cluster.disk_bytes(),
             "foreign_cpu_share": max(0.0, machine_cpu - server_whole - result["own_cpu_s"]) / capacity,
         }
@@ -94,7 +103,13 @@ class Generator:
     def figures(result):
         """The parts of a report of stele-bench that comparisons use; latencies of its first row."""
         first = next(iter(result["operations"].values()))
+        steps = {
+            name: {"ok": row["ok"], "rate": row["ok_per_s"], "p50_us": row["p50_us"],
+                   "max_us": row["max_us"], "server_us": row["server_cpu_us_per_operation"]}
+            for name, row in result["operations"].items() if "server_cpu_us_per_operation" in row
+        }
         return {
+            **({"steps": steps} if steps else {}),
             "rate": result["ok_per_s"],
             **{name: first[name] for name in ("p50_us", "p99_us", "p999_us", "max_us")},
             "server_us": result["server_cpu_us_per_operation"],
@@ -118,10 +133,28 @@ class Generator:
 
     def start(self, endpoints, arguments, server_pids=()):
         """A load under way, for cases in which something happens meanwhile."""
-        command = [self._binary, *arguments, "--endpoints", ",".join(endpoints), "--json"]
+        command = [self._binary, *arguments, *self._flags, "--endpoints", ",".join(endpoints),
+                   "--json"]
         if server_pids:
             command += ["--server-pids", ",".join(map(str, server_pids))]
         return RunningLoad(command)
+
+
+def measure_etcd_benchmark(program, cluster, total):
+    """One run of etcd's own `benchmark put`, as a record like that of Generator.measure."""
+    cluster.come_to_rest()
+    before = cluster.cpu_seconds()
+    try:
+        run = subprocess.run(
+            etcd_benchmark.put_command(str(program), cluster.endpoints, total),
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
+            timeout=300, check=True, preexec_fn=die_with_parent)
+        cpu_seconds = cluster.cpu_seconds() - before
+        summary = etcd_benchmark.parse_summary(run.stdout, total)
+    except (subprocess.SubprocessError, ValueError) as error:
+        raise LoadFailed(f"check that {program} is etcd's benchmark: {error}") from error
+    return {"rate": summary.rate, "server_us": cpu_seconds * 1e6 / total, "ok": summary.ok,
+            "errors": total - summary.ok, "errors_by_kind": summary.errors_by_kind}
 
 
 class RunningLoad:
@@ -157,5 +190,8 @@ class RunningLoad:
             text = " ".join(map(str, self._command))
             raise LoadFailed(f"{text}: not ended in {seconds_max} s") from error
         if self._process.returncode != 0:
-            raise LoadFailed(complaints.decode(errors="replace").strip() or output.decode())
+            # A run that gave up says why in its report.
+            given_up = json.loads(output)["given_up"] if output.endswith(b"}\n") else ""
+            raise LoadFailed(
+                given_up or complaints.decode(errors="replace").strip() or output.decode())
         return json.loads(output)

@@ -41,15 +41,21 @@ def wait_or_kill(process, seconds_max):
         process.wait()
 
 
+def peer_url_of(port, tls):
+    return f"{'https' if tls and tls.mutual else 'http'}://127.0.0.1:{port}"
+
+
 class Member:
     """One process and its directory; it can be ended and started again with the same data."""
 
-    def __init__(self, binary, directory, name, client_port, peer_port, initial_cluster, prefix):
+    def __init__(self, binary, directory, name, client_port, peer_port, initial_cluster, prefix,
+                 tls=None):
         self._directory = directory
         self._process = None
         self.endpoint = f"127.0.0.1:{client_port}"
         self.data_dir = os.path.join(directory, "data")
-        client_url, peer_url = f"http://{self.endpoint}", f"http://127.0.0.1:{peer_port}"
+        client_url = f"{'https' if tls else 'http'}://{self.endpoint}"
+        peer_url = peer_url_of(peer_port, tls)
         self._command = [
             *prefix,
             binary,
@@ -61,6 +67,7 @@ class Member:
             "--initial-advertise-peer-urls", peer_url,
             "--initial-cluster", initial_cluster,
             "--log-level", "error",
+            *(tls.member_flags() if tls else ()),
         ]
 
     @property
@@ -103,15 +110,17 @@ class Cluster:
     """Use in a with statement: started members that are ready, ended at the end of the block.
 
     `answers(endpoint)` tells whether a request to the endpoint succeeds; `prefix` goes before every
-    member's command, such as a program that puts it into a cgroup.
+    member's command, such as a program that puts it into a cgroup. `tls` is None for plain
+    text, or certificates.Certificates.
     """
 
-    def __init__(self, binary, work_dir, answers, members=1, prefix=()):
+    def __init__(self, binary, work_dir, answers, members=1, prefix=(), tls=None):
         self._binary = binary
         self._work_dir = work_dir
         self._answers = answers
         self._size = members
         self._prefix = list(prefix)
+        self._tls = tls
         self._directory = None
         self.members = []
 
@@ -187,10 +196,11 @@ class Cluster:
         self._directory = tempfile.mkdtemp(prefix="cluster-", dir=self._work_dir)
         ports = free_ports(2 * self._size)
         names = [f"m{i}" for i in range(1, self._size + 1)]
-        peers = [f"{name}=http://127.0.0.1:{ports[2 * i + 1]}" for i, name in enumerate(names)]
+        peers = [f"{name}={peer_url_of(ports[2 * i + 1], self._tls)}"
+                 for i, name in enumerate(names)]
         self.members = [
             Member(self._binary, os.path.join(self._directory, name), name, ports[2 * i],
-                   ports[2 * i + 1], ",".join(peers), self._prefix)
+                   ports[2 * i + 1], ",".join(peers), self._prefix, self._tls)
             for i, name in enumerate(names)
         ]
 

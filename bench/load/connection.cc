@@ -1,10 +1,7 @@
 #include "bench/load/connection.h"
 
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <utility>
@@ -112,8 +109,8 @@ struct Connection::Callbacks {
   }
 };
 
-Connection::Connection(UniqueFd fd, std::string_view authority)
-    : fd_(std::move(fd)), authority_(authority) {
+Connection::Connection(Socket socket, std::string_view authority)
+    : socket_(std::move(socket)), authority_(authority) {
   STELE_CHECK(nghttp2_session_client_new(&session_, Callbacks::Table(), this) == 0);
   const std::array<nghttp2_settings_entry, 2> settings = {{
       {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
@@ -155,7 +152,7 @@ void Connection::Submit(Call* call, std::string_view path) {
   STELE_CHECK(call->stream_id_ < 0);
   const std::array<nghttp2_nv, 7> headers = {
       Header(":method", "POST"),
-      Header(":scheme", "http"),
+      Header(":scheme", socket_.is_tls() ? "https" : "http"),
       Header(":path", path),
       Header(":authority", authority_),
       Header("content-type", "application/grpc"),
@@ -219,24 +216,15 @@ void Connection::Lose(std::string_view reason) {
 
 void Connection::OnReadable(ReadBuffer* buffer) {
   // A read that does not fill the buffer has emptied the socket.
-  for (auto size = static_cast<ssize_t>(kReadBytes); size == static_cast<ssize_t>(kReadBytes);) {
-    size = ::recv(fd_.get(), buffer->data(), kReadBytes, 0);
-    if (size < 0) {
-      if (errno == EINTR) {
-        size = static_cast<ssize_t>(kReadBytes);
-        continue;
-      }
-      if (errno != EAGAIN) Lose("connection lost");
-      return;
-    }
-    if (size == 0) {
-      Lose("connection closed by the server");
-      return;
-    }
-    const ssize_t used =
-        nghttp2_session_mem_recv(session_, buffer->data(), static_cast<std::size_t>(size));
+  for (std::size_t size = kReadBytes; size == kReadBytes;) {
+    size = socket_.Read(*buffer);
+    const ssize_t used = nghttp2_session_mem_recv(session_, buffer->data(), size);
     if (used < 0) {
       Lose(nghttp2_strerror(static_cast<int>(used)));
+      return;
+    }
+    if (!socket_.failure().empty()) {
+      Lose(socket_.failure());
       return;
     }
   }
@@ -264,16 +252,13 @@ bool Connection::Flush() {
       if (over) Lose("connection ended by a GOAWAY or a protocol error");
       return false;
     }
-    const ssize_t size =
-        ::send(fd_.get(), unsent_.data() + sent_, unsent_.size() - sent_, MSG_NOSIGNAL);
-    if (size >= 0) {
-      sent_ += static_cast<std::size_t>(size);
-    } else if (errno == EAGAIN) {
-      return true;
-    } else if (errno != EINTR) {
-      Lose("connection lost");
+    const std::size_t size = socket_.Write(std::string_view(unsent_).substr(sent_));
+    if (!socket_.failure().empty()) {
+      Lose(socket_.failure());
       return false;
     }
+    if (size == 0) return true;
+    sent_ += size;
   }
 }
 

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "bench/load/unique_fd.h"
+#include "bench/load/socket.h"
 
 namespace stele::load {
 
@@ -53,13 +53,13 @@ class Call {
 
 class Connection {
  public:
-  // `authority` outlives this. The socket is connected and non-blocking.
-  Connection(UniqueFd fd, std::string_view authority);
+  // `authority` outlives this. The socket has finished its handshake.
+  Connection(Socket socket, std::string_view authority);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  int fd() const { return fd_.get(); }
+  int fd() const { return socket_.fd(); }
   // Whether calls can be started. Never becomes true again.
   bool usable() const { return usable_; }
   std::size_t calls_in_flight() const { return calls_.size(); }
@@ -92,7 +92,7 @@ class Connection {
   void Finish(Call* call, std::string_view transport);
   void Lose(std::string_view reason);
 
-  UniqueFd fd_;
+  Socket socket_;
   const std::string_view authority_;
   nghttp2_session* session_ = nullptr;
   bool usable_ = true;

@@ -6,17 +6,22 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "fmt/format.h"
 
 namespace stele::load {
 
-absl::StatusOr<Endpoint> ResolveEndpoint(std::string_view text) {
-  if (text.starts_with("https://")) {
-    return absl::InvalidArgumentError(fmt::format("{}: TLS is not supported", text));
-  }
+absl::StatusOr<Endpoint> ResolveEndpoint(std::string_view text, const TlsFiles& files) {
   Endpoint endpoint;
+  if (text.starts_with("https://") || (files.any() && !text.starts_with("http://"))) {
+    absl::StatusOr<TlsContext> tls = MakeTlsContext(files);
+    if (!tls.ok()) return tls.status();
+    endpoint.tls = *std::move(tls);
+  }
   std::string_view authority = text;
+  if (authority.starts_with("https://"))
+    authority.remove_prefix(std::string_view("https://").size());
   if (authority.starts_with("http://")) authority.remove_prefix(std::string_view("http://").size());
   if (authority.ends_with('/')) authority.remove_suffix(1);
   endpoint.authority = authority;
@@ -27,6 +32,7 @@ absl::StatusOr<Endpoint> ResolveEndpoint(std::string_view text) {
   std::string host = endpoint.authority.substr(0, colon);
   const std::string port = endpoint.authority.substr(colon + 1);
   if (host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
+  endpoint.host = host;
 
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;

@@ -11,7 +11,8 @@
 
 namespace stele::load {
 
-// One unary call on a connection of its own; blocks for `timeout` at most. Returns the message.
+// One unary call on a connection of its own; waits `timeout` at most for the connection, and again
+// for the response. Returns the message.
 absl::StatusOr<std::string> CallOnce(const Endpoint& endpoint, std::string_view path,
                                      std::string_view message, absl::Duration timeout);
 

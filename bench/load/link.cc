@@ -19,7 +19,7 @@ constexpr int kEventsMax = 64;
 }  // namespace
 
 void Link::Connect() {
-  if (connection_.has_value() || connecting_.valid()) return;
+  if (connection_.has_value() || connecting_.valid() || handshaking_.has_value()) return;
   absl::StatusOr<UniqueFd> fd = BeginConnect(*endpoint_);
   if (!fd.ok()) {
     last_failure_ = fd.status();
@@ -34,6 +34,10 @@ void Link::OnEvents(std::uint32_t events, Connection::ReadBuffer* buffer) {
     OnConnected();
     return;
   }
+  if (handshaking_.has_value()) {
+    ContinueHandshake();
+    return;
+  }
   if (!connection_.has_value()) return;
   if ((events & ~static_cast<std::uint32_t>(EPOLLOUT)) != 0) connection_->OnReadable(buffer);
   Flush();
@@ -42,13 +46,31 @@ void Link::OnEvents(std::uint32_t events, Connection::ReadBuffer* buffer) {
 void Link::OnConnected() {
   UniqueFd fd = std::exchange(connecting_, UniqueFd());
   if (absl::Status status = ConnectResult(fd.get()); !status.ok()) {
-    last_failure_ =
-        absl::Status(status.code(), endpoint_->authority + ": " + std::string(status.message()));
+    Fail(status);
     return;
   }
-  Watch(EPOLL_CTL_MOD, fd.get(), EPOLLIN);
+  handshaking_.emplace(std::move(fd), *endpoint_);
+  ContinueHandshake();
+}
+
+void Link::ContinueHandshake() {
+  const absl::StatusOr<Socket::Handshake> state = handshaking_->ContinueHandshake();
+  if (!state.ok()) {
+    Fail(state.status());
+    handshaking_.reset();
+    return;
+  }
+  Watch(EPOLL_CTL_MOD, handshaking_->fd(),
+        *state == Socket::Handshake::kWantsWrite ? EPOLLOUT : EPOLLIN);
+  if (*state != Socket::Handshake::kDone) return;
   waits_for_room_ = false;
-  connection_.emplace(std::move(fd), endpoint_->authority);
+  connection_.emplace(*std::move(handshaking_), endpoint_->authority);
+  handshaking_.reset();
+}
+
+void Link::Fail(const absl::Status& status) {
+  last_failure_ =
+      absl::Status(status.code(), endpoint_->authority + ": " + std::string(status.message()));
 }
 
 void Link::Flush() {

@@ -38,11 +38,14 @@ class Link {
  private:
   void Watch(int operation, int fd, std::uint32_t events);
   void OnConnected();
+  void ContinueHandshake();
+  void Fail(const absl::Status& status);
   void DropIfFinished();
 
   const int epoll_fd_;
   const Endpoint* const endpoint_;
   UniqueFd connecting_;
+  std::optional<Socket> handshaking_;
   std::optional<Connection> connection_;
   bool waits_for_room_ = false;  // registered for EPOLLOUT because a Flush left something
   absl::Status last_failure_;

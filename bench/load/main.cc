@@ -64,6 +64,7 @@ int main(int argc, char** argv) {
   const stele::load::Options& options = *command->options;
   std::signal(SIGINT, StopOnSignal);
   std::signal(SIGTERM, StopOnSignal);
+  std::signal(SIGPIPE, SIG_IGN);  // see socket.h
 
   ProgressLine line;
   const absl::StatusOr<stele::load::RunResult> result = stele::load::Run(

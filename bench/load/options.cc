@@ -2,8 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <map>
+#include <set>
 
 #include "bench/load/fan_out.h"
+#include "bench/load/kube_run.h"
 #include "bench/load/workload_table.h"
 #include "fmt/format.h"
 
@@ -16,6 +18,8 @@ constexpr std::uint32_t kConnsMax = 50'000;
 constexpr std::uint32_t kThreadsMax = 256;
 constexpr std::size_t kValueSizeMax = 256U << 20;
 constexpr std::uint64_t kTxnOpsMax = 100'000;
+constexpr std::uint64_t kObjectsMax = 10'000'000;
+constexpr std::size_t kObjectBytes = 4096;
 
 const CLI::Validator kIsDuration(
     [](const std::string& text) {
@@ -27,7 +31,8 @@ const CLI::Validator kIsDuration(
 
 void AddLoadFlags(CLI::App* app, Options* options) {
   app->add_option("--endpoints", options->endpoints,
-                  "Members to load, host:port, separated by commas; connections take turns")
+                  "Members to load, host:port or https://host:port, separated by commas; "
+                  "connections take turns")
       ->delimiter(',')
       ->capture_default_str();
   app->add_flag("--target-leader", options->target_leader,
@@ -74,7 +79,7 @@ void AddDataFlags(CLI::App* app, Options* options) {
   app->add_option("--key-size", options->key_size, "Bytes of a key")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
-  app->add_option("--value-size", options->value_size, "Bytes of a value")
+  app->add_option("--value-size", options->value_size, "Bytes of a value (kube: 4096)")
       ->check(CLI::Range(std::size_t{0}, kValueSizeMax))
       ->capture_default_str();
   app->add_flag("--serializable", options->serializable,
@@ -112,6 +117,48 @@ void AddWatchAndLeaseFlags(CLI::App* app, Options* options) {
       ->capture_default_str();
 }
 
+void AddTlsFlags(CLI::App* app, TlsFiles* files) {
+  app->add_option("--cacert", files->cacert,
+                  "PEM file of the authority that signed the servers (default: the system's)");
+  CLI::Option* cert =
+      app->add_option("--cert", files->cert, "PEM file of the client's certificate");
+  CLI::Option* key = app->add_option("--key", files->key, "PEM file of the client's private key");
+  cert->needs(key);
+  key->needs(cert);
+}
+
+void AddKubeFlags(CLI::App* app, Options* options) {
+  app->add_option("--objects", options->objects, "Objects that kube writes and lists")
+      ->check(CLI::Range(std::uint64_t{1}, kObjectsMax))
+      ->capture_default_str();
+  app->add_option("--lists", options->lists, "Lists in each list step of kube")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  app->add_option("--updates", options->updates, "Watched updates of kube")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  app->add_option("--steps", options->steps, "Steps of kube, in order (default: all)")
+      ->delimiter(',')
+      ->check(CLI::IsMember(Options().steps));
+}
+
+absl::Status CompleteKube(const CLI::App& app, Options* options) {
+  for (const char* flag :
+       {"--conns", "--clients", "--threads", "--total", "--duration", "--rate", "--prefill"}) {
+    if (app.count(flag) == 0) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("kube does not take {}; it has one client, and --objects, --lists and "
+                    "--updates set its size",
+                    flag));
+  }
+  if (std::set(options->steps.begin(), options->steps.end()).size() != options->steps.size()) {
+    return absl::InvalidArgumentError(
+        "--steps names a step twice; use --lists or --updates to repeat it");
+  }
+  if (app.count("--value-size") == 0) options->value_size = kObjectBytes;
+  return absl::OkStatus();
+}
+
 absl::Status CompleteFanOut(Options* options) {
   if (options->streams == 0) options->streams = options->conns;
   if (options->threads != 1) {
@@ -124,7 +171,8 @@ absl::Status CompleteFanOut(Options* options) {
   return absl::OkStatus();
 }
 
-absl::Status Complete(Options* options) {
+absl::Status Complete(const CLI::App& app, Options* options) {
+  if (options->workload == kKubeWorkload) return CompleteKube(app, options);
   if (options->total == 0 && options->duration == absl::ZeroDuration()) {
     options->total = kDefaultTotal;
   }
@@ -152,8 +200,10 @@ absl::StatusOr<CommandLine> ParseCommandLine(int argc, const char* const* argv) 
     app.add_subcommand(std::string(row.name), std::string(row.help));
   }
   AddLoadFlags(&app, &options);
+  AddTlsFlags(&app, &options.tls);
   AddDataFlags(&app, &options);
   AddWatchAndLeaseFlags(&app, &options);
+  AddKubeFlags(&app, &options);
   app.add_flag("--json", options.json, "Print the result as JSON");
   app.footer("Example: stele-bench put --conns 100 --clients 1000 --total 100000");
   try {
@@ -164,7 +214,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(int argc, const char* const* argv) 
     return absl::InvalidArgumentError(error.what());
   }
   options.workload = app.get_subcommands().front()->get_name();
-  if (absl::Status status = Complete(&options); !status.ok()) return status;
+  if (absl::Status status = Complete(app, &options); !status.ok()) return status;
   return CommandLine{.options = std::move(options), .text = ""};
 }
 

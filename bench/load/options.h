@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "bench/load/key_sequence.h"
+#include "bench/load/tls_context.h"
 
 namespace stele::load {
 
@@ -16,6 +17,7 @@ struct Options {
   std::string workload;  // a name of workload_table.h
 
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
+  TlsFiles tls;
   bool target_leader = false;
   std::uint32_t conns = 1;
   std::uint32_t clients = 1;
@@ -45,6 +47,11 @@ struct Options {
   std::uint64_t leases = 1000;     // granted before they are kept alive
   std::int64_t ttl_s = 600;        // of leases
   std::uint64_t seed = 1;
+
+  std::uint64_t objects = 10'000;  // of "kube"
+  std::uint64_t lists = 5;         // in each of its list steps
+  std::uint64_t updates = 1500;
+  std::vector<std::string> steps = {"fill", "list", "pages", "stream", "update"};
 
   bool json = false;
 };

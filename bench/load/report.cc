@@ -30,6 +30,10 @@ double BytesPerOperation(const RunResult& result) {
   return ok == 0 ? 0 : static_cast<double>(result.response_bytes) / static_cast<double>(ok);
 }
 
+absl::Duration ElapsedOf(const OperationResult& operation, const RunResult& result) {
+  return operation.step.has_value() ? operation.step->elapsed : result.elapsed;
+}
+
 double Microseconds(double nanoseconds) { return nanoseconds / 1000; }
 
 Json LatencyJson(const LatencyHistogram& latency) {
@@ -84,7 +88,7 @@ std::string FormatTable(const Options& options, const RunResult& result) {
   text += fmt::format("{:<9} {:>10} {:>10} {:>12} {:>12} {:>12} {:>12} {:>12}\n", "", "ok", "ok/s",
                       "mean", "p50", "p99", "p99.9", "max");
   for (const OperationResult& operation : result.operations) {
-    text += TableRow(operation, result.elapsed);
+    text += TableRow(operation, ElapsedOf(operation, result));
   }
   text += fmt::format("\nerrors   {:10}\n", result.errors.total());
   for (const auto& [kind, times] : result.errors.by_kind()) {
@@ -98,6 +102,11 @@ std::string FormatTable(const Options& options, const RunResult& result) {
     text += fmt::format("servers  {:.2f} us an operation ({:.2f} s)\n",
                         UsPerOperation(result.server_cpu, result),
                         absl::ToDoubleSeconds(result.server_cpu));
+    for (const OperationResult& operation : result.operations) {
+      if (!operation.step.has_value()) continue;
+      text += fmt::format("  {:<6} {:.2f} us an operation\n", operation.name,
+                          UsForEach(operation.step->server_cpu, operation.latency.count()));
+    }
   }
   text += fmt::format("answers  {:.0f} bytes an operation\n", BytesPerOperation(result));
   if (result.events > 0) {
@@ -108,6 +117,7 @@ std::string FormatTable(const Options& options, const RunResult& result) {
   if (result.preparation > absl::ZeroDuration()) {
     text += fmt::format("prepared in {:.2f} s\n", absl::ToDoubleSeconds(result.preparation));
   }
+  if (!result.skipped.empty()) text += "skipped  " + result.skipped + "\n";
   if (!result.given_up.empty()) text += "GIVEN UP: " + result.given_up + "\n";
   return text;
 }
@@ -116,8 +126,12 @@ std::string FormatJson(const Options& options, const RunResult& result) {
   Json operations = Json::object();
   for (const OperationResult& operation : result.operations) {
     Json row = {{"ok", operation.latency.count()},
-                {"ok_per_s", PerSecond(operation.latency.count(), result.elapsed)}};
+                {"ok_per_s", PerSecond(operation.latency.count(), ElapsedOf(operation, result))}};
     row.update(LatencyJson(operation.latency));
+    if (operation.step.has_value()) {
+      row["server_cpu_us_per_operation"] =
+          UsForEach(operation.step->server_cpu, operation.latency.count());
+    }
     row["percent_us"] = DistributionJson(operation.latency);
     operations[operation.name] = std::move(row);
   }
@@ -152,6 +166,7 @@ std::string FormatJson(const Options& options, const RunResult& result) {
       {"server_cpu_s", absl::ToDoubleSeconds(result.server_cpu)},
       {"server_cpu_us_per_operation", UsPerOperation(result.server_cpu, result)},
       {"given_up", result.given_up},
+      {"skipped", result.skipped},
       {"operations", std::move(operations)},
   };
   // Texts come from a server; what is not UTF-8 in them is replaced.

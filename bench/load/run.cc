@@ -8,6 +8,7 @@
 #include "bench/load/crew.h"
 #include "bench/load/endpoint.h"
 #include "bench/load/fan_out.h"
+#include "bench/load/kube_run.h"
 #include "bench/load/leader.h"
 #include "bench/load/monotonic_clock.h"
 #include "bench/load/preparation.h"
@@ -19,7 +20,7 @@ namespace {
 absl::StatusOr<std::vector<Endpoint>> EndpointsToLoad(const Options& options) {
   std::vector<Endpoint> endpoints;
   for (const std::string& text : options.endpoints) {
-    absl::StatusOr<Endpoint> endpoint = ResolveEndpoint(text);
+    absl::StatusOr<Endpoint> endpoint = ResolveEndpoint(text, options.tls);
     if (!endpoint.ok()) return endpoint.status();
     endpoints.push_back(*std::move(endpoint));
   }
@@ -61,6 +62,11 @@ absl::StatusOr<RunResult> Run(const Options& options, const std::atomic<bool>& s
                               const OnProgress& on_progress) {
   const absl::StatusOr<std::vector<Endpoint>> endpoints = EndpointsToLoad(options);
   if (!endpoints.ok()) return endpoints.status();
+  if (options.workload == kKubeWorkload) {
+    absl::StatusOr<RunResult> result = RunKube(options, endpoints->front(), stop, on_progress);
+    if (result.ok()) result->endpoints = {endpoints->front().authority};
+    return result;
+  }
   const std::int64_t begin_ns = MonotonicNs();
   const absl::StatusOr<Preparation> prepared = Prepare(options, *endpoints, stop, on_progress);
   if (!prepared.ok()) return prepared.status();

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,11 +16,18 @@
 
 namespace stele::load {
 
+// Of operations that ran alone, as one step of a workload.
+struct StepCost {
+  absl::Duration elapsed;  // the sum of their latencies
+  absl::Duration server_cpu;
+};
+
 struct OperationResult {
   std::string name;
   LatencyHistogram latency;  // of the successes
   // False for a second view of operations that another row counts already.
   bool counts = true;
+  std::optional<StepCost> step = std::nullopt;
 };
 
 struct CpuTime {
@@ -46,12 +54,13 @@ struct RunResult {
   absl::Duration longest_gap;
   std::int64_t longest_gap_begin_ns = 0;
   std::string given_up;  // why the run ended early; empty if it did not
+  std::string skipped;   // a step that the server does not support, and why
 
   std::uint64_t succeeded() const;
 };
 
 struct Progress {
-  std::string_view phase;  // what is under way, static
+  std::string_view phase;  // what is under way
   absl::Duration elapsed;
   std::uint64_t completed = 0;
   std::uint64_t failed = 0;

@@ -4,6 +4,7 @@
 
 #include "bench/load/catch_up_workload.h"
 #include "bench/load/fan_out.h"
+#include "bench/load/kube_run.h"
 #include "bench/load/lease_workload.h"
 #include "bench/load/mixed_workload.h"
 #include "bench/load/put_workload.h"
@@ -105,7 +106,7 @@ std::unique_ptr<Workload> MakeLeaseKeepAlive(const Options& options, const Prepa
 
 using Kind = Preparation::Kind;
 
-constexpr std::array<WorkloadRow, 11> kTable = {{
+constexpr std::array<WorkloadRow, 12> kTable = {{
     {"put", "Write one key an operation", Kind::kKeys, MakePut},
     {"range", "Read one key an operation", Kind::kKeys, MakeRange},
     {"list", "Read --list-keys neighbouring keys an operation", Kind::kKeys, MakeList},
@@ -121,6 +122,8 @@ constexpr std::array<WorkloadRow, 11> kTable = {{
     {"lease-grant", "Grant a lease an operation", Kind::kKeys, MakeLeaseGrant},
     {"lease-keepalive", "Keep --leases leases alive, one an operation, a stream a client",
      Kind::kLeases, MakeLeaseKeepAlive},
+    {kKubeWorkload, "Write, list and update --objects objects as a Kubernetes API server does",
+     Kind::kKeys, nullptr},
 }};
 
 }  // namespace

@@ -16,8 +16,8 @@ struct WorkloadRow {
   std::string_view help;
   // What has to be in the store before.
   Preparation::Kind preparation;
-  // The workload of thread `thread` of options.threads. Null for watch-fanout, which is no load of
-  // independent operations (fan_out.h).
+  // The workload of thread `thread` of options.threads. Null for watch-fanout and kube, which are
+  // no loads of independent operations (fan_out.h, kube_run.h).
   std::unique_ptr<Workload> (*make)(const Options& options, const Preparation& prepared,
                                     std::uint32_t thread);
 };

@@ -30,7 +30,7 @@ SessionPair::SessionPair(const server::MethodTable& methods, server::HttpRoutes*
   loop_.mailbox()->BindThread();
   socket_ = std::make_unique<server::SocketStream>(ends[0]);
   session_ = std::make_unique<server::Http2Session>(this, &state_);
-  client_ = std::make_unique<load::Connection>(load::UniqueFd(ends[1]), "pair");
+  client_ = std::make_unique<load::Connection>(load::Socket(load::UniqueFd(ends[1])), "pair");
   Exchange();
 }
 

@@ -1,8 +1,8 @@
 stele_test(stele_load_test
   SOURCES
-    error_counts_test.cc grpc_frame_test.cc key_sequence_test.cc latency_histogram_test.cc
-    message_reader_test.cc options_test.cc pacer_test.cc run_test.cc scripted_server.cc
-    stream_run_test.cc watch_message_test.cc workload_test.cc
+    error_counts_test.cc grpc_frame_test.cc key_sequence_test.cc kube_list_check_test.cc
+    latency_histogram_test.cc message_reader_test.cc options_test.cc pacer_test.cc run_test.cc
+    scripted_server.cc stream_run_test.cc watch_message_test.cc workload_test.cc
   LIBS stele_load)
 stele_unity_group(stream_run_test.cc workload_test.cc)
 
@@ -13,7 +13,9 @@ add_test(NAME bench_workloads.etcd
   COMMAND ${python} ${here}/workloads_smoke.py $<TARGET_FILE:stele-bench> etcd)
 add_test(NAME bench_workloads.steled
   COMMAND ${python} ${here}/workloads_smoke.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
-set_tests_properties(bench_workloads.etcd bench_workloads.steled PROPERTIES TIMEOUT 120)
+add_test(NAME bench_tls_kube
+  COMMAND ${python} ${here}/tls_kube_test.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
+set_tests_properties(bench_workloads.etcd bench_workloads.steled bench_tls_kube PROPERTIES TIMEOUT 120)
 add_test(NAME bench_comparison COMMAND ${python} ${here}/comparison_test.py)
 
 # Every part of the comparison once, a moment each: the daemons, their misfortunes and the report.

@@ -99,6 +99,11 @@ class Workloads(unittest.TestCase):
         self.assertEqual(result["ok"], 6)
         self.assertGreaterEqual(result["events"], 6 * 700)
 
+    def test_kube(self):
+        result = self.load("kube", "--objects=30", "--page-size=20", "--lists=1", "--updates=3")
+        self.assertLessEqual({"fill", "list", "pages", "update"}, set(result["operations"]))
+        self.assertNotEqual("stream" in result["operations"], "RangeStream" in result["skipped"])
+
     def test_lease_grant(self):
         self.assertEqual(self.load("lease-grant", "--total=50", "--clients=5")["ok"], 50)
 
