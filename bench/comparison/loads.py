@@ -1,6 +1,11 @@
 """The parts of a comparison in which nothing but a load happens."""
 
-from .load import Case
+import contextlib
+import statistics
+
+from . import growth
+from .certificates import make_certificates
+from .load import Case, attempt, measure_etcd_benchmark
 from .member import Cluster
 
 
@@ -50,6 +55,70 @@ def small_loads(setting, server, members):
         setting.generator.fill(cluster, scale.key_space)
         for case in reads + (one_member_only if members == 1 else []):
             yield setting.generator.attempt(case, cluster)
+
+
+@contextlib.contextmanager
+def _tls_member(setting, server):
+    """A cluster of one member that serves TLS, and a generator that trusts it."""
+    tls = make_certificates(setting.work_dir)
+    generator = setting.generator.with_flags(tls.client_flags())
+    with Cluster(server.binary, setting.work_dir, generator.answers, tls=tls) as cluster:
+        yield generator, cluster
+
+
+def _kube_case(scale, steps, objects):
+    arguments = ("kube", f"--steps={steps}", f"--objects={objects}", f"--lists={scale.kube_lists}",
+                 f"--updates={scale.kube_updates}", "--timeout=60s")
+    return Case("kube", arguments, seconds_max=600)
+
+
+def kube_objects(setting, server):
+    """The Kubernetes-shaped workload on one member over TLS."""
+    scale = setting.scale
+    with _tls_member(setting, server) as (generator, cluster):
+        run = generator.measure(_kube_case(scale, "fill,list,pages,update", scale.kube_objects),
+                                cluster)
+        for step, figures in run["steps"].items():
+            yield f"kube-{step}", figures
+        yield "kube", {name: run[name] for name in
+                       ("arguments", "peak_rss_bytes", "disk_bytes", "foreign_cpu_share")}
+        # In a run of its own, so that both servers' peak memory covers the same work.
+        if server.name == "stele":
+            run = generator.measure(_kube_case(scale, "stream", scale.kube_objects), cluster)
+            yield "kube-stream", run["steps"]["stream"]
+
+
+def kube_puts(setting, server, members):
+    """One client's puts to three members, and the puts of etcd's own benchmark, in plain text."""
+    scale, generator = setting.scale, setting.generator
+
+    def one_client(cluster):
+        # A put costs more through a follower, so the result must not depend on who was elected.
+        case = Case("kube-put-1", ("put", "--clients=1", f"--total={scale.kube_puts}"))
+        runs = [generator.measure(case, cluster, [endpoint]) for endpoint in cluster.endpoints]
+        failures = [run["errors_by_kind"] for run in runs if run["errors"]]
+        if failures:
+            return {"error": f"puts failed: {failures}"}
+        return {name: statistics.fmean(run[name] for run in runs)
+                for name in ("rate", "p50_us", "server_us", "client_us", "foreign_cpu_share")}
+
+    with Cluster(server.binary, setting.work_dir, generator.answers, members) as cluster:
+        if members == 3:
+            yield attempt("kube-put-1", lambda: one_client(cluster))
+        if setting.etcd_benchmark:
+            yield attempt("kube-benchmark-put", lambda: measure_etcd_benchmark(
+                setting.etcd_benchmark, cluster, scale.etcd_benchmark_puts))
+
+
+def list_growth(setting, server):
+    """Each form of a list, in a store of the usual size and in one ten times as large."""
+    scale = setting.scale
+    for objects in (scale.kube_objects, 10 * scale.kube_objects):
+        with _tls_member(setting, server) as (generator, cluster):
+            for step in ("fill", *growth.STEPS):
+                _, run = generator.attempt(_kube_case(scale, step, objects), cluster)
+                figures = run.pop("steps", {}).get(step, {})
+                yield f"growth-{step}", {**run, **figures, "x": objects}
 
 
 def curves(setting, server):

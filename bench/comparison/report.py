@@ -2,7 +2,7 @@
 
 import statistics
 
-from . import targets
+from . import growth, targets
 
 FOREIGN_SHARE_MAX = 0.05  # more CPU than this used by others makes a run doubtful
 
@@ -36,10 +36,10 @@ def show_verdict(verdict):
     return {True: "yes", False: "no", None: "-"}[verdict]
 
 
-def target_rows(records):
+def target_rows(records, table=targets.TARGETS):
     yield ["median of the rounds", "members", "etcd", "stele", "stele/etcd", "pass", "met", "aim",
            "met", "each round"]
-    for row in targets.evaluate(records):
+    for row in targets.evaluate(records, table):
         unit = row.target.unit
         each = " ".join(map(show_ratio, row.ratios)) if row.target.passes.of_ratio else (
             " ".join(map(show, row.spread)))
@@ -57,14 +57,28 @@ def target_rows(records):
         ]
 
 
-def verdict_line(records):
-    rows = targets.evaluate(records)
+def verdict_line(records, table=targets.TARGETS):
+    rows = targets.evaluate(records, table)
     measured = [row for row in rows if row.passed is not None]
     return (
         f"{sum(row.passed for row in measured)} of {len(rows)} rows pass, "
         f"{sum(bool(row.reached) for row in measured)} reach the aim, "
         f"{len(rows) - len(measured)} were not measured."
     )
+
+
+def summaries(records):
+    """(heading, rows of a table, verdict) for each group of parts that has run."""
+    kube = [r for r in records if r["case"].startswith("kube")]
+    grown = [r for r in records if r["case"].startswith("growth")]
+    if len(kube) + len(grown) < len(records):
+        yield "Targets", target_rows(records), verdict_line(records)
+    if kube:
+        yield ("Kubernetes-shaped load", target_rows(kube, targets.KUBE_TARGETS),
+               verdict_line(kube, targets.KUBE_TARGETS))
+    if grown:
+        yield ("Growth of lists", growth.table_rows(grown),
+               "Stele alone. Peak memory includes the caches, which a larger store fills further.")
 
 
 def case_rows(records):
@@ -127,10 +141,9 @@ def markdown(about, records, picture_names):
         f"{about['scale']} form, {about['rounds']} rounds; commit {about['commit']}; {about['etcd']}; "
         f"{about['steled']}; {machine['cores']} cores ({machine['cpu']}), {machine['memory_gib']} GiB, "
         f"Linux {machine['kernel']}.\n",
-        "## Targets\n",
-        markdown_table(target_rows(records)),
-        verdict_line(records) + "\n",
     ]
+    for heading, rows, verdict in summaries(records):
+        parts += [f"## {heading}\n", markdown_table(rows), verdict + "\n"]
     reasons = doubts(records)
     if reasons:
         parts += ["## Doubts\n", "\n".join(f"- {line}" for line in reasons) + "\n"]

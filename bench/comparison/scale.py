@@ -23,6 +23,11 @@ class Scale:
     curve_value_sizes: tuple
     curve_members: tuple
     curve_keys: tuple
+    kube_objects: int = 10_000  # the growth part also uses ten times as many
+    kube_lists: int = 5
+    kube_updates: int = 1500
+    kube_puts: int = 700  # of one client, to each of three members
+    etcd_benchmark_puts: int = 50_000
 
 
 SHORT = Scale(
@@ -44,5 +49,6 @@ TINY = Scale(
     keys=2000, overwrites=500, compaction_probe_s=3, defragment_probe_s=3, failovers=1,
     idle_s=1, curve_rounds=1, curve_s=0.6, curve_clients=(1, 100), curve_value_sizes=(16,),
     curve_members=(1,), curve_keys=(1000,),
+    kube_objects=600, kube_lists=2, kube_updates=20, kube_puts=20, etcd_benchmark_puts=2000,
 )
 SCALES = {scale.name: scale for scale in (SHORT, FULL, TINY)}

@@ -79,6 +79,27 @@ TARGETS = [
     Target("idle memory", "idle", 1, "rss_bytes", "MiB", MIB, own(30), own(20)),
 ]
 
+KUBE_TARGETS = [
+    Target("list of 4 KiB objects over TLS, server CPU", "kube-list", 1, "server_us", "ms", 1000,
+           at_most(0.6), at_most(0.4)),
+    Target("list of 4 KiB objects over TLS, p50", "kube-list", 1, "p50_us", "ms", 1000,
+           at_most(0.85), at_most(0.6)),
+    Target("the same in pages of 500, server CPU", "kube-pages", 1, "server_us", "ms", 1000,
+           at_most(0.5), at_most(0.3)),
+    Target("guarded update with a watch, server CPU", "kube-update", 1, "server_us", "us", 1,
+           at_most(0.3), at_most(0.2)),
+    Target("peak memory in that run", "kube", 1, "peak_rss_bytes", "MiB", MIB,
+           at_most(0.55), at_most(0.4)),
+    Target("etcd's benchmark put, server CPU", "kube-benchmark-put", 1, "server_us", "us", 1,
+           at_most(0.25), at_most(0.15)),
+    Target("etcd's benchmark put, server CPU", "kube-benchmark-put", 3, "server_us", "us", 1,
+           at_most(0.33), at_most(0.2)),
+    Target("one client's put, server CPU", "kube-put-1", 3, "server_us", "us", 1,
+           at_most(0.4), at_most(0.25)),
+]
+KUBERNETES = Target("Kubernetes creating pods, CPU of all members", "kubernetes", 3, "cpu_s", "s", 1,
+                    at_most(0.4), at_most(0.25))
+
 
 @dataclasses.dataclass(frozen=True)
 class Row:
@@ -101,8 +122,8 @@ class Row:
         return self.target.aims.met(self.ratio, self.stele)
 
 
-def evaluate(records):
-    return [_row(target, records) for target in TARGETS]
+def evaluate(records, table=TARGETS):
+    return [_row(target, records) for target in table]
 
 
 def _row(target, records):

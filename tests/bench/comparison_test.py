@@ -10,7 +10,7 @@ import xml.etree.ElementTree as tree
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent / "bench"))
 
-from comparison import accounting, pictures, report, svg, targets  # noqa: E402
+from comparison import accounting, etcd_benchmark, pictures, report, svg, targets  # noqa: E402
 
 
 def record(number, server, case, members=1, **figures):
@@ -93,6 +93,34 @@ class Report(unittest.TestCase):
             self.assertIn(target.title, text)
         for part in ("2 x too many", "50%", "(a.svg)", ">= 2.5x", "1 of 26 rows pass"):
             self.assertIn(part, text)
+
+
+class KubeReport(unittest.TestCase):
+    def test_only_the_parts_that_ran_have_a_table(self):
+        records = [record(1, "etcd", "kube-list", server_us=100, p50_us=100),
+                   record(1, "stele", "kube-list", server_us=50, p50_us=90)]
+        ((heading, _, verdict),) = report.summaries(records)
+        self.assertEqual(heading, "Kubernetes-shaped load")
+        self.assertEqual(verdict, "1 of 8 rows pass, 0 reach the aim, 6 were not measured.")
+
+    def test_list_time_may_grow_twelvefold(self):
+        records = [record(1, "stele", case, x=x, p50_us=us) for case, x, us in (
+            ("growth-list", 10, 1000), ("growth-list", 100, 13_000),
+            ("growth-pages", 10, 1000), ("growth-pages", 100, 12_000))]
+        ((_, rows, _),) = report.summaries(records)
+        cells = {title: rest for title, *rest in rows}
+        self.assertEqual(cells["whole list, latency, ms"], ["1.0", "13.0", "13.0x", "<= 12x: not met"])
+        self.assertEqual(cells["list in pages, latency, ms"][-1], "<= 12x: met")
+        self.assertEqual(cells["streamed list, latency, ms"], ["-"] * 4)
+
+    def test_every_put_of_etcds_benchmark_is_accounted_for(self):
+        output = ("Summary:\n  Requests/sec:\t250.5\n\nResponse time histogram:\n"
+                  "  0.0010 [1]\t|\n  0.0020 [7]\t|xx\n\nError distribution:\n  [2]\ttoo many\n")
+        self.assertEqual(etcd_benchmark.parse_summary(output, 10),
+                         etcd_benchmark.Summary(8, 250.5, {"too many": 2}))
+        for text, total in ((output, 11), ("usage", 10)):
+            with self.assertRaises(ValueError):
+                etcd_benchmark.parse_summary(text, total)
 
 
 class Pictures(unittest.TestCase):

@@ -33,6 +33,7 @@ class Smoke(unittest.TestCase):
         cases = {(run["case"], run["members"]) for run in runs if "error" not in run}
         for case in [("put-1", 1), ("put-1000", 3), ("list", 1), ("fanout", 1), ("keys-load", 1),
                      ("restart-term", 1), ("restart-kill", 1), ("idle", 3),
+                     ("kube-list", 1), ("kube-stream", 1), ("kube-put-1", 3),
                      ("curve-clients", 1), ("curve-value-size", 1), ("curve-members", 1), ("curve-keys", 1)]:
             self.assertIn(case, cases)
         self.assertEqual({run["server"] for run in runs}, {"etcd", "stele"})
@@ -44,6 +45,12 @@ class Smoke(unittest.TestCase):
                              [run for run in runs if "error" in run])
         pictures = [path.name for path in (self.directory / "out").glob("*.svg")]
         self.assertGreater(len(pictures), 10, pictures)
+
+    def test_growth(self):
+        runs = self.run_script("side_by_side", "--tiny", "--only", "growth")["runs"]
+        measured = {(run["server"], run["case"], run["x"]) for run in runs if "p50_us" in run}
+        self.assertEqual(measured, {("stele", f"growth-{step}", objects) for objects in (600, 6000)
+                                    for step in ("fill", "list", "pages", "stream")})
 
     def test_scale(self):
         stores = self.run_script("scale", "--keys", "4000", "--baseline-keys", "1000", "--seconds", "0.3",
