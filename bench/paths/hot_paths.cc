@@ -2,7 +2,7 @@
 // callgrind can count the instructions of SessionPair::CountedTurn
 // (bench/paths/count_instructions).
 //
-//   hot_paths put|range|list|fanout      prints how many operations were counted
+//   hot_paths RUN      prints how many operations were counted
 #include <cstdio>
 #include <memory>
 #include <string_view>
@@ -10,7 +10,10 @@
 #include "bench/load/put_workload.h"
 #include "bench/load/range_workload.h"
 #include "bench/load/span_workload.h"
+#include "bench/paths/cold_list.h"
 #include "bench/paths/runs.h"
+#include "bench/paths/three_members.h"
+#include "proto/stele.pb.h"
 #include "src/raft/check.h"
 
 namespace stele::paths {
@@ -71,13 +74,45 @@ int CountFanOut(SessionPair* pair) {
   return kPuts * kWatchers;
 }
 
-int Run(std::string_view what) {
+// Whether the store has recorded the time of its newest revision.
+bool IsStamped(const OneMember& member) {
+  stelepb::RevisionAtResponse newest;
+  STELE_CHECK(member.replica().View()->RevisionAt(member.UnixMilliseconds(), &newest).ok());
+  return newest.time_ms() > 0 && newest.revision() == member.replica().View()->current_revision();
+}
+
+// One client of the leader, so that each put is replicated on its own. Returns puts.
+int CountReplicatedPuts(const std::string& dir) {
+  constexpr int kPuts = 100;
+  ThreeMembers cluster(dir);
+  SessionPair pair(cluster.leader().methods(), &cluster.leader(), [&cluster] { cluster.Run(); });
+  UnaryClients client(&pair, Puts(load::KeyOrder::kSequential), 1);
+  for (int i = 0; i < kPuts; ++i) client.Round();
+  pair.set_counted(true);
+  for (int i = 0; i < kPuts; ++i) client.Round();
+  pair.set_counted(false);
+  for (const auto& member : cluster.members()) {
+    // An empty store has revision 1, and a follower may not know yet that the last put is
+    // committed.
+    STELE_CHECK(member->replica().View()->current_revision() >= std::int64_t{2} * kPuts);
+    STELE_CHECK(IsStamped(*member));
+  }
+  return kPuts;
+}
+
+// Returns 0 for an unknown run.
+int Count(std::string_view what) {
   const ScratchDir dir;
-  OneMember member(dir.path());
+  if (what == "cold-list") return CountColdList(dir.path());
+  if (what == "put-3") return CountReplicatedPuts(dir.path());
+  const bool stamps = what != "put-unstamped";
+  OneMember member(dir.path(), {.apply_rule = stamps ? storage::kNewestApplyRule
+                                                     : storage::ApplyRule::kNamesAnnounced});
   SessionPair pair(member.methods(), &member, [&member] { member.RunRooms(); });
   int operations = 0;
-  if (what == "put") {
+  if (what == "put" || what == "put-unstamped") {
     operations = CountUnary(&pair, Puts(load::KeyOrder::kSequential));
+    STELE_CHECK(IsStamped(member) == stamps);
   } else if (what == "range") {
     Fill(&pair);
     operations = CountUnary(
@@ -89,8 +124,14 @@ int Run(std::string_view what) {
     operations = CountLists(&pair);
   } else if (what == "fanout") {
     operations = CountFanOut(&pair);
-  } else {
-    std::fputs("usage: hot_paths put|range|list|fanout\n", stderr);
+  }
+  return operations;
+}
+
+int Run(std::string_view what) {
+  const int operations = Count(what);
+  if (operations == 0) {
+    std::fputs("usage: hot_paths put|put-unstamped|put-3|range|list|cold-list|fanout\n", stderr);
     return 1;
   }
   std::printf("%d\n", operations);

@@ -12,8 +12,9 @@
 namespace stele::paths {
 namespace {
 
-server::Options DefaultOptions(const std::string& dir) {
-  auto line = server::ParseCommandLine({"--data-dir=" + dir, "--disk-reserve-bytes=0"}, {});
+server::Options OptionsOf(const std::string& dir, std::vector<std::string> flags) {
+  flags.insert(flags.end(), {"--data-dir=" + dir, "--disk-reserve-bytes=0"});
+  auto line = server::ParseCommandLine(flags, {});
   STELE_CHECK(line.ok());
   return std::move(line->options);
 }
@@ -28,9 +29,11 @@ void MustNotFail(const absl::Status& status) { STELE_CHECK(status.ok()); }
 
 }  // namespace
 
-OneMember::OneMember(const std::string& dir)
-    : options_(DefaultOptions(dir)),
+OneMember::OneMember(const std::string& dir, const MemberSetup& setup)
+    : random_(setup.seed),
+      options_(OptionsOf(dir, setup.flags)),
       data_dir_(OpenDataDir(&file_system_, dir)),
+      bootstrapper_(&options_, setup.network, &boot_),
       storage_({&options_, &common_.memory_budget, this, &disk_, data_dir_.get(), &lifecycle_,
                 &boot_, &bootstrapper_},
                {.store_failed = MustNotFail, .damaged = MustNotFail, .disk_level = nullptr}) {
@@ -39,6 +42,8 @@ OneMember::OneMember(const std::string& dir)
   MustNotFail(storage_.Recover());
   MakeReplica();
   MakeMethods();
+  replica_->proposals().set_apply_rule(setup.apply_rule);
+  if (setup.network != nullptr) return;
   replica_->raft_loop().Post(server::CampaignInput{});
   RunRooms();
   STELE_CHECK(replica_->facts().is_leader);
@@ -47,6 +52,10 @@ OneMember::OneMember(const std::string& dir)
 OneMember::~OneMember() {
   replica_->proposals().Shutdown();
   replica_->reads().Shutdown();
+}
+
+void OneMember::Send(std::vector<raft::Message> messages) {
+  for (raft::Message& message : messages) sent_.push_back(std::move(message));
 }
 
 void OneMember::Exit() { std::_Exit(1); }

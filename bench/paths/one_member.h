@@ -8,6 +8,7 @@
 #include <memory>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "src/server/api/method_rows.h"
@@ -15,25 +16,40 @@
 #include "src/server/node/replica.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/posix_file_system.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::paths {
 
+struct MemberSetup {
+  std::vector<std::string> flags = {};  // of steled
+  // Null: the member is alone, and leads at once. Otherwise it outlives the member.
+  server::PeerNetwork* network = nullptr;
+  storage::ApplyRule apply_rule = storage::kNewestApplyRule;
+  std::uint64_t seed = 1;
+};
+
 class OneMember final : public server::Transport, public server::Host, public server::HttpRoutes {
  public:
-  // Begins with an empty log and store below `dir`, and leads at once.
-  explicit OneMember(const std::string& dir);
+  // Uses the log and store below `dir`, or creates them.
+  explicit OneMember(const std::string& dir, const MemberSetup& setup = {});
   ~OneMember() override;
   OneMember(const OneMember&) = delete;
   OneMember& operator=(const OneMember&) = delete;
 
   const server::MethodTable& methods() const { return methods_; }
+  server::Replica& replica() const { return *replica_; }
+  server::CurrentStore& store() const { return *storage_.store(); }
+  // The messages for other members since the last call.
+  std::vector<raft::Message> TakeSent() { return std::exchange(sent_, {}); }
   // Until no room has anything left to do.
   void RunRooms();
 
-  // Transport: there is nobody else.
-  void Send(std::vector<raft::Message> /*messages*/) override {}
+  // Transport.
+  void Send(std::vector<raft::Message> messages) override;
   // Host: time stands still and there are no threads, so that nothing happens by itself.
   absl::Duration Now() const override { return absl::Hours(1); }
+  // A date in 2027, so that time stamps have their real size.
+  std::int64_t UnixMilliseconds() const override { return 1'800'000'000'000; }
   void Sleep(absl::Duration /*time*/) override {}
   void Wait(absl::Duration /*time*/) override {}
   void Notify() override {}
@@ -52,7 +68,7 @@ class OneMember final : public server::Transport, public server::Host, public se
   void MakeReplica();
   void MakeMethods();
 
-  std::mt19937_64 random_{1};
+  std::mt19937_64 random_;
   const server::Options options_;
   const server::Common common_{options_, *this};
   storage::PosixFileSystem file_system_;
@@ -60,11 +76,12 @@ class OneMember final : public server::Transport, public server::Host, public se
   const std::unique_ptr<server::DataDir> data_dir_;
   server::Lifecycle lifecycle_{this};
   server::BootState boot_{&file_system_, data_dir_.get(), &lifecycle_};
-  server::Bootstrapper bootstrapper_{&options_, /*network=*/nullptr, &boot_};
+  server::Bootstrapper bootstrapper_;
   server::MemberStorage storage_;
   std::unique_ptr<server::Replica> replica_;
   std::unique_ptr<server::WatchService> watches_;
   server::MethodRows methods_;
+  std::vector<raft::Message> sent_;
 };
 
 }  // namespace stele::paths
