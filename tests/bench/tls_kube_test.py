@@ -4,8 +4,11 @@
     tls_kube_test.py STELE_BENCH STELED
 """
 
+import base64
+import http.client
 import json
 import pathlib
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -64,6 +67,11 @@ class TlsAndKube(unittest.TestCase):
     def test_a_host_that_the_certificate_does_not_name_is_refused(self):
         self.assert_refused(self.run_bench("put", host="localhost"), "mismatch")
 
+    def test_nothing_succeeds_without_a_client_certificate(self):
+        run = self.run_bench("kube", flags=[f"--cacert={self.tls.authority}"])
+        # The server's alert and its reset of the connection race, so the message varies.
+        self.assertEqual((run.returncode, run.stdout), (1, ""))
+
     def test_unusable_files_are_named(self):
         missing = [f"--cacert={self.directory}/missing"]
         self.assert_refused(self.run_bench("put", flags=missing), "missing: No such file")
@@ -85,6 +93,22 @@ class TlsAndKube(unittest.TestCase):
         self.assertEqual(wrong.returncode, 1)
         self.assertIn("4096 bytes instead of 100", json.loads(wrong.stdout)["given_up"])
         self.assert_refused(self.run_bench("kube", "--objects=10"), "use an empty store")
+
+    def call_gateway(self, method, key):
+        context = ssl.create_default_context(cafile=self.tls.authority)
+        context.load_cert_chain(self.tls.cert, self.tls.key)
+        connection = http.client.HTTPSConnection(self.member.endpoints[0], context=context)
+        self.addCleanup(connection.close)
+        body = json.dumps({"key": base64.b64encode(key).decode()})
+        connection.request("POST", f"/v3/kv/{method}", body)
+        self.assertEqual(connection.getresponse().status, 200)
+
+    def test_kube_refuses_a_store_with_real_pods(self):
+        self.call_gateway("put", b"/registry/pods/default/web")
+        try:
+            self.assert_refused(self.run_bench("kube"), "keys that stele-bench did not write")
+        finally:
+            self.call_gateway("deleterange", b"/registry/pods/default/web")
 
     def test_kube_refuses_flags_that_it_would_ignore(self):
         self.assert_refused(self.run_bench("kube", "--clients=5"), "does not take --clients")
