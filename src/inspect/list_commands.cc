@@ -10,6 +10,7 @@
 #include "src/fleet/cli/listing.h"
 #include "src/fleet/model/text.h"
 #include "src/inspect/commands.h"
+#include "src/inspect/list_json.h"
 #include "src/inspect/queues.h"
 
 namespace stele::inspect {
@@ -55,12 +56,7 @@ class WatchersCommand {
                         absl::StrCat(watcher.revisions_behind()),
                         cli::FormatByteSize(static_cast<std::uint64_t>(watcher.unread_bytes())),
                         WatchedKeys(watcher)});
-        json.push_back({{"member", NameOf(member)},
-                        {"client", watcher.client()},
-                        {"user", fleet::Printable(watcher.user())},
-                        {"revisions_behind", watcher.revisions_behind()},
-                        {"unread_bytes", watcher.unread_bytes()},
-                        {"keys", fleet::Printable(WatchedKeys(watcher))}});
+        json.push_back(WatcherJson(member, watcher));
       }
       if (listed->total() > listed->watchers_size()) {
         std::cerr << NameOf(member) << " has " << listed->total()
@@ -103,20 +99,11 @@ class LocksCommand {
     nlohmann::json json = nlohmann::json::array();
     for (const Queue& queue : *queues) {
       for (const mvccpb::KeyValue& kv : queue.keys) {
-        const char* const state = &kv != queue.keys.data() ? "waits"
-                                  : queue.is_election      ? "leads"
-                                                           : "holds";
-        const std::string lease = absl::StrCat(absl::Hex(kv.lease(), absl::kZeroPad16));
-        const stelepb::Change creation = CreationOf(caller, kv);
-        rows.push_back({queue.name, state, lease, client::TimeText(creation.time_ms()),
-                        creation.user().empty() ? "-" : creation.user(),
+        const nlohmann::json& place = json.emplace_back(QueuePlaceJson(caller, queue, kv));
+        const std::string user = place["user"];
+        rows.push_back({queue.name, place["state"], place["lease"],
+                        client::TimeText(place["since_ms"]), user.empty() ? "-" : user,
                         kv.value().substr(0, kValueBytesMax)});
-        json.push_back({{"name", fleet::Printable(queue.name)},
-                        {"state", state},
-                        {"lease", lease},
-                        {"since_ms", creation.time_ms()},
-                        {"user", fleet::Printable(creation.user())},
-                        {"value", fleet::Printable(kv.value())}});
       }
     }
     return fleet::PrintListing(session, rows, json);
@@ -124,6 +111,29 @@ class LocksCommand {
 };
 
 }  // namespace
+
+nlohmann::json WatcherJson(const MemberState& member, const stelepb::WatcherInfo& watcher) {
+  return {{"member", NameOf(member)},
+          {"client", watcher.client()},
+          {"user", fleet::Printable(watcher.user())},
+          {"revisions_behind", watcher.revisions_behind()},
+          {"unread_bytes", watcher.unread_bytes()},
+          {"keys", fleet::Printable(WatchedKeys(watcher))}};
+}
+
+nlohmann::json QueuePlaceJson(const client::Caller& caller, const Queue& queue,
+                              const mvccpb::KeyValue& kv) {
+  const char* const state = &kv != queue.keys.data() ? "waits"
+                            : queue.is_election      ? "leads"
+                                                     : "holds";
+  const stelepb::Change creation = CreationOf(caller, kv);
+  return {{"name", fleet::Printable(queue.name)},
+          {"state", state},
+          {"lease", absl::StrCat(absl::Hex(kv.lease(), absl::kZeroPad16))},
+          {"since_ms", creation.time_ms()},
+          {"user", fleet::Printable(creation.user())},
+          {"value", fleet::Printable(kv.value())}};
+}
 
 std::vector<cli::Command> ListCommands() {
   return {

@@ -7,6 +7,7 @@
 #include "src/fleet/cli/commands.h"
 #include "src/fleet/cli/fleet_access.h"
 #include "src/fleet/cli/listing.h"
+#include "src/fleet/cli/listing_json.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
@@ -49,7 +50,6 @@ absl::Status RunHosts(cli::Session& session, const Words& arguments) {
   if (!state.ok()) return state.status();
   std::vector<Words> rows = {
       {"HOST", "STATE", "ADDRESS", "INSTANCES", "MEMORY", "CPUS", "LABELS", "MESSAGE"}};
-  Json json = {{"hosts", Json::array()}};
   for (const auto& [name, overview] : HostsOf(*state)) {
     const Host& host = overview.host;
     Words notes = {name == state->scheduler ? "scheduler" : "", host.problem,
@@ -62,20 +62,8 @@ absl::Status RunHosts(cli::Session& session, const Words& arguments) {
          MemoryText(overview.used.memory_bytes) + "/" + MemoryText(host.capacity.memory_bytes),
          CpusText(overview.used.cpu_millis) + "/" + CpusText(host.capacity.cpu_millis),
          labels.empty() ? "-" : labels, absl::StrJoin(notes, "; ")});
-    json["hosts"].push_back({{"name", name},
-                             {"state", HostState(overview)},
-                             {"address", host.address},
-                             {"scheduler", name == state->scheduler},
-                             {"drained", overview.drain != nullptr},
-                             {"instances", overview.instances},
-                             {"memory_bytes", host.capacity.memory_bytes},
-                             {"reserved_memory_bytes", overview.used.memory_bytes},
-                             {"cpu_millis", host.capacity.cpu_millis},
-                             {"reserved_cpu_millis", overview.used.cpu_millis},
-                             {"labels", host.labels},
-                             {"problem", host.problem}});
   }
-  return PrintListing(session, rows, json);
+  return PrintListing(session, rows, {{"hosts", HostsJson(*state)}});
 }
 
 // No drain: removes the record.
@@ -115,6 +103,26 @@ absl::Status RunUndrain(cli::Session& session, const Words& arguments) {
 }
 
 }  // namespace
+
+Json HostsJson(const FleetState& state) {
+  Json list = Json::array();
+  for (const auto& [name, overview] : HostsOf(state)) {
+    const Host& host = overview.host;
+    list.push_back({{"name", name},
+                    {"state", HostState(overview)},
+                    {"address", host.address},
+                    {"scheduler", name == state.scheduler},
+                    {"drained", overview.drain != nullptr},
+                    {"instances", overview.instances},
+                    {"memory_bytes", host.capacity.memory_bytes},
+                    {"reserved_memory_bytes", overview.used.memory_bytes},
+                    {"cpu_millis", host.capacity.cpu_millis},
+                    {"reserved_cpu_millis", overview.used.cpu_millis},
+                    {"labels", host.labels},
+                    {"problem", host.problem}});
+  }
+  return list;
+}
 
 std::vector<cli::Command> HostCommands() {
   return {

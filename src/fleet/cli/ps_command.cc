@@ -4,6 +4,7 @@
 #include "src/fleet/cli/commands.h"
 #include "src/fleet/cli/fleet_access.h"
 #include "src/fleet/cli/listing.h"
+#include "src/fleet/cli/listing_json.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 
@@ -133,6 +134,14 @@ absl::Status RunPs(cli::Session& session, const Words& names) {
 }
 
 }  // namespace
+
+Json JobsJson(const FleetState& state, absl::Time now) {
+  Json list = Json::array();
+  for (const auto& [name, overview] : OverviewOf(state, now)) {
+    list.push_back(JobJson(name, overview, now));
+  }
+  return list;
+}
 
 std::vector<cli::Command> PsCommands() {
   return {{"fleet ps", "[job...]", "Lists jobs and their instances", "",

@@ -10,6 +10,7 @@
 #include "src/fleet/cli/command_supervisor.h"
 #include "src/fleet/cli/commands.h"
 #include "src/fleet/cli/listing.h"
+#include "src/fleet/cli/listing_json.h"
 #include "src/fleet/cli/service_registration.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/model/service.h"
@@ -214,6 +215,14 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(con
 }
 
 }  // namespace
+
+absl::StatusOr<Json> ServicesJson(client::Client& client, const std::string& domain) {
+  const absl::StatusOr<Changes> snapshot = ReadSnapshot(client, ServicePrefix(domain));
+  if (!snapshot.ok()) return snapshot.status();
+  Catalog catalog(domain);
+  catalog.Apply(*snapshot);
+  return ServiceRecordsJson(catalog.Find(Words()));
+}
 
 std::vector<cli::Command> ServiceCommands() {
   return {

@@ -9,6 +9,7 @@
 #include "src/fleet/cli/commands.h"
 #include "src/fleet/cli/fleet_access.h"
 #include "src/fleet/cli/listing.h"
+#include "src/fleet/cli/listing_json.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/reboot_lock.h"
@@ -194,8 +195,8 @@ void DescribeHost(const GroupView& group, const std::string& name, std::vector<W
   item["message"] = message;
 }
 
-std::string StatusText(const GroupView& group, bool as_json) {
-  std::vector<Words> rows = {{"HOST", "STATE", "SLOT", "VERSION", "STEP", "MESSAGE"}};
+// Adds the hosts' rows, and returns the group's JSON.
+Json DescribeGroup(const GroupView& group, std::vector<Words>& rows) {
   Json json;
   json["group"] = group.name;
   json["hosts"] = Json::array();
@@ -207,6 +208,12 @@ std::string StatusText(const GroupView& group, bool as_json) {
     rollout["state"] = NameOf(group.rollout->state);
     rollout["cause"] = group.rollout->cause;
   }
+  return json;
+}
+
+std::string StatusText(const GroupView& group, bool as_json) {
+  std::vector<Words> rows = {{"HOST", "STATE", "SLOT", "VERSION", "STEP", "MESSAGE"}};
+  const Json json = DescribeGroup(group, rows);
   return as_json ? JsonText(json) + "\n" : absl::StrCat(Headline(group), "\n", Columns(rows));
 }
 
@@ -326,6 +333,22 @@ std::vector<cli::Command> UpdateCommandList() {
 
 }  // namespace
 }  // namespace update
+
+absl::StatusOr<Json> RolloutsJson(client::Client& client) {
+  const absl::StatusOr<Changes> rollouts = ReadSnapshot(client, update::kRolloutsPrefix);
+  if (!rollouts.ok()) return rollouts.status();
+  Json list = Json::array();
+  for (const Entry& entry : rollouts->entries) {
+    const auto group =
+        update::LoadGroup(client, entry.key.substr(sizeof(update::kRolloutsPrefix) - 1));
+    if (!group.ok()) return group.status();
+    if (!group->rollout) continue;
+    std::vector<Words> rows;
+    list.push_back(update::DescribeGroup(*group, rows));
+    list.back()["headline"] = update::Headline(*group);
+  }
+  return list;
+}
 
 std::vector<cli::Command> UpdateCommands() { return update::UpdateCommandList(); }
 
