@@ -8,6 +8,7 @@ if(NOT STELE_WITHOUT_GRPC)
   add_subdirectory(fleet)
   add_subdirectory(config)
   add_subdirectory(inspect)
+  add_subdirectory(console)
   add_subdirectory(stele)
 endif()
 

@@ -16,6 +16,7 @@
 #include "src/client/cli/help.h"
 #include "src/client/cli/progress.h"
 #include "src/config/commands.h"
+#include "src/console/commands.h"
 #include "src/fleet/cli/commands.h"
 #include "src/inspect/commands.h"
 
@@ -31,9 +32,9 @@ absl::Status UsageError(const std::string& message, const std::string& help_of) 
 // The commands that etcdctl does not have.
 std::vector<Command> ExtensionCommands() {
   std::vector<Command> commands;
-  for (auto* group :
-       {config::HistoryCommands, config::FileCommands, config::EditCommands,
-        inspect::StatusCommands, inspect::TopCommands, inspect::ListCommands, fleet::Commands}) {
+  for (auto* group : {config::HistoryCommands, config::FileCommands, config::EditCommands,
+                      inspect::StatusCommands, inspect::TopCommands, inspect::ListCommands,
+                      console::Commands, fleet::Commands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

@@ -1,0 +1,46 @@
+// Calls to the console's server, and the token that they need.
+
+const TOKEN = 'stele-token';
+
+/** What the console was started with. */
+export const session = {allows_writes: false, endpoints: /** @type {string[]} */ ([]), user: ''};
+
+/** The time that the console's server has spent on this page's calls. */
+export const spent = {ms: 0};
+
+/** Its message is meant for the user. */
+export class CallError extends Error {
+  /** @param {number} status HTTP's, or 0 without an answer @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Moves a token from the address into local storage, so that no copied link has it. */
+export function takeToken() {
+  const token = /^#token=(\w+)$/.exec(location.hash)?.[1];
+  if (!token) return;
+  localStorage.setItem(TOKEN, token);
+  history.replaceState(null, '', '#/overview');
+}
+
+/** @param {string} name @param {object} [request] @returns {Promise<any>} */
+export async function call(name, request = {}) {
+  let response;
+  try {
+    response = await fetch(`/api/${name}`, {
+      method: 'POST',
+      headers: {'Content-Type': 'application/json', 'X-Stele-Token': localStorage.getItem(TOKEN) ?? ''},
+      body: JSON.stringify(request),
+    });
+  } catch {
+    throw new CallError(0, 'the console does not answer; run `stele console` and open its URL');
+  }
+  spent.ms += Number(response.headers.get('X-Stele-Took-Ms'));
+  if (response.ok) return response.json();
+  const body = await response.json().catch(() => ({}));
+  const otherwise = response.status === 413 ? 'the value is too large; use a smaller one'
+    : `the console answered with HTTP status ${response.status}; reload the page`;
+  throw new CallError(response.status, body.error ?? otherwise);
+}

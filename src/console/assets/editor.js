@@ -1,0 +1,33 @@
+// The dialog that edits or creates a key.
+import {call} from './api.js';
+import {fromHex, fromText, isPlainText, printable, toHex, toText} from './bytes.js';
+import {el} from './dom.js';
+import {openPreview} from './preview.js';
+import {linkTo} from './routes.js';
+
+/**
+ * @param {import('./bytes.js').Bytes} key for a new key, the folder that it goes into
+ * @param {?{value: import('./bytes.js').Bytes, modRevision: number}} current null for a new key
+ */
+export function editKey(key, current) {
+  const {value, modRevision} = current ?? {value: '', modRevision: 0};
+  // A text field would change other bytes, such as carriage returns.
+  const isHex = !isPlainText(value);
+  const name = el('input.grow.mono', {id: 'name', 'aria-label': 'Name of the key', placeholder: 'name'});
+  const field = el('textarea', {'aria-label': 'Value', spellcheck: 'false'});
+  field.value = isHex ? toHex(value, ' ').replace(/ (.{47})/g, '$1\n').replace(/^ /m, '') : toText(value);
+  const fullKey = () => key + fromText(name.value);
+  openPreview({
+    title: current ? `Edit ${printable(key)}` : 'New key',
+    verb: 'Save',
+    form: el('div.stack', !current && el('label.row.mono', printable(key), name),
+      isHex && el('p.muted', 'This value is not plain text, so it is edited in hex.'), field),
+    async ask(isRetry) {
+      const edited = isHex ? fromHex(field.value) : fromText(field.value);
+      if (edited === null) throw new Error('write two hex digits for each byte');
+      return call('preview-edit',
+        {key: btoa(fullKey()), value: btoa(edited), mod_revision: isRetry ? undefined : modRevision});
+    },
+    onWritten() { location.hash = linkTo('keys', {key: fullKey()}); },
+  });
+}

@@ -1,0 +1,67 @@
+// The fleet: rollouts, jobs, hosts and services.
+import {printable} from './bytes.js';
+import {el} from './dom.js';
+import {number, size} from './format.js';
+import {showList} from './list_page.js';
+import {card, empty, meter, mono, notice, pageHead, paramField, pill, table} from './widgets.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+
+/** @param {any} group @returns {Child} */
+const rolloutCard = ({headline, rollout, hosts}) => card(headline,
+  table(['Host', 'State', 'Slot', 'Version', 'Step', 'Message'], hosts.map((host) => [
+    [mono(host.name), host.canary && [' ', pill('canary')]], pill(host.up ? 'up' : 'down'),
+    host.slot || '–', host.version || '–', pill(host.step), host.message])),
+  pill(rollout.state));
+
+/** @param {any} job @returns {Child[][]} its row, and one for each instance */
+function jobRows(job) {
+  const shortfalls = [[job.unplaced, 'placed'], [job.unmoved, 'replaced']]
+    .filter(([{count}]) => count > 0)
+    .map(([{count, reason}, what]) => `${count} cannot be ${what}: ${reason}`);
+  return [
+    [el('b', job.name), pill(job.state), meter(job.ready, job.wanted, `${job.ready} of ${job.wanted}`),
+      mono(job.image), number(job.version), [job.message, ...shortfalls].filter(Boolean).join('; ')],
+    ...job.instances.map((instance) => [
+      el('span.muted', '└ ', mono(instance.id)), pill(instance.state), '',
+      mono(`${instance.host} ${instance.address}`), number(instance.version),
+      [instance.message, instance.restarts > 0 && `restarts: ${instance.restarts}`].filter(Boolean).join('; ')])];
+}
+
+/** @param {any} host @returns {Child[]} */
+const hostRow = (host) => [
+  [el('b', host.name), host.scheduler && [' ', pill('scheduler')]], pill(host.state),
+  mono(host.address), number(host.instances),
+  meter(host.reserved_memory_bytes, host.memory_bytes,
+    `${size(host.reserved_memory_bytes)} of ${size(host.memory_bytes)}`),
+  meter(host.reserved_cpu_millis, host.cpu_millis,
+    `${number(host.reserved_cpu_millis / 1000)} of ${number(host.cpu_millis / 1000)}`),
+  host.problem || mono(Object.entries(host.labels).map((label) => label.join('=')).join(' '))];
+
+/** @param {any} answer @returns {Child} */
+const drawFleet = ({warnings, rollouts, jobs, hosts, services}) => [
+  warnings.map((warning) => notice('warn', warning)),
+  rollouts.map(rolloutCard),
+  card('Jobs', jobs.length === 0
+    ? empty('No jobs', '`stele fleet run` and `stele fleet apply` start containers on the hosts.')
+    : table(['Job', 'State', 'Ready', 'Image or host', '#Version', 'Message'], jobs.flatMap(jobRows))),
+  card('Hosts', hosts.length === 0
+    ? empty('No hosts', 'A machine joins the fleet when `stele-agent` runs on it.')
+    : table(['Host', 'State', 'Address', '#Instances', 'Memory reserved', 'CPUs reserved', 'Notes'],
+      hosts.map(hostRow))),
+  card('Services', services.length === 0
+    ? empty('No services', '`stele service register NAME HOST:PORT` adds one.')
+    : table(['Service', 'Instance', 'Host', '#Port'], services.map((record) =>
+      [record.service, mono(record.instance), mono(record.host), String(record.port)])))];
+
+/** @param {import('./main.js').Visit} visit */
+export function showFleet(visit) {
+  const domain = printable(visit.params.domain ?? '');
+  showList(visit, {
+    head: pageHead('Fleet', 'Containers across hosts, their services, and host updates.',
+      paramField('fleet', 'domain', domain, 'Domain of the services')),
+    name: 'fleet',
+    request: {domain},
+    draw: drawFleet,
+  });
+}

@@ -1,0 +1,81 @@
+// Keeps a view up to date by polling. A watch would make the server send every change under a
+// prefix, however busy it is; a poll costs the same whatever the clients do.
+import {call, spent} from './api.js';
+import {redraw} from './dom.js';
+import {span} from './format.js';
+import {errorNotice} from './widgets.js';
+
+const PAUSE_MS = 1000;
+// A page has at most two loops, and each keeps the server busy a seventieth of the time at most.
+const PAUSE_FACTOR = 70;
+
+const wakeUps = new EventTarget();
+/** @type {Map<AbortSignal, {pauseMs: number, isFailing: boolean}>} */
+const loops = new Map();
+
+/** Ends the pause of every loop. */
+export const refreshNow = () => wakeUps.dispatchEvent(new Event('wake'));
+
+document.addEventListener('visibilitychange', refreshNow);
+
+function showState() {
+  const states = [...loops.values()];
+  const isFailing = states.some((state) => state.isFailing);
+  const seconds = Math.max(0, ...states.map((state) => state.pauseMs)) / 1000;
+  const button = document.querySelector('#live');
+  button.classList.toggle('failing', isFailing);
+  button.textContent = isFailing ? 'Retrying' : seconds > 5 ? `Every ${span(seconds)}` : 'Live';
+}
+
+/**
+ * Calls `refresh` now and then again and again, except while the tab is hidden.
+ * @param {object} options
+ * @param {AbortSignal} options.signal ends the loop
+ * @param {() => Promise<void>} options.refresh
+ * @param {Element} options.errors shows why the last refresh failed
+ * @param {() => import('./bytes.js').Bytes} [options.key] one that the user may read; if given, the
+ *     view is refreshed only when the store's revision has changed
+ * @param {number} [options.fixedPauseMs] for a refresh whose cost does not grow with the store
+ */
+export async function follow({signal, refresh, errors, key, fixedPauseMs}) {
+  let shownRevision = null;
+  let previousMs = 0;
+  let isWoken = false;
+  let endPause = () => {};
+  wakeUps.addEventListener('wake', () => { isWoken = true; endPause(); }, {signal});
+  signal.addEventListener('abort', () => endPause());
+  while (!signal.aborted) {
+    const state = {pauseMs: fixedPauseMs ?? PAUSE_MS, isFailing: false};
+    const isForced = isWoken || !key;
+    isWoken = false;
+    try {
+      if (!document.hidden) {
+        const revision = key ? (await call('revision', {key: btoa(key())})).revision : null;
+        if (isForced || revision !== shownRevision) {
+          const before = spent.ms;
+          await refresh();
+          const tookMs = spent.ms - before;
+          // One slow refresh, as during an election, does not slow the loop down.
+          state.pauseMs = fixedPauseMs ??
+            Math.max(PAUSE_MS, PAUSE_FACTOR * Math.min(tookMs, previousMs));
+          previousMs = tookMs;
+          shownRevision = revision;
+        }
+        redraw(errors, null, () => null);
+      }
+    } catch (error) {
+      shownRevision = null;
+      Object.assign(state, {pauseMs: 3 * PAUSE_MS, isFailing: error.status !== 501});
+      redraw(errors, error.message, () => errorNotice(error));
+    }
+    if (signal.aborted) break;
+    loops.set(signal, state);
+    showState();
+    if (isWoken) continue;
+    await new Promise((resolve) => {
+      endPause = resolve;
+      setTimeout(resolve, state.pauseMs);
+    });
+  }
+  loops.delete(signal);
+}

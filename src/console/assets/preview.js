@@ -1,0 +1,118 @@
+// The dialog that shows what a write would change, and then makes it.
+import {call, session} from './api.js';
+import {printable} from './bytes.js';
+import {diffView} from './diff_view.js';
+import {el, fill} from './dom.js';
+import {counted, number} from './format.js';
+import {refreshNow} from './live.js';
+import {errorNotice, mono, notice, openDialog, pill, toast} from './widgets.js';
+
+/** @typedef {import('./bytes.js').Bytes} Bytes */
+
+/** @param {any} preview @param {string} skipReason @returns {import('./dom.js').Child} */
+function describe({summary, total, changes, skipped, skipped_total: skippedTotal, target}, skipReason) {
+  return [
+    total === 0 ? notice('plain', 'There is nothing to change.')
+      : el('p', `${target ? `Returning to revision ${target}` : 'This'} changes ${summary} in one revision.`),
+    skippedTotal > 0 && el('div.notice.warn', `${counted(skippedTotal, 'key')} left unchanged, ${skipReason}:`,
+      skipped.map((key) => el('div', mono(printable(atob(key)))))),
+    changes.map((change) =>
+      el('div.planned', el('p', pill(change.type), ' ', mono(printable(atob(change.key)))), diffView(change))),
+    total > changes.length &&
+      notice('plain', `${number(total - changes.length)} more are not shown, and will change too.`)];
+}
+
+/**
+ * @param {object} options
+ * @param {string} options.title
+ * @param {string} options.verb on the button that writes
+ * @param {HTMLElement} [options.form] what the user fills in; changing it withdraws the preview
+ * @param {(isRetry: boolean) => Promise<any>} options.ask gets a preview; `isRetry` after a conflict
+ * @param {string} [options.skipReason]
+ * @param {boolean} [options.startsNow] without a click on Preview
+ * @param {() => void} [options.onWritten]
+ */
+export function openPreview({title, verb, form, ask, skipReason = '', startsNow, onWritten}) {
+  const result = el('div.stack');
+  const previewButton = el('button', {id: 'preview', onclick: () => show(false)}, 'Preview');
+  const commitButton = el('button.primary', {id: 'commit', disabled: true, onclick: commit}, verb);
+  const dialog = openDialog(title, form, result, el('footer.row',
+    !session.allows_writes && el('span.grow.muted', 'To write, start the console with --allow-writes.'),
+    el('button', {onclick: () => dialog.close()}, 'Cancel'), previewButton, commitButton));
+  let plan = 0;
+  // Counts withdrawals, so that a late answer for older input is dropped.
+  let round = 0;
+
+  function withdraw() {
+    commitButton.disabled = true;
+    fill(result);
+    return ++round;
+  }
+
+  /** @param {Error & {status?: number}} error */
+  function fail(error) {
+    fill(result, errorNotice(error), error.status === 409 &&
+      el('div', el('button', {id: 'retry', onclick: () => show(true)}, 'Compare with what is there now')));
+    result.scrollIntoView({block: 'nearest'});
+  }
+
+  /** @param {boolean} isRetry */
+  async function show(isRetry) {
+    const own = withdraw();
+    fill(result, el('p.muted', 'Comparing…'));
+    try {
+      const preview = await ask(isRetry);
+      if (own !== round) return;
+      plan = preview.plan;
+      fill(result, describe(preview, skipReason));
+      commitButton.disabled = !plan || !session.allows_writes;
+      result.firstChild.scrollIntoView({block: 'center'});
+    } catch (error) {
+      if (own === round) fail(error);
+    }
+  }
+
+  async function commit() {
+    commitButton.disabled = true;
+    try {
+      const {revision} = await call('commit', {plan});
+      dialog.close();
+      toast(`Written in revision ${revision}.`);
+      onWritten?.();
+    } catch (error) {
+      fail(error);
+    }
+    refreshNow();
+  }
+
+  form?.addEventListener('input', withdraw);
+  form?.addEventListener('keydown', (event) => {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey || event.target.matches('input'))) show(false);
+  });
+  if (startsNow) show(false);
+}
+
+/** @param {Bytes} key @param {boolean} isPrefix @param {string} to a revision or a time; empty to ask */
+export function previewRevert(key, isPrefix, to) {
+  const point = el('input.grow', {value: to, placeholder: '1042, 10m or 2026-12-24 14:00', id: 'point'});
+  openPreview({
+    title: `Revert ${printable(key) || 'all keys'}`,
+    verb: 'Revert',
+    form: el('label.row', 'To a revision or a time', point),
+    ask: () => call('preview-revert', {key: btoa(key), is_prefix: isPrefix, to: point.value.trim()}),
+    skipReason: 'because the lease of that time has ended',
+    startsNow: to !== '',
+  });
+}
+
+/** @param {Bytes} key @param {number} modRevision of the version that the user has seen */
+export function previewDelete(key, modRevision) {
+  openPreview({
+    title: `Delete ${printable(key)}`,
+    verb: 'Delete',
+    ask: (isRetry) =>
+      call('preview-edit', {key: btoa(key), deletes: true, mod_revision: isRetry ? undefined : modRevision}),
+    skipReason: 'because it belongs to a lease; revoke the lease, or use stele del',
+    startsNow: true,
+  });
+}

@@ -1,0 +1,53 @@
+// The keys that contain a text. Each page reads a bounded number of keys, and only the user asks for
+// another.
+import {call} from './api.js';
+import {printable} from './bytes.js';
+import {el, redraw} from './dom.js';
+import {counted, number} from './format.js';
+import {moveInList} from './keyboard.js';
+import {linkTo} from './routes.js';
+import {errorNotice} from './widgets.js';
+
+/** @typedef {import('./bytes.js').Bytes} Bytes */
+
+export class Search {
+  #list = el('div', {onkeydown: moveInList});
+  #foot = el('div.padded.muted', 'Searching…');
+  element = el('div', this.#list, this.#foot);
+  #request;
+  /** The answers so far, each with the page token that it was read with. */
+  #pages = [{page: '', keys: [], scanned: 0, next_page: ''}];
+
+  /** @param {Bytes} prefix @param {Bytes} text @param {boolean} inValues */
+  constructor(prefix, text, inValues) {
+    this.#request = {prefix: btoa(prefix), text: btoa(text), in_values: inValues};
+  }
+
+  /** Reads the last page again. The earlier ones stay, so that a refresh has the cost of one page. */
+  async refresh() {
+    const last = this.#pages.at(-1);
+    try {
+      Object.assign(last, await call('search', {...this.#request, page: last.page}));
+      if (last === this.#pages.at(-1)) this.#draw();
+    } catch (error) {
+      redraw(this.#foot, error.message, () => errorNotice(error));
+    }
+  }
+
+  #searchFurther() {
+    this.#pages.push({page: this.#pages.at(-1).next_page, keys: [], scanned: 0, next_page: ''});
+    redraw(this.#foot, null, () => 'Searching…');
+    this.refresh();
+  }
+
+  #draw() {
+    const keys = this.#pages.flatMap((page) => page.keys);
+    const scanned = this.#pages.reduce((sum, page) => sum + page.scanned, 0);
+    const hasMore = this.#pages.at(-1).next_page !== '';
+    redraw(this.#list, keys, () => keys.map((encoded) => atob(encoded)).map((key) =>
+      el('a.entry', {href: linkTo('keys', {key}), title: printable(key)}, el('span.name.mono', printable(key)))));
+    redraw(this.#foot, [keys.length, scanned, hasMore], () => [
+      el('p', `${number(keys.length)} found in ${hasMore ? 'the first ' : ''}${counted(scanned, 'key')}`),
+      hasMore && el('button', {onclick: () => this.#searchFurther()}, 'Search further')]);
+  }
+}

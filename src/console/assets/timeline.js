@@ -1,0 +1,96 @@
+// The changes of a key or in a folder, newest first, with their diffs.
+import {call} from './api.js';
+import {diffView} from './diff_view.js';
+import {el, redraw} from './dom.js';
+import {time} from './format.js';
+import {previewRevert} from './preview.js';
+import {linkTo} from './routes.js';
+import {card, empty, keyLink, pill, toast, toneOf} from './widgets.js';
+
+const CAUSES = {lease_revoked: 'its lease was revoked', lease_expired: 'its lease expired'};
+
+export class Timeline {
+  element = el('div');
+  #key;
+  #isPrefix;
+  /** The answers so far, joined. */
+  #history = {changes: [], next_page: '', compact_revision: 0, is_partial: false};
+  /** Once the user reads older pages, new changes are only put in front. */
+  #isExtended = false;
+
+  /** @param {import('./bytes.js').Bytes} key @param {boolean} isPrefix */
+  constructor(key, isPrefix) {
+    this.#key = key;
+    this.#isPrefix = isPrefix;
+  }
+
+  async refresh() {
+    const newest = await this.#read('');
+    const [first] = this.#history.changes;
+    const overlap = newest.changes.findIndex(({revision, key}) => revision === first?.revision && key === first.key);
+    if (!this.#isExtended) this.#history = newest;
+    else if (overlap >= 0) this.#history.changes.unshift(...newest.changes.slice(0, overlap));
+    this.#draw(this.#isExtended && overlap < 0 && newest.changes.length > 0);
+  }
+
+  /** @param {string} page @returns {Promise<any>} */
+  #read(page) {
+    return call('history', {key: btoa(this.#key), is_prefix: this.#isPrefix, page});
+  }
+
+  /** @param {HTMLButtonElement} button */
+  async #showOlder(button) {
+    button.disabled = true;
+    this.#isExtended = true;
+    try {
+      const older = await this.#read(this.#history.next_page);
+      this.#history = {...older, changes: [...this.#history.changes, ...older.changes]};
+      this.#draw(false);
+    } catch (error) {
+      button.disabled = false;
+      toast(error.message);
+    }
+  }
+
+  #showNewest() {
+    this.#isExtended = false;
+    this.refresh().catch((error) => toast(error.message));
+  }
+
+  /** @param {boolean} isBehind whether there are newer changes than those shown */
+  #draw(isBehind) {
+    const {changes, next_page: nextPage, compact_revision: compacted, is_partial: isPartial} = this.#history;
+    let end = compacted > 0 && `The history before revision ${compacted} is compacted.`;
+    if (isPartial) {
+      end = 'This server records no times or users, and shows no versions from before a delete or a ' +
+        'compaction. Stele 0.2.0 and later record times and users, and list deletes.';
+    }
+    redraw(this.element, [changes, nextPage, end, isBehind], () => card(
+      this.#isPrefix ? 'Recent changes' : 'Timeline',
+      [changes.length === 0 && !nextPage && empty('No changes', 'Writes appear here as they happen.'),
+        changes.length === 0 && nextPage && el('p.padded.muted', 'Nothing here changed in the newest revisions.'),
+        changes.map((change) => this.#item(change)),
+        el('div.padded.muted', nextPage
+          ? el('button', {onclick: (event) => this.#showOlder(event.target)}, 'Show older changes') : end)],
+      isBehind && el('button', {onclick: () => this.#showNewest()}, 'Show newer changes')));
+  }
+
+  /** @param {any} change @returns {HTMLElement} */
+  #item(change) {
+    const key = atob(change.key);
+    const {type, revision, user} = change;
+    const revert = (label, title, target, isPrefix) =>
+      el('button.quiet', {title, onclick: () => previewRevert(target, isPrefix, String(revision - 1))}, label);
+    return el(`article.change.${toneOf(type)}`,
+      el('div.row', pill(type), this.#isPrefix && keyLink(key),
+        el('span.grow', user && [el('b', user), ' '],
+          el('span.muted', change.time_ms > 0 || !this.#history.is_partial ? `${time(change.time_ms)} · ` : '',
+            el('a', {href: linkTo('keys', {key, at: String(revision)})}, `revision ${revision}`),
+            change.cause in CAUSES && ` · ${CAUSES[change.cause]}`)),
+        change.has_before && revert('Undo…', 'Return this key to how it was before this change', key, false),
+        change.has_before && this.#isPrefix &&
+          revert('Undo all since…', 'Return the whole folder to how it was before this change', this.#key, true)),
+      !change.has_before && el('p.muted', 'The version before this one is compacted.'),
+      change.diff && diffView(change));
+  }
+}

@@ -1,0 +1,90 @@
+#include "src/console/plans.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/client/history/point.h"
+#include "src/config/command_parts.h"
+
+namespace stele::console {
+namespace {
+
+constexpr std::size_t kPlansKept = 8;
+constexpr std::size_t kKeysPreviewed = 100;
+
+}  // namespace
+
+Json Plans::Offer(client::ChangePlan plan) {
+  Json preview = {{"summary", config::PlanSummary(plan)},
+                  {"total", plan.changes.size()},
+                  {"changes", Json::array()},
+                  {"skipped_total", plan.skipped.size()},
+                  {"skipped", Json::array()}};
+  for (std::size_t i = 0; i < kKeysPreviewed; ++i) {
+    if (i < plan.changes.size()) {
+      const client::KeyChange& change = plan.changes[i];
+      Json& shown = preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}));
+      shown["type"] = !change.before ? "create" : change.after ? "update" : "delete";
+    }
+    if (i < plan.skipped.size()) preview["skipped"].push_back(Encoded(plan.skipped[i]));
+  }
+  if (plan.changes.empty()) return preview;
+  const std::lock_guard lock(mutex_);
+  preview["plan"] = ++last_id_;
+  plans_[last_id_] = std::move(plan);
+  if (plans_.size() > kPlansKept) plans_.erase(plans_.begin());
+  return preview;
+}
+
+Answer Plans::PreviewRevert(Fields& fields) {
+  const client::KeyRange range = fields.Range();
+  const std::string to = fields.Text("to");
+  if (!fields.status().ok()) return fields.status();
+  const absl::StatusOr<std::int64_t> target = client::RevisionOfText(caller_, to);
+  if (!target.ok()) return target.status();
+  absl::StatusOr<client::ChangePlan> plan = client::PlanRevert(caller_, range, *target);
+  if (!plan.ok()) return plan.status();
+  Json preview = Offer(*std::move(plan));
+  preview["target"] = *target;
+  return preview;
+}
+
+Answer Plans::PreviewEdit(Fields& fields) {
+  const client::KeyRange range = fields.Range();
+  const bool deletes = fields.Flag("deletes");
+  std::map<std::string, std::string> wanted;
+  if (!deletes) wanted[range.key] = fields.Bytes("value");
+  const std::int64_t expected = fields.Number("mod_revision");
+  if (!fields.status().ok()) return fields.status();
+  if (!range.end.empty()) return absl::InvalidArgumentError("edit one key at a time");
+  absl::StatusOr<client::ChangePlan> plan = client::PlanValues(caller_, range, wanted, deletes);
+  if (!plan.ok()) return plan.status();
+  if (fields.Has("mod_revision") && !plan->changes.empty()) {
+    const std::optional<mvccpb::KeyValue>& before = plan->changes.front().before;
+    if (!before && expected != 0) {
+      return absl::AbortedError("nothing was changed: somebody has deleted this key");
+    }
+    if (before && before->mod_revision() != expected) {
+      return absl::AbortedError(
+          absl::StrCat("nothing was changed: somebody has written this key in revision ",
+                       before->mod_revision()));
+    }
+  }
+  return Offer(*std::move(plan));
+}
+
+Answer Plans::Commit(Fields& fields) {
+  const std::int64_t id = fields.Number("plan");
+  if (!fields.status().ok()) return fields.status();
+  std::unique_lock lock(mutex_);
+  const auto plan = plans_.extract(id);
+  lock.unlock();
+  if (plan.empty()) return absl::AbortedError("this preview has expired; preview the change again");
+  const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller_, plan.mapped());
+  if (!revision.ok()) return revision.status();
+  return Json{{"revision", *revision}};
+}
+
+}  // namespace stele::console

@@ -1,0 +1,40 @@
+// Writes, each of which is previewed first. A commit names a preview, so it writes exactly what the
+// user was shown, and only if the keys are still as they were then.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+
+#include "absl/time/clock.h"
+#include "src/client/history/change_plan.h"
+#include "src/console/wire.h"
+
+namespace stele::console {
+
+// A preview is {plan, summary, total, changes: [{key, type, diff, is_cut}], skipped,
+// skipped_total}, and lists only the first keys. Thread-safe.
+class Plans {
+ public:
+  explicit Plans(const client::Caller& caller) : caller_(caller) {}
+
+  // {key, is_prefix, to} -> a preview, and the revision that `to` names as "target".
+  Answer PreviewRevert(Fields& fields);
+  // {key, value or deletes, mod_revision} -> a preview. Aborted: `mod_revision` is given, and the
+  // key has another.
+  Answer PreviewEdit(Fields& fields);
+  // {plan} -> {revision}. Aborted: the keys have changed since the preview.
+  Answer Commit(Fields& fields);
+
+ private:
+  // Keeps the plan for a commit, and forgets the oldest.
+  Json Offer(client::ChangePlan plan);
+
+  const client::Caller caller_;
+  std::mutex mutex_;  // for the members below
+  // Starts at the time, so that a preview of an earlier console never names a plan of this one.
+  std::int64_t last_id_ = absl::ToUnixMicros(absl::Now());
+  std::map<std::int64_t, client::ChangePlan> plans_;
+};
+
+}  // namespace stele::console
