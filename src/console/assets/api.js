@@ -8,6 +8,8 @@ export const session = {allows_writes: false, endpoints: /** @type {string[]} */
 /** The time that the console's server has spent on this page's calls. */
 export const spent = {ms: 0};
 
+/** @typedef {Error & {status?: number}} Failure a CallError, or an error of the page's own */
+
 /** Its message is meant for the user. */
 export class CallError extends Error {
   /** @param {number} status HTTP's, or 0 without an answer @param {string} message */

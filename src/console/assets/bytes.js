@@ -3,7 +3,7 @@
 
 /** @typedef {string} Bytes */
 
-/** @param {Bytes} bytes @returns {Uint8Array} */
+/** @param {Bytes} bytes @returns {Uint8Array<ArrayBuffer>} */
 export const toArray = (bytes) => Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
 
 /** @param {string} text @returns {Bytes} */

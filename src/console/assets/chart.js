@@ -18,12 +18,13 @@ function svg(tag, attributes) {
 
 /** @param {Sample[]} samples @param {string} field @returns {Sample[][]} the runs without a gap */
 function runsOf(samples, field) {
+  /** @type {Sample[][]} */
   const runs = [];
   samples.forEach((sample, i) => {
     if (sample[field] === undefined) return;
     const before = samples[i - 1];
     if (before?.[field] === undefined || sample.timeMs - before.timeMs > GAP_MS) runs.push([]);
-    runs.at(-1).push(sample);
+    runs[runs.length - 1].push(sample);
   });
   return runs;
 }
@@ -36,16 +37,17 @@ function runsOf(samples, field) {
  * @returns {HTMLElement}
  */
 export function chart(title, samples, series, format) {
-  const last = samples.at(-1);
+  const last = samples[samples.length - 1];
   const spanMs = Math.max(SPAN_MIN_MS, last.timeMs - samples[0].timeMs);
   const peak = Math.max(0, ...series.flatMap(({field}) => samples.map((sample) => sample[field] ?? 0)));
+  /** @param {Sample} sample */
   const x = (sample) => 100 - 100 * (last.timeMs - sample.timeMs) / spanMs;
   const picture = svg('svg', {viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img',
     'aria-label': `${title}, peak ${format(peak)}`});
   picture.append(svg('path', {class: 'rule', d: 'M0 10H100M0 55H100M0 100H100'}));
   for (const {field, tone} of series) {
     for (const run of runsOf(samples, field)) {
-      const points = run.map((sample) => `${x(sample)} ${100 - 90 * sample[field] / (peak || 1)}`);
+      const points = run.map((sample) => `${x(sample)} ${100 - 90 * (sample[field] ?? 0) / (peak || 1)}`);
       const line = `M${points[0]}L${points.join('L')}`;
       picture.append(svg('path', {class: `area ${tone}`, d: `${line}V100H${x(run[0])}Z`}),
         svg('path', {class: `line ${tone}`, d: line}));

@@ -19,6 +19,7 @@ function marked(line, other) {
 
 /** @param {string[]} lines @returns {Map<number, number>} the lines that replace each other, both ways */
 function partners(lines) {
+  /** @type {Map<number, number>} */
   const pairs = new Map();
   for (const {1: removed, 2: added, index} of lines.map((line) => line[0]).join('').matchAll(/(-+)(\+*)/g)) {
     if (removed.length !== added.length) continue;
@@ -32,14 +33,17 @@ export function diffView({diff, is_cut: isCut}) {
   const [before = '', after = '', ...lines] = visible(diff).split('\n').filter(Boolean);
   if (/^@@ -[01],\d+ \+[01],/.test(lines[0] ?? '')) lines.shift();
   const pairs = partners(lines);
+  /** @type {Record<string, string | undefined>} */
   const kinds = {'+': 'added', '-': 'removed', ' ': 'same'};
   // The headings say what the lines cannot: that a value is empty, is in hex, or has a lease.
-  const notes = [before, after].map((heading) => heading.split('\t').at(-1))
+  const notes = [before, after].map((heading) => heading.split('\t').at(-1) ?? '')
     .filter((note) => /, (empty|lease|\d+ bytes)/.test(note));
   return el('div.diff.mono',
     notes.length > 0 && el('div.note', notes.join('; ')),
-    lines.map((line, i) =>
-      el(`div.${kinds[line[0]] ?? 'note'}`, pairs.has(i) ? marked(line, lines[pairs.get(i)]) : line)),
+    lines.map((line, i) => {
+      const partner = pairs.get(i);
+      return el(`div.${kinds[line[0]] ?? 'note'}`, partner === undefined ? line : marked(line, lines[partner]));
+    }),
     lines.length + notes.length === 0 && el('div.note', 'The value is the same.'),
     isCut && el('div.note', 'The rest is left out. The command stele diff prints all of it.'));
 }

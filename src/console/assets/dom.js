@@ -1,34 +1,48 @@
 // Builds elements. Strings only ever become text nodes; the content security policy forbids the
 // properties that would parse them as markup.
 
-/** @typedef {Node | string | number | false | null | undefined | Child[]} Child */
+/** @typedef {Node | string | number | false | null | undefined | Children} Child */
+/** @typedef {Child[]} Children */
+/** @typedef {Record<string, string | number | boolean | undefined | ((event: never) => unknown)>} Attributes */
+
+/**
+ * The type of the element that a selector such as "input.grow" describes.
+ * @template {string} S
+ * @typedef {S extends `${infer Tag}.${string}` ? ElementOf<Tag>
+ *     : S extends keyof HTMLElementTagNameMap ? HTMLElementTagNameMap[S] : HTMLElement} ElementOf
+ */
+
+/** @param {string} selector of an element that index.html always has @returns {HTMLElement} */
+export const pagePart = (selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
 
 /** @param {Element} parent @param {...Child} children false, null and undefined are left out */
 export function fill(parent, ...children) {
   const fragment = document.createDocumentFragment();
-  for (const child of children.flat(Infinity)) {
-    if (child !== false && child !== null && child !== undefined) fragment.append(child);
+  for (const child of /** @type {unknown[]} */ (children).flat(Infinity)) {
+    if (child === false || child === null || child === undefined) continue;
+    fragment.append(child instanceof Node ? child : String(child));
   }
   parent.replaceChildren(fragment);
 }
 
 /**
- * @param {string} selector a tag and its classes, such as "div.row.muted"
- * @param {...(Child | Record<string, any>)} children may begin with an object of attributes and
+ * @template {string} S
+ * @param {S} selector a tag and its classes, such as "div.row.muted"
+ * @param {...(Child | Attributes)} children may begin with an object of attributes and
  *     listeners, such as {href: '#/keys', onclick: listener}
- * @returns {HTMLElement}
+ * @returns {ElementOf<S>}
  */
 export function el(selector, ...children) {
   const [tag, ...classes] = selector.split('.');
   const element = document.createElement(tag);
   if (classes.length > 0) element.className = classes.join(' ');
-  const attributes = children[0]?.constructor === Object ? children.shift() : {};
+  const attributes = children[0]?.constructor === Object ? /** @type {Attributes} */ (children.shift()) : {};
   for (const [name, value] of Object.entries(attributes)) {
-    if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
-    else if (value !== undefined && value !== false) element.setAttribute(name, value);
+    if (name.startsWith('on')) element.addEventListener(name.slice(2), /** @type {EventListener} */ (value));
+    else if (value !== undefined && value !== false) element.setAttribute(name, String(value));
   }
-  fill(element, children);
-  return element;
+  fill(element, /** @type {Children} */ (children));
+  return /** @type {ElementOf<S>} */ (element);
 }
 
 /** @type {WeakMap<Element, string>} */
@@ -37,7 +51,7 @@ const drawn = new WeakMap();
 /**
  * Fills `parent` unless it already shows `state`, so that a refresh keeps the focus, the selection
  * and the scroll position.
- * @param {Element} parent @param {any} state @param {() => Child} draw
+ * @param {Element} parent @param {unknown} state @param {() => Child} draw
  */
 export function redraw(parent, state, draw) {
   const text = JSON.stringify(state);

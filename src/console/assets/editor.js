@@ -15,7 +15,7 @@ export function editKey(key, current) {
   const isHex = !isPlainText(value);
   const name = el('input.grow.mono', {id: 'name', 'aria-label': 'Name of the key', placeholder: 'name'});
   const field = el('textarea', {'aria-label': 'Value', spellcheck: 'false'});
-  field.value = isHex ? toHex(value, ' ').replace(/ (.{47})/g, '$1\n').replace(/^ /m, '') : toText(value);
+  field.value = isHex ? toHex(value, ' ').replace(/ (.{47})/g, '$1\n').replace(/^ /m, '') : toText(value) ?? '';
   const fullKey = () => key + fromText(name.value);
   openPreview({
     title: current ? `Edit ${printable(key)}` : 'New key',

@@ -7,7 +7,7 @@ import {card, empty, meter, mono, notice, pageHead, paramField, pill, table} fro
 
 /** @typedef {import('./dom.js').Child} Child */
 
-/** @param {any} group @returns {Child} */
+/** @param {{headline: string, rollout: {state: string}, hosts: any[]}} group @returns {Child} */
 const rolloutCard = ({headline, rollout, hosts}) => card(headline,
   table(['Host', 'State', 'Slot', 'Version', 'Step', 'Message'], hosts.map((host) => [
     [mono(host.name), host.canary && [' ', pill('canary')]], pill(host.up ? 'up' : 'down'),
@@ -22,7 +22,7 @@ function jobRows(job) {
   return [
     [el('b', job.name), pill(job.state), meter(job.ready, job.wanted, `${job.ready} of ${job.wanted}`),
       mono(job.image), number(job.version), [job.message, ...shortfalls].filter(Boolean).join('; ')],
-    ...job.instances.map((instance) => [
+    ...job.instances.map((/** @type {any} */ instance) => [
       el('span.muted', '└ ', mono(instance.id)), pill(instance.state), '',
       mono(`${instance.host} ${instance.address}`), number(instance.version),
       [instance.message, instance.restarts > 0 && `restarts: ${instance.restarts}`].filter(Boolean).join('; ')])];
@@ -38,7 +38,10 @@ const hostRow = (host) => [
     `${number(host.reserved_cpu_millis / 1000)} of ${number(host.cpu_millis / 1000)}`),
   host.problem || mono(Object.entries(host.labels).map((label) => label.join('=')).join(' '))];
 
-/** @param {any} answer @returns {Child} */
+/**
+ * @param {{warnings: string[], rollouts: any[], jobs: any[], hosts: any[], services: any[]}} answer
+ * @returns {Child}
+ */
 const drawFleet = ({warnings, rollouts, jobs, hosts, services}) => [
   warnings.map((warning) => notice('warn', warning)),
   rollouts.map(rolloutCard),

@@ -4,6 +4,7 @@ import {refreshNow} from './live.js';
 import {switchTheme} from './theme.js';
 import {openDialog, table} from './widgets.js';
 
+/** @type {[keys: string[], action: string][]} */
 const SHORTCUTS = [
   [['1', '2', '3', '4', '5', '6'], 'Go to a page'],
   [['/'], 'Search'],
@@ -32,7 +33,7 @@ function enterList() {
 /** @param {KeyboardEvent} event */
 export function onKey(event) {
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || find('dialog')) return;
-  if (event.target.matches('input')) {
+  if (event.target instanceof HTMLInputElement) {
     if (event.key === 'Escape') event.target.blur();
     if (event.key === 'ArrowDown') enterList();
     return;
@@ -56,8 +57,9 @@ export function onKey(event) {
  * @param {KeyboardEvent} event whose current target is the list
  */
 export function moveInList(event) {
-  const entries = [...event.currentTarget.querySelectorAll('.entry')];
-  const at = entries.indexOf(event.target);
+  const list = /** @type {HTMLElement} */ (event.currentTarget);
+  const entries = /** @type {HTMLElement[]} */ ([...list.querySelectorAll('.entry')]);
+  const at = entries.findIndex((entry) => entry === event.target);
   const to = {ArrowDown: at + 1, j: at + 1, ArrowUp: at - 1, k: at - 1, Home: 0,
     End: entries.length - 1}[event.key];
   if (to === undefined || event.ctrlKey || event.metaKey || event.altKey) return;

@@ -5,7 +5,10 @@ import {showList} from './list_page.js';
 import {linkTo} from './routes.js';
 import {card, empty, keyLink, meter, mono, pageHead, table} from './widgets.js';
 
-/** @param {any} lease @returns {import('./dom.js').Child[]} */
+/**
+ * @param {{id: string, error?: string, ttl: number, granted_ttl: number, keys: string[], key_count: number}} lease
+ * @returns {import('./dom.js').Child[]}
+ */
 function leaseRow({id, error, ttl, granted_ttl: granted, keys, key_count: count}) {
   if (error) return [mono(id), '–', el('span.muted', error)];
   return [mono(id), meter(ttl, granted, `${span(ttl)} of ${span(granted)}`), [
@@ -17,6 +20,7 @@ function leaseRow({id, error, ttl, granted_ttl: granted, keys, key_count: count}
 /** @param {import('./main.js').Visit} visit */
 export function showLeases(visit) {
   const offset = Math.max(0, parseInt(visit.params.offset, 10) || 0);
+  /** @param {number} to @param {string} label */
   const pageLink = (to, label) => el('a', {href: linkTo('leases', {offset: String(to)})}, label);
   showList(visit, {
     head: pageHead('Leases', 'When a lease ends, its keys are deleted.'),

@@ -1,9 +1,11 @@
 // Keeps a view up to date by polling. A watch would make the server send every change under a
 // prefix, however busy it is; a poll costs the same whatever the clients do.
 import {call, spent} from './api.js';
-import {redraw} from './dom.js';
+import {pagePart, redraw} from './dom.js';
 import {span} from './format.js';
 import {errorNotice} from './widgets.js';
+
+/** @typedef {import('./api.js').Failure} Failure */
 
 const PAUSE_MS = 1000;
 // A page has at most two loops, and each keeps the server busy a seventieth of the time at most.
@@ -22,7 +24,7 @@ function showState() {
   const states = [...loops.values()];
   const isFailing = states.some((state) => state.isFailing);
   const seconds = Math.max(0, ...states.map((state) => state.pauseMs)) / 1000;
-  const button = document.querySelector('#live');
+  const button = pagePart('#live');
   button.classList.toggle('failing', isFailing);
   button.textContent = isFailing ? 'Retrying' : seconds > 5 ? `Every ${span(seconds)}` : 'Live';
 }
@@ -63,7 +65,8 @@ export async function follow({signal, refresh, errors, key, fixedPauseMs}) {
         }
         redraw(errors, null, () => null);
       }
-    } catch (error) {
+    } catch (caught) {
+      const error = /** @type {Failure} */ (caught);
       shownRevision = null;
       Object.assign(state, {pauseMs: 3 * PAUSE_MS, isFailing: error.status !== 501});
       redraw(errors, error.message, () => errorNotice(error));
@@ -73,7 +76,7 @@ export async function follow({signal, refresh, errors, key, fixedPauseMs}) {
     showState();
     if (isWoken) continue;
     await new Promise((resolve) => {
-      endPause = resolve;
+      endPause = () => resolve(undefined);
       setTimeout(resolve, state.pauseMs);
     });
   }

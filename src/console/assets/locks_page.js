@@ -22,10 +22,11 @@ function drawLocks({places, total}) {
     return el('div.card', empty('No locks and no elections',
       '`stele lock NAME` takes a lock, and `stele elect NAME VALUE` joins an election.'));
   }
+  /** @type {any[][]} */
   const queues = [];
   for (const place of places) {
     if (place.state !== 'waits') queues.push([]);
-    queues.at(-1).push(place);
+    queues[queues.length - 1].push(place);
   }
   return [
     total > places.length &&

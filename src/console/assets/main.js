@@ -1,6 +1,6 @@
 // Starts the console, and shows the page that the address names.
 import {call, session, takeToken} from './api.js';
-import {el, fill} from './dom.js';
+import {el, fill, pagePart} from './dom.js';
 import {showFleet} from './fleet_page.js';
 import {onKey, showShortcuts} from './keyboard.js';
 import {showKeys} from './keys_page.js';
@@ -13,6 +13,8 @@ import {applyTheme, switchTheme} from './theme.js';
 import {showWatchers} from './watchers_page.js';
 import {empty} from './widgets.js';
 
+/** @typedef {import('./api.js').Failure} Failure */
+/** @typedef {(params: import('./routes.js').Params) => void} Update */
 /**
  * @typedef {object} Visit
  * @property {HTMLElement} root for the page to fill
@@ -22,7 +24,7 @@ import {empty} from './widgets.js';
 
 /**
  * A page may return a function, which then gets new parameters while the page stays open.
- * @type {Map<string, {title: string, show: (visit: Visit) => (Function | void)}>}
+ * @type {Map<string, {title: string, show: (visit: Visit) => (Update | void)}>}
  */
 const PAGES = new Map([
   ['overview', {title: 'Overview', show: showOverview}],
@@ -33,7 +35,8 @@ const PAGES = new Map([
   ['fleet', {title: 'Fleet', show: showFleet}],
 ]);
 
-const root = document.querySelector('main');
+const root = pagePart('main');
+/** @type {{page: string, leave: AbortController, update: Update | void}} */
 let shown = {page: '', leave: new AbortController(), update: undefined};
 
 function showRoute() {
@@ -45,10 +48,11 @@ function showRoute() {
   }
   shown.leave.abort();
   shown = {page, leave: new AbortController(), update: undefined};
-  fill(document.querySelector('nav'), Array.from(PAGES, ([name, {title}]) =>
+  fill(pagePart('nav'), Array.from(PAGES, ([name, {title}]) =>
     el('a', {href: linkTo(name), 'aria-current': name === page && 'page'}, title)));
-  document.title = `${PAGES.get(page)?.title ?? 'Not found'} · Stele`;
-  if (PAGES.has(page)) shown.update = PAGES.get(page).show({root, params, signal: shown.leave.signal});
+  const known = PAGES.get(page);
+  document.title = `${known?.title ?? 'Not found'} · Stele`;
+  if (known) shown.update = known.show({root, params, signal: shown.leave.signal});
   else fill(root, empty('There is no such page', 'Choose one at the top.'));
 }
 
@@ -57,16 +61,17 @@ async function connect() {
   takeToken();
   try {
     Object.assign(session, await call('session'));
-  } catch (error) {
+  } catch (caught) {
+    const error = /** @type {Failure} */ (caught);
     fill(root, el('div.card', error.status === 401
       ? empty('This browser does not have the console’s token',
         'Open the URL that `stele console` printed. After that, this link will work.')
       : empty('The console does not answer', 'Run `stele console`, and open the URL that it prints.')));
     return false;
   }
-  document.querySelector('#target').textContent =
+  pagePart('#target').textContent =
     (session.user ? `${session.user} @ ` : '') + session.endpoints.join(', ');
-  Object.assign(document.querySelector('#mode'), {
+  Object.assign(pagePart('#mode'), {
     hidden: false,
     className: `pill ${session.allows_writes ? 'warn' : 'plain'}`,
     textContent: session.allows_writes ? 'writes allowed' : 'read-only',
@@ -78,7 +83,7 @@ let isConnected = false;
 
 async function onAddress() {
   if (!isConnected || location.hash.startsWith('#token=')) isConnected = await connect();
-  document.querySelector('#live').hidden = !isConnected;
+  pagePart('#live').hidden = !isConnected;
   if (isConnected) {
     showRoute();
   } else {
@@ -88,9 +93,9 @@ async function onAddress() {
 }
 
 applyTheme();
-document.querySelector('#theme').addEventListener('click', switchTheme);
-document.querySelector('#live').addEventListener('click', refreshNow);
-document.querySelector('#help').addEventListener('click', showShortcuts);
+pagePart('#theme').addEventListener('click', switchTheme);
+pagePart('#live').addEventListener('click', refreshNow);
+pagePart('#help').addEventListener('click', showShortcuts);
 document.addEventListener('keydown', onKey);
 window.addEventListener('hashchange', onAddress);
 onAddress();

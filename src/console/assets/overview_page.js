@@ -21,8 +21,9 @@ const largest = (values) => (values.length > 0 ? Math.max(...values) : undefined
 /** @param {number[]} values @returns {number | undefined} */
 const sum = (values) => (values.length > 0 ? values.reduce((a, b) => a + b) : undefined);
 
-/** @param {any} status @returns {HTMLElement} */
+/** @param {{health: string, headline: string, members: any[]}} status @returns {HTMLElement} */
 function verdict({health, headline, members}) {
+  /** @param {string} label @param {number} [value] */
   const figure = (label, value) =>
     value !== undefined && el('div.figure', el('b', number(value)), el('span', label));
   const answering = members.filter((member) => member.error === undefined).length;

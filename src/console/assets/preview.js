@@ -8,6 +8,7 @@ import {refreshNow} from './live.js';
 import {errorNotice, mono, notice, openDialog, pill, toast} from './widgets.js';
 
 /** @typedef {import('./bytes.js').Bytes} Bytes */
+/** @typedef {import('./api.js').Failure} Failure */
 
 /** @param {any} preview @param {string} skipReason @returns {import('./dom.js').Child} */
 function describe({summary, total, changes, skipped, skipped_total: skippedTotal, target}, skipReason) {
@@ -15,8 +16,8 @@ function describe({summary, total, changes, skipped, skipped_total: skippedTotal
     total === 0 ? notice('plain', 'There is nothing to change.')
       : el('p', `${target ? `Returning to revision ${target}` : 'This'} changes ${summary} in one revision.`),
     skippedTotal > 0 && el('div.notice.warn', `${counted(skippedTotal, 'key')} left unchanged, ${skipReason}:`,
-      skipped.map((key) => el('div', mono(printable(atob(key)))))),
-    changes.map((change) =>
+      skipped.map((/** @type {string} */ key) => el('div', mono(printable(atob(key)))))),
+    changes.map((/** @type {any} */ change) =>
       el('div.planned', el('p', pill(change.type), ' ', mono(printable(atob(change.key)))), diffView(change))),
     total > changes.length &&
       notice('plain', `${number(total - changes.length)} more are not shown, and will change too.`)];
@@ -49,7 +50,7 @@ export function openPreview({title, verb, form, ask, skipReason = '', startsNow,
     return ++round;
   }
 
-  /** @param {Error & {status?: number}} error */
+  /** @param {Failure} error */
   function fail(error) {
     fill(result, errorNotice(error), error.status === 409 &&
       el('div', el('button', {id: 'retry', onclick: () => show(true)}, 'Compare with what is there now')));
@@ -66,9 +67,9 @@ export function openPreview({title, verb, form, ask, skipReason = '', startsNow,
       plan = preview.plan;
       fill(result, describe(preview, skipReason));
       commitButton.disabled = !plan || !session.allows_writes;
-      result.firstChild.scrollIntoView({block: 'center'});
+      result.firstElementChild?.scrollIntoView({block: 'center'});
     } catch (error) {
-      if (own === round) fail(error);
+      if (own === round) fail(/** @type {Failure} */ (error));
     }
   }
 
@@ -80,14 +81,15 @@ export function openPreview({title, verb, form, ask, skipReason = '', startsNow,
       toast(`Written in revision ${revision}.`);
       onWritten?.();
     } catch (error) {
-      fail(error);
+      fail(/** @type {Failure} */ (error));
     }
     refreshNow();
   }
 
   form?.addEventListener('input', withdraw);
   form?.addEventListener('keydown', (event) => {
-    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey || event.target.matches('input'))) show(false);
+    const isInField = event.target instanceof HTMLInputElement;
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey || isInField)) show(false);
   });
   if (startsNow) show(false);
 }

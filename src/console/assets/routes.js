@@ -12,7 +12,8 @@ export function linkTo(page, params = {}) {
 
 /** @returns {{page: string, params: Params}} */
 export function currentRoute() {
-  const [, page, query] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash);
+  // The pattern matches every string.
+  const [, page, query] = /** @type {RegExpExecArray} */ (/^#?\/?([^?]*)\??(.*)$/s.exec(location.hash));
   const params = Object.fromEntries(Array.from(query.matchAll(/(\w+)=([^&]*)/g), ([, name, text]) => [
     name,
     fromText(text).replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16))),

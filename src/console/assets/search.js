@@ -9,13 +9,17 @@ import {linkTo} from './routes.js';
 import {errorNotice} from './widgets.js';
 
 /** @typedef {import('./bytes.js').Bytes} Bytes */
+/** @typedef {import('./api.js').Failure} Failure */
 
 export class Search {
   #list = el('div', {onkeydown: moveInList});
   #foot = el('div.padded.muted', 'Searching…');
   element = el('div', this.#list, this.#foot);
   #request;
-  /** The answers so far, each with the page token that it was read with. */
+  /**
+   * The answers so far, each with the page token that it was read with.
+   * @type {{page: string, keys: string[], scanned: number, next_page: string}[]}
+   */
   #pages = [{page: '', keys: [], scanned: 0, next_page: ''}];
 
   /** @param {Bytes} prefix @param {Bytes} text @param {boolean} inValues */
@@ -23,19 +27,24 @@ export class Search {
     this.#request = {prefix: btoa(prefix), text: btoa(text), in_values: inValues};
   }
 
+  get #lastPage() {
+    return this.#pages[this.#pages.length - 1];
+  }
+
   /** Reads the last page again. The earlier ones stay, so that a refresh has the cost of one page. */
   async refresh() {
-    const last = this.#pages.at(-1);
+    const last = this.#lastPage;
     try {
       Object.assign(last, await call('search', {...this.#request, page: last.page}));
-      if (last === this.#pages.at(-1)) this.#draw();
-    } catch (error) {
+      if (last === this.#lastPage) this.#draw();
+    } catch (caught) {
+      const error = /** @type {Failure} */ (caught);
       redraw(this.#foot, error.message, () => errorNotice(error));
     }
   }
 
   #searchFurther() {
-    this.#pages.push({page: this.#pages.at(-1).next_page, keys: [], scanned: 0, next_page: ''});
+    this.#pages.push({page: this.#lastPage.next_page, keys: [], scanned: 0, next_page: ''});
     redraw(this.#foot, null, () => 'Searching…');
     this.refresh();
   }
@@ -43,7 +52,7 @@ export class Search {
   #draw() {
     const keys = this.#pages.flatMap((page) => page.keys);
     const scanned = this.#pages.reduce((sum, page) => sum + page.scanned, 0);
-    const hasMore = this.#pages.at(-1).next_page !== '';
+    const hasMore = this.#lastPage.next_page !== '';
     redraw(this.#list, keys, () => keys.map((encoded) => atob(encoded)).map((key) =>
       el('a.entry', {href: linkTo('keys', {key}), title: printable(key)}, el('span.name.mono', printable(key)))));
     redraw(this.#foot, [keys.length, scanned, hasMore], () => [

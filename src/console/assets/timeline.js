@@ -7,13 +7,22 @@ import {previewRevert} from './preview.js';
 import {linkTo} from './routes.js';
 import {card, empty, keyLink, pill, toast, toneOf} from './widgets.js';
 
+/**
+ * @typedef {object} History
+ * @property {any[]} changes
+ * @property {string} next_page
+ * @property {number} compact_revision
+ * @property {boolean} is_partial
+ */
+
+/** @type {Record<string, string>} */
 const CAUSES = {lease_revoked: 'its lease was revoked', lease_expired: 'its lease expired'};
 
 export class Timeline {
   element = el('div');
   #key;
   #isPrefix;
-  /** The answers so far, joined. */
+  /** The answers so far, joined. @type {History} */
   #history = {changes: [], next_page: '', compact_revision: 0, is_partial: false};
   /** Once the user reads older pages, new changes are only put in front. */
   #isExtended = false;
@@ -33,7 +42,7 @@ export class Timeline {
     this.#draw(this.#isExtended && overlap < 0 && newest.changes.length > 0);
   }
 
-  /** @param {string} page @returns {Promise<any>} */
+  /** @param {string} page @returns {Promise<History>} */
   #read(page) {
     return call('history', {key: btoa(this.#key), is_prefix: this.#isPrefix, page});
   }
@@ -48,7 +57,7 @@ export class Timeline {
       this.#draw(false);
     } catch (error) {
       button.disabled = false;
-      toast(error.message);
+      toast(/** @type {Error} */ (error).message);
     }
   }
 
@@ -65,13 +74,14 @@ export class Timeline {
       end = 'This server records no times or users, and shows no versions from before a delete or a ' +
         'compaction. Stele 0.2.0 and later record times and users, and list deletes.';
     }
+    /** @param {MouseEvent} event */
+    const showOlder = (event) => this.#showOlder(/** @type {HTMLButtonElement} */ (event.target));
     redraw(this.element, [changes, nextPage, end, isBehind], () => card(
       this.#isPrefix ? 'Recent changes' : 'Timeline',
       [changes.length === 0 && !nextPage && empty('No changes', 'Writes appear here as they happen.'),
         changes.length === 0 && nextPage && el('p.padded.muted', 'Nothing here changed in the newest revisions.'),
         changes.map((change) => this.#item(change)),
-        el('div.padded.muted', nextPage
-          ? el('button', {onclick: (event) => this.#showOlder(event.target)}, 'Show older changes') : end)],
+        el('div.padded.muted', nextPage ? el('button', {onclick: showOlder}, 'Show older changes') : end)],
       isBehind && el('button', {onclick: () => this.#showNewest()}, 'Show newer changes')));
   }
 
@@ -79,6 +89,10 @@ export class Timeline {
   #item(change) {
     const key = atob(change.key);
     const {type, revision, user} = change;
+    /**
+     * @param {string} label @param {string} title
+     * @param {import('./bytes.js').Bytes} target @param {boolean} isPrefix
+     */
     const revert = (label, title, target, isPrefix) =>
       el('button.quiet', {title, onclick: () => previewRevert(target, isPrefix, String(revision - 1))}, label);
     return el(`article.change.${toneOf(type)}`,

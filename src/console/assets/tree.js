@@ -62,23 +62,24 @@ export class Tree {
   /** @param {Bytes} prefix @param {boolean} isFresh */
   async #load(prefix, isFresh) {
     if (isFresh || !this.#folders.has(prefix)) this.#folders.set(prefix, await this.#read(prefix));
-    for (const entry of this.#folders.get(prefix).entries) {
+    for (const entry of this.#folders.get(prefix)?.entries ?? []) {
       if (entry.is_folder && this.#open.has(entry.key)) await this.#load(entry.key, isFresh);
     }
   }
 
   /** @param {Bytes} prefix @returns {Promise<Folder>} */
   async #read(prefix) {
+    /** @type {Entry[]} */
     const entries = [];
     let page = '';
     try {
       for (let i = 0; i === 0 || (page && i < (this.#pageCounts.get(prefix) ?? 1)); i++) {
         const answer = await call('folder', {prefix: btoa(prefix), page});
-        entries.push(...answer.entries.map((entry) => ({...entry, key: atob(entry.key)})));
+        entries.push(...answer.entries.map((/** @type {Entry} */ entry) => ({...entry, key: atob(entry.key)})));
         page = answer.next_page;
       }
     } catch (error) {
-      return {entries, nextPage: '', error};
+      return {entries, nextPage: '', error: /** @type {Error} */ (error)};
     }
     return {entries, nextPage: page};
   }
@@ -97,14 +98,14 @@ export class Tree {
   }
 
   #draw() {
-    const focused = this.element.contains(document.activeElement) && document.activeElement.getAttribute('href');
+    const focused = this.element.contains(document.activeElement) && document.activeElement?.getAttribute('href');
     redraw(this.element, [this.#selectedLink, [...this.#open], [...this.#folders]], () => {
       const before = this.#drawn;
       this.#drawn = new Map();
       const rows = this.#rows(this.root, 0, before);
       return rows.length > 0 ? rows : empty('No keys here', '`stele put KEY VALUE` writes one.');
     });
-    const entries = [...this.element.querySelectorAll('a.entry')];
+    const entries = /** @type {HTMLElement[]} */ ([...this.element.querySelectorAll('a.entry')]);
     const link = focused || this.#selectedLink;
     const current = entries.find((entry) => entry.getAttribute('href') === link) ?? entries[0];
     for (const entry of entries) entry.tabIndex = entry === current ? 0 : -1;
@@ -132,6 +133,11 @@ export class Tree {
     return rows;
   }
 
+  /** @param {Bytes} folder @returns {?HTMLElement} */
+  #folderRow(folder) {
+    return this.element.querySelector(`[href="${linkTo('keys', {folder})}"]`);
+  }
+
   /**
    * @param {Bytes} parent @param {Entry} entry @param {number} depth @param {Map<string, string>} before
    * @returns {HTMLElement}
@@ -145,15 +151,15 @@ export class Tree {
       'aria-expanded': isFolder && String(isOpen),
       // The first click on an open folder only selects it.
       onclick: () => isFolder && this.#setOpen(key, !isOpen || href !== this.#selectedLink),
-      onkeydown: (event) => {
+      onkeydown: (/** @type {KeyboardEvent} */ event) => {
         if (event.key === 'ArrowRight' && isFolder) this.#setOpen(key, true);
         if (event.key !== 'ArrowLeft') return;
         if (isOpen) this.#setOpen(key, false);
-        else this.element.querySelector(`[href="${linkTo('keys', {folder: parent})}"]`)?.focus();
+        else this.#folderRow(parent)?.focus();
       },
     }, el('span.name.mono', printable(key.slice(parent.length)) || '(the folder’s own key)'),
     isFolder && el('span.count', number(count) + (hasMore ? '+' : '')));
-    row.style.setProperty('--depth', depth);
+    row.style.setProperty('--depth', String(depth));
     const state = `${count} ${revision}`;
     row.classList.toggle('changed', before.has(href) && before.get(href) !== state);
     this.#drawn.set(href, state);

@@ -17,7 +17,7 @@ const TOKEN = new RegExp([
 function highlighted(text) {
   const parts = [];
   let at = 0;
-  for (const {0: token, index, groups} of text.matchAll(TOKEN)) {
+  for (const {0: token, index, groups = {}} of text.matchAll(TOKEN)) {
     parts.push(text.slice(at, index), el(`span.${Object.keys(groups).find((kind) => groups[kind])}`, token));
     at = index + token.length;
   }
@@ -41,6 +41,7 @@ export function valueCard(bytes, facts, choice) {
   const shown = bytes.slice(0, SHOWN_BYTES);
   const text = toText(shown);
   const json = text === null ? null : parseJson(text);
+  /** @type {Record<string, false | (() => import('./dom.js').Child)>} */
   const formats = {
     JSON: json !== null && (() => highlighted(visible(jsonText(json)))),
     YAML: text !== null && (() => highlighted(visible(json === null ? text : yamlText(json)))),
@@ -48,7 +49,7 @@ export function valueCard(bytes, facts, choice) {
     Hex: () => hexDump(shown),
   };
   let guess = 'Text';
-  if (json?.items) guess = 'JSON';
+  if (json !== null && typeof json !== 'string') guess = 'JSON';
   else if (!isPlainText(bytes.replaceAll('\r\n', '\n'))) guess = 'Hex';
   else if (/^(---|[\w.-]+:( .*)?)$/m.test(text ?? '')) guess = 'YAML';
 
@@ -63,7 +64,8 @@ export function valueCard(bytes, facts, choice) {
   function draw() {
     const format = formats[choice.format] ? choice.format : guess;
     for (const button of buttons) button.setAttribute('aria-pressed', String(button.textContent === format));
-    fill(body, bytes === '' ? el('span.comment', 'The value is empty.') : formats[format]());
+    const render = formats[format];
+    fill(body, bytes === '' ? el('span.comment', 'The value is empty.') : render && render());
   }
   draw();
   return card('Value',

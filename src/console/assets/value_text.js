@@ -9,8 +9,9 @@ const DEPTH_MAX = 64;
 
 /** @param {string} text @returns {?JsonNode} null if it is not JSON, or is nested too deeply */
 export function parseJson(text) {
-  const tokens = text.match(JSON_TOKEN);
+  const tokens = text.match(JSON_TOKEN) ?? [];
   let at = 0;
+  /** @param {number} depth @returns {JsonNode} */
   function node(depth) {
     const token = tokens[at++];
     if (token !== '{' && token !== '[') return token;
@@ -53,8 +54,8 @@ export function yamlText(node, indent = '') {
   if (typeof node === 'string') return yamlScalar(node);
   if (node.items.length === 0) return jsonText(node);
   const inner = `${indent}  `;
-  return node.items.map(({name, value}) => {
-    const gap = value.items?.length > 0 ? `\n${inner}` : ' ';
+  return node.items.map(({name = '', value}) => {
+    const gap = typeof value !== 'string' && value.items.length > 0 ? `\n${inner}` : ' ';
     return (node.isList ? '- ' : `${yamlScalar(name)}:${gap}`) + yamlText(value, inner);
   }).join(`\n${indent}`);
 }

@@ -4,7 +4,7 @@ import {counted, number, size} from './format.js';
 import {showList} from './list_page.js';
 import {card, empty, mono, notice, pageHead, table} from './widgets.js';
 
-/** @param {any} answer @returns {import('./dom.js').Child} */
+/** @param {{watchers: any[], total: number, silent: string[]}} answer @returns {import('./dom.js').Child} */
 const drawWatchers = ({watchers, total, silent}) => [
   silent.map((name) => notice('warn', `Member ${name} does not answer, so its watchers are not shown.`)),
   total > watchers.length &&

@@ -1,6 +1,6 @@
 // The parts that several pages use.
 import {fromText, printable, visible} from './bytes.js';
-import {el} from './dom.js';
+import {el, pagePart} from './dom.js';
 import {capitalized} from './format.js';
 import {linkTo} from './routes.js';
 
@@ -19,7 +19,7 @@ const STATES = {
 
 /** @param {string} state of a member, a change, a job and so on @returns {Tone} */
 export const toneOf = (state) =>
-  Object.keys(STATES).find((tone) => STATES[tone].includes(state)) ?? 'plain';
+  /** @type {Tone[]} */ (Object.keys(STATES)).find((tone) => STATES[tone].includes(state)) ?? 'plain';
 
 /** @param {string} state @returns {HTMLElement} */
 export const pill = (state) => el(`span.pill.${toneOf(state)}`, state);
@@ -38,7 +38,7 @@ export const keyLink = (key) => el('a.mono', {href: linkTo('keys', {key})}, prin
 export const notice = (tone, text) =>
   el(`p.notice.${tone}`, {role: tone === 'bad' && 'alert'}, prose(capitalized(text)));
 
-/** @param {Error & {status?: number}} error @returns {HTMLElement} */
+/** @param {import('./api.js').Failure} error @returns {HTMLElement} */
 export function errorNotice(error) {
   const isBareDenial = error.message.endsWith('permission denied');
   const text = isBareDenial
@@ -66,6 +66,7 @@ export const pageHead = (title, about, controls) =>
  * @returns {HTMLElement}
  */
 export function table(headings, rows) {
+  /** @param {string} tag @param {number} column @param {Child} content */
   const cell = (tag, column, content) =>
     el(headings[column].startsWith('#') ? `${tag}.number` : tag,
       typeof content === 'string' ? visible(content) : content);
@@ -88,11 +89,16 @@ export function meter(part, whole, label) {
  */
 export const paramField = (page, name, value, placeholder) => el('input', {
   type: 'search', value, placeholder, 'aria-label': placeholder, size: 28,
-  onchange: (event) => { location.hash = linkTo(page, {[name]: fromText(event.target.value)}); },
+  /** @param {Event} event */
+  onchange(event) {
+    const field = /** @type {HTMLInputElement} */ (event.target);
+    location.hash = linkTo(page, {[name]: fromText(field.value)});
+  },
 });
 
 /** Opens a modal dialog. @param {string} title @param {...Child} body @returns {HTMLDialogElement} */
 export function openDialog(title, ...body) {
+  /** @type {HTMLDialogElement} */
   const dialog = el('dialog', {'aria-label': title, onclose: () => dialog.remove()},
     el('div.stack', el('h1', title), body));
   document.body.append(dialog);
@@ -104,7 +110,7 @@ let toastTimer = 0;
 
 /** @param {string} text shown for a few seconds */
 export function toast(text) {
-  const element = document.querySelector('#toast');
+  const element = pagePart('#toast');
   element.textContent = text;
   clearTimeout(toastTimer);
   toastTimer = setTimeout(() => { element.textContent = ''; }, 5000);
