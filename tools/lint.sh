@@ -3,6 +3,7 @@
 
 # CI lints the files that were added after this commit.
 readonly LINT_BASE=5146d83
+readonly LINT_JS_PACKAGES=(eslint@9.39.1 @eslint/js@9.39.1 globals@16.5.0 typescript@5.9.3)
 
 own_sources() { find src examples tests bench tools -name '*.cc' -o -name '*.h' | sort; }
 
@@ -39,6 +40,30 @@ tidy() {
   say "Nothing found, $((SECONDS - start)) s"
 }
 
+# Installs LINT_JS_PACKAGES in build/lint/js, and again when the list has changed.
+install_js_linters() {
+  local target=build/lint/js
+  # Debian's npm conflicts with other vendors' packages of Node.js, which include their own.
+  command -v npm >/dev/null || tools/install_packages npm
+  [[ ! -f $target/version || $(<"$target/version") != "${LINT_JS_PACKAGES[*]}" ]] || return 0
+  mkdir -p "$target"
+  step "Installing in $target: ${LINT_JS_PACKAGES[*]}" npm install --prefix "$target" \
+    --save-exact --no-package-lock --ignore-scripts --no-audit --no-fund "${LINT_JS_PACKAGES[@]}"
+  echo "${LINT_JS_PACKAGES[*]}" >"$target/version"
+}
+
+# lint_js FILE...: ESLint on these files, and tsc on those outside tests/.
+lint_js() {
+  install_js_linters
+  local modules=$PWD/build/lint/js/node_modules file typed=()
+  for file; do
+    [[ $file == tests/* ]] || typed+=("$file")
+  done
+  NODE_PATH=$modules step eslint "$modules/.bin/eslint" --config tools/eslint.config.cjs --max-warnings 0 "$@"
+  # tsc does not take both a tsconfig.json and file names, but it does read options from a file.
+  ((${#typed[@]} == 0)) || step tsc "$modules/.bin/tsc" @tools/tsc_options.txt "${typed[@]}"
+}
+
 # The files added after LINT_BASE, committed or not. One that git sees as moved is left out.
 new_files() {
   git diff -M -l0 --diff-filter=A --name-only "$LINT_BASE"
@@ -50,7 +75,7 @@ lint_new() {
     say "Nothing is linted: without the git history it is unknown which files are new"
     return
   fi
-  local file cxx=() sources=() python=() typed=() scripts=()
+  local file cxx=() sources=() python=() typed=() scripts=() javascript=()
   while IFS= read -r file; do
     case $file in
       */corpus/*) ;;
@@ -60,6 +85,7 @@ lint_new() {
         python+=("$file")
         [[ $file == tests/* ]] || typed+=("$file")
         ;;
+      *.js) javascript+=("$file") ;;
       *.sh) scripts+=("$file") ;;
       *) if head -n 1 "$file" | grep -aqE '^#!.*\b(ba)?sh$'; then scripts+=("$file"); fi ;;
     esac
@@ -67,6 +93,7 @@ lint_new() {
   ((${#cxx[@]} == 0)) || step clang-format clang-format --dry-run --Werror "${cxx[@]}"
   ((${#python[@]} == 0)) || step flake8 flake8 --max-line-length=100 "${python[@]}"
   ((${#typed[@]} == 0)) || step mypy mypy --strict --cache-dir=build/mypy "${typed[@]}"
+  ((${#javascript[@]} == 0)) || lint_js "${javascript[@]}"
   # SC2154: the scripts that ./dev sources share variables.
   ((${#scripts[@]} == 0)) || step shellcheck shellcheck -x --exclude=SC2154 "${scripts[@]}"
   ((${#sources[@]} == 0)) || tidy "${sources[@]}"
