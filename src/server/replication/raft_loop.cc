@@ -78,10 +78,7 @@ bool RaftLoop::RunOnce() {
   CountQuietTicks();
   ReserveLog();
   TakeInputs();
-  // What is taken now came in while the last pass went on.
-  const bool was_late = std::exchange(is_late_, false);
   LookAtClock();
-  is_late_ |= was_late;
   bool worked = !batch_.empty();
   if (worked) meters_.inputs_per_pass.Observe(static_cast<double>(batch_.size()));
   for (RaftInput& input : batch_) {
@@ -101,7 +98,7 @@ bool RaftLoop::RunOnce() {
 }
 
 bool RaftLoop::RunBriefly() {
-  if (node_->DecidesAlone() || !log_->reserved() || !parked_.empty() || is_late_) return true;
+  if (node_->DecidesAlone() || !log_->reserved() || !parked_.empty()) return true;
   CountQuietTicks();
   const absl::Duration now = clock_->Now();
   if (now >= next_tick_ || now - looked_at_ >= kLatePass) return true;
@@ -154,7 +151,6 @@ bool RaftLoop::NeedsDisk(const RaftInput& input) const {
 bool RaftLoop::LookAtClock() {
   const absl::Duration now = clock_->Now();
   if (now - std::exchange(looked_at_, now) < kLatePass) return false;
-  is_late_ = true;
   proposals_->ExpireOverdue();
   return true;
 }
@@ -209,7 +205,7 @@ void RaftLoop::ReserveLog() {
 // Whose client was told that it timed out is not proposed: it would happen over what was written
 // since, as when this member's disk has hung.
 void RaftLoop::Handle(ProposalInput input) {
-  if (is_late_ && !proposals_->IsAwaited(input.request_id)) return;
+  if (!proposals_->IsAwaited(input.request_id)) return;
   if (full_) return proposals_->Refuse(input.request_id, NoSpaceError());
   switch (node_->Propose(input.data)) {
     case raft::ProposeResult::kAccepted:

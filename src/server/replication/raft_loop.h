@@ -248,7 +248,6 @@ class RaftLoop final : public Pump {
   std::optional<raft::Ready> begun_ready_;
   bool conflict_unreported_ = false;
   absl::Duration looked_at_ = -absl::InfiniteDuration();
-  bool is_late_ = false;  // this pass, or the time before it, stood still for long
   std::deque<ProposalInput> parked_;
   absl::Duration retry_parked_at_ = -absl::InfiniteDuration();
   std::map<raft::NodeId, Hold> holds_;
