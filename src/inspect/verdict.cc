@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/client/cli/go_text.h"
@@ -102,8 +103,10 @@ class Findings {
 
   void CheckAbsent(const MemberState& member) {
     const std::string remove = absl::StrCat("stele member remove ", absl::Hex(member.id));
-    const std::string where = absl::StrCat(" at ", fleet::Printable(member.endpoint), ": ",
-                                           fleet::Printable(member.error));
+    const std::string endpoint = fleet::Printable(member.endpoint);
+    const std::string error = fleet::Printable(member.error);
+    const std::string where =
+        (absl::StrContains(error, endpoint) ? ": " : " at " + endpoint + ": ") + error;
     if (member.endpoint.empty()) {
       Problem(NameOf(member) + " was added but has never started", "start it, or: " + remove);
     } else if (IsConnectedToLeader(survey_, member)) {

@@ -32,10 +32,16 @@ class EmptyAnswers final : public CallHandler {
   const std::shared_ptr<Call> call_;
 };
 
+std::vector<GatewayPath> AllPaths() {
+  std::vector<GatewayPath> paths(GatewayPaths().begin(), GatewayPaths().end());
+  paths.insert(paths.end(), SteleGatewayPaths().begin(), SteleGatewayPaths().end());
+  return paths;
+}
+
 class EveryMethod final : public MethodTable {
  public:
   EveryMethod() {
-    for (const GatewayPath& path : GatewayPaths()) {
+    for (const GatewayPath& path : AllPaths()) {
       // "etcdserverpb.KV.Range" is called as "/etcdserverpb.KV/Range".
       std::string name = absl::StrCat("/", ToAbsl(path.method));
       name[name.rfind('.')] = '/';
@@ -129,7 +135,7 @@ std::string Ask(const RequestHead& head, std::string_view body, std::uint8_t cut
 void Run(std::string_view input) {
   fuzz::Input in(input);
   const std::uint8_t cut = in.TakeByte();
-  const auto paths = GatewayPaths();
+  static const std::vector<GatewayPath> paths = AllPaths();
   const std::uint8_t path = in.TakeByte();
   RequestHead head;
   head.Add(":method", "POST");

@@ -15,10 +15,11 @@ endfunction()
 
 # stele_python_test(NAME SCRIPT TIMEOUT seconds [option...] [ARGS argument...])
 # Runs the script with Debian's Python, which has the gRPC module, and harness/python on its path.
+# The tests fork only to start programs, and gRPC's fork handler can wait for ever.
 function(stele_python_test name script)
   cmake_parse_arguments(ARG "" "" "ARGS" ${ARGN})
   stele_add_test(${name} ${ARG_UNPARSED_ARGUMENTS} LABELS process
-    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python
+    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python GRPC_ENABLE_FORK_SUPPORT=0
     COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARG_ARGS}
             --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
 endfunction()

@@ -52,10 +52,14 @@ void AddInspectMethods(const ClientPorts& ports, const std::shared_ptr<RequestSa
         const std::int64_t limit = request->limit() <= 0
                                        ? kDefaultWatchers
                                        : std::min(request->limit(), kListedWatchersMax);
-        shared->list_watchers(static_cast<std::size_t>(limit),
-                              [shared, call](stelepb::WatchersResponse* response) {
-                                ReplyAsOfNow(*shared, call.get(), response);
-                              });
+        const auto reply = [shared, call](stelepb::WatchersResponse* response) {
+          ReplyAsOfNow(*shared, call.get(), response);
+        };
+        if (shared->list_watchers) {
+          return shared->list_watchers(static_cast<std::size_t>(limit), reply);
+        }
+        stelepb::WatchersResponse none;
+        reply(&none);
       });
 }
 

@@ -70,7 +70,7 @@ TEST(TrustRules, HostNamesStandAmongTheAlternativeNames) {
 }
 
 TEST(CipherSuites, AreChosenByIanasNames) {
-  EXPECT_EQ(ChooseCiphers({})->tls12, "ECDHE+AESGCM:ECDHE+CHACHA20");
+  EXPECT_EQ(ChooseCiphers({})->tls12, "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20");
   EXPECT_EQ(ChooseCiphers({})->tls13, "");
   const auto chosen =
       ChooseCiphers({"TLS_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
