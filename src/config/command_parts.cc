@@ -64,8 +64,9 @@ std::string PlanSummary(const client::ChangePlan& plan) {
   const std::size_t total = plan.changes.size();
   std::vector<std::string> parts;
   if (created > 0) parts.push_back(absl::StrCat(created, " created"));
-  if (total > created + deleted)
+  if (total > created + deleted) {
     parts.push_back(absl::StrCat(total - created - deleted, " changed"));
+  }
   if (deleted > 0) parts.push_back(absl::StrCat(deleted, " deleted"));
   return absl::StrCat(total, total == 1 ? " key (" : " keys (", absl::StrJoin(parts, ", "), ")");
 }

@@ -29,7 +29,7 @@ class ExportCommand {
     if (!prefix.ok()) return prefix.status();
     const absl::StatusOr<std::int64_t> at = at_.empty() ? 0 : RevisionOfFlag(caller, "--at", at_);
     if (!at.ok()) return at.status();
-    const absl::Status too_large = absl::ResourceExhaustedError(
+    absl::Status too_large = absl::ResourceExhaustedError(
         absl::StrCat("the file would be larger than ", kFileMebibytesMax,
                      " MiB; export longer prefixes, or make a backup with `stele snapshot save`"));
     KeyFile file{.prefix = *std::move(prefix), .values = {}};
@@ -82,8 +82,9 @@ class ApplyCommand {
       return cli::Failure(cli::kExitInvalidInput, absl::StrCat(name, " ", text.status().message()));
     }
     const absl::StatusOr<KeyFile> file = ParseKeyFile(*text, name);
-    if (!file.ok())
+    if (!file.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(file.status().message()));
+    }
     WarnOfRepeatedPrefix(*file);
     const absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(file->prefix), file->values, prunes_);

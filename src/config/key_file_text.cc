@@ -69,7 +69,7 @@ std::string YamlEntry(const std::string& name, const std::string& value) {
 
 std::string JsonValue(const std::string& bytes) {
   return IsQuotable(bytes) ? InQuotes(bytes)
-                           : absl::StrCat("{\"base64\": \"", absl::Base64Escape(bytes), "\"}");
+                           : absl::StrCat(R"({"base64": ")", absl::Base64Escape(bytes), "\"}");
 }
 
 }  // namespace

@@ -86,8 +86,9 @@ class LocksCommand {
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
                           const config::Arguments& arguments) {
-    if (arguments.size() > 1)
+    if (arguments.size() > 1) {
       return cli::Failure(cli::kExitBadArguments, "name one prefix at most");
+    }
     const absl::StatusOr<std::vector<Queue>> queues =
         FindQueues(caller, arguments.empty() ? std::nullopt : std::optional(arguments[0]));
     if (absl::IsPermissionDenied(queues.status())) {

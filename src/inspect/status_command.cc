@@ -15,8 +15,9 @@ class StatusCommand {
 
   static absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
                           const config::Arguments& arguments) {
-    if (!arguments.empty())
+    if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "status takes no arguments");
+    }
     const Survey survey = SurveyorOf(session).Run();
     const Verdict verdict = Judge(survey, absl::Now());
     cli::Session::Write(session.format() == cli::Format::kJson

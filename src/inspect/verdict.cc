@@ -71,7 +71,8 @@ class Findings {
       Note("the members run different versions: " + absl::StrJoin(versions, ", "),
            "upgrade the others one at a time (upgrading.md)");
     }
-    std::ranges::stable_partition(findings_, &Finding::is_problem);
+    std::stable_partition(findings_.begin(), findings_.end(),
+                          [](const Finding& finding) { return finding.is_problem; });
     return std::move(findings_);
   }
 

@@ -87,7 +87,7 @@ TEST(KeyFileTest, AnyBytesRoundTrip) {
 
 TEST(KeyFileTest, AFileThatWasCutShortIsNotAnEmptyList) {
   for (const char* text : {"", "prefix: /a/\n", "prefix: /a/\nkeys:\n", "prefix:\nkeys: {}\n",
-                           "{\"prefix\": \"/a/\", \"keys\": {"}) {
+                           R"({"prefix": "/a/", "keys": {)"}) {
     EXPECT_NE(ErrorOf(text), "") << text;
   }
   EXPECT_EQ(ValuesOf("prefix: /a/\nkeys: {}\n"), Values());

@@ -29,7 +29,8 @@ std::optional<absl::Duration> ParseTimeAgo(absl::string_view written) {
     if (text.empty()) return ago;
   }
   absl::Duration rest;
-  const bool starts_with_digit = !text.empty() && absl::ascii_isdigit(text.front()) != 0;
+  const bool starts_with_digit =
+      !text.empty() && absl::ascii_isdigit(static_cast<unsigned char>(text.front()));
   if (!starts_with_digit || !absl::ParseDuration(text, &rest)) return std::nullopt;
   return ago + rest;
 }

@@ -77,8 +77,9 @@ void AddBusiest(const std::vector<const Sample*>& samples, std::string Sample::*
   }
   std::vector<stelepb::ActivityRow> rows;
   rows.reserve(groups.size());
-  for (auto& [group, members] : groups)
+  for (auto& [group, members] : groups) {
     rows.push_back(Summarise(group, std::move(members), window));
+  }
   std::ranges::stable_sort(rows, std::greater<>(), &stelepb::ActivityRow::per_second);
   rows.resize(std::min(rows.size(), kActivityRowsMax));
   out->Add(rows.begin(), rows.end());

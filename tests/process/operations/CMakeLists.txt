@@ -3,6 +3,6 @@ stele_process_test(stele_startup_test TIMEOUT 180 SOURCES startup_test.cc)
 
 stele_python_test(stele_configuration_test configuration_test.py TIMEOUT 180)
 stele_python_test(stele_metrics_test metrics_test.py TIMEOUT 180)
-stele_python_test(stele_monitoring_test monitoring_test.py TIMEOUT 180)
+stele_python_test(stele_monitoring_test monitoring_test.py TIMEOUT 480)
 stele_python_test(stele_service_manager_test service_manager_test.py TIMEOUT 180)
 stele_python_test(stele_store_size_test store_size_test.py TIMEOUT 120 WEIGHT 2)

@@ -58,8 +58,9 @@ def names_in(expression):
 
 class RulesTest(unittest.TestCase):
     def promtool(self, *words):
+        # The rule tests need about 7 s of CPU, and other tests share the cores.
         done = subprocess.run(["promtool", *words], capture_output=True, text=True, check=False,
-                              timeout=PATIENCE_S)
+                              timeout=5 * PATIENCE_S)
         return done.returncode, done.stdout + done.stderr
 
     def test_promtool_accepts_the_rules(self):

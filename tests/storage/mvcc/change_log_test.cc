@@ -117,11 +117,11 @@ class AllChanges {
   std::vector<std::string> History(const stelepb::HistoryRequest& request,
                                    std::int64_t compacted) const {
     std::vector<std::string> listed;
-    for (auto each = changes_.rbegin(); each != changes_.rend(); ++each) {
+    for (std::size_t left = changes_.size(); left > 0; --left) {
+      const auto* each = &changes_[left - 1];
       const std::int64_t revision = each->kv().mod_revision();
-      const bool survives =
-          revision >= compacted || (each->type() != stelepb::Change::DELETE &&
-                                    LastOf(each->kv().key(), compacted) == &*each);
+      const bool survives = revision >= compacted || (each->type() != stelepb::Change::DELETE &&
+                                                      LastOf(each->kv().key(), compacted) == each);
       if (!survives ||
           !KeyInterval(request.key(), request.range_end()).Contains(each->kv().key()) ||
           (request.max_revision() != 0 && revision > request.max_revision())) {
@@ -141,8 +141,9 @@ class AllChanges {
   std::int64_t At(std::int64_t time_ms) const {
     std::int64_t revision = 0;
     for (const stelepb::Change& change : changes_) {
-      if (change.time_ms() != 0 && change.time_ms() <= time_ms)
+      if (change.time_ms() != 0 && change.time_ms() <= time_ms) {
         revision = change.kv().mod_revision();
+      }
     }
     return revision;
   }
