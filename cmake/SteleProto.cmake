@@ -2,6 +2,9 @@
 # our warnings.
 set(STELE_GEN_DIR ${PROJECT_BINARY_DIR}/gen)
 
+# All generated code. ./dev lint builds it, because clang-tidy needs the headers.
+add_custom_target(stele_generated)
+
 # stele_proto_library(NAME GRPC|MESSAGES proto...)
 function(stele_proto_library name kind)
   file(MAKE_DIRECTORY ${STELE_GEN_DIR})
@@ -25,6 +28,7 @@ function(stele_proto_library name kind)
     list(APPEND outputs ${generated})
   endforeach()
   add_library(${name} STATIC ${outputs})
+  add_dependencies(stele_generated ${name})
   target_compile_options(${name} PRIVATE -w -g0)
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${STELE_GEN_DIR}>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)

@@ -29,8 +29,7 @@ lint_plugin() {
 tidy() {
   configure
   lint_plugin
-  # Generated headers must be there before anybody can read code that includes them.
-  build stele_proto stele_grpc_stubs
+  build stele_generated
   local database=build/$preset/lint
   mkdir -p "$database"
   python3 -B tools/tidy_rules.py "build/$preset/compile_commands.json" "$database" "$@"
