@@ -459,6 +459,9 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& dir,
   rocksdb::LRUCacheOptions cache_options;
   cache_options.capacity = options.block_cache_bytes;
   cache_options.high_pri_pool_ratio = 0.2;  // indexes and filters outlive a large scan
+  // A block that is larger than a shard is never cached. Files of release 0.1.0 have filters of up
+  // to 4 MiB, and RocksDB would make 64 shards.
+  cache_options.num_shard_bits = 3;
   const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(cache_options);
 
   std::vector<rocksdb::ColumnFamilyDescriptor> families;

@@ -128,6 +128,12 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
+  if (family == Family::kKey || family == Family::kHistory) {
+    // The filter or index of a whole file of user keys can take megabytes, and a cache miss would
+    // read all of it.
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    table.partition_filters = true;
+  }
   if (family == Family::kKey) {
     // Every put asks for the key's previous version, and often it is not in the place asked.
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
