@@ -99,6 +99,28 @@ class UpgradeTest(MembersTest):
     def test_the_leader_last_and_with_snapshots(self):
         self.upgrade(EARLY_SNAPSHOTS, leader_first=False)
 
+    def test_a_member_of_the_release_reads_a_snapshot_from_an_upgraded_one(self):
+        members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
+        *upgraded, old = members
+        old.stop()
+        for member in upgraded:
+            member.stop()
+            member.binary = self.server
+        start_all(upgraded)
+        keys = [b64(f"old/{number}") for number in range(500)]
+        for key in 2 * keys:
+            upgraded[0].call("kv/put", key=key, value=key)
+        for member in upgraded:  # a restart flushes the store and releases the log
+            member.stop()
+        start_all(upgraded)
+        upgraded[0].fill("more", 500)
+        start_all([old])
+        self.expect_all(old, set(keys))
+        self.assertTrue(list(old.data_dir.glob("member/store/store-[1-9]*")), "no snapshot came")
+        newest = old.call("kv/range", key=keys[0])["kvs"][0]
+        first = old.call("kv/range", key=keys[0], revision=newest["create_revision"])["kvs"][0]
+        self.assertEqual((first["version"], newest["version"]), ("1", "2"))
+
     def test_the_first_upgraded_member_is_protected_from_the_others(self):
         members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
         key = b64("old/key")
