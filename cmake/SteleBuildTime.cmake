@@ -28,11 +28,11 @@ function(stele_unity_group first)
   set_source_files_properties(${ARGV} PROPERTIES UNITY_GROUP ${group})
 endfunction()
 
-# stele_optimize(LEVEL target...): compiles the targets at -O<LEVEL> in the release build. The other
-# presets keep their own level. Use no level below 1 for code in steled: the linker keeps one copy
-# of each template, and could choose the unoptimised one for the hot path.
+# stele_optimize(LEVEL target...): compiles the targets at -O<LEVEL> in the release, asan and tsan
+# builds. Use no level below 1 for code in steled: the linker keeps one copy of each template, and
+# could choose the unoptimised one for the hot path.
 function(stele_optimize level)
-  if(CMAKE_CXX_FLAGS MATCHES "-O2")
+  if(CMAKE_CXX_FLAGS MATCHES "-O2" OR (STELE_SANITIZE AND NOT STELE_FUZZ AND level EQUAL 0))
     foreach(target ${ARGN})
       target_compile_options(${target} PRIVATE -O${level})
     endforeach()
