@@ -32,6 +32,13 @@ function(stele_use_test_headers target)
   target_precompile_headers(${target} REUSE_FROM stele_test_headers)
 endfunction()
 
+# Lengthens the timeout in this variable, because sanitizers slow programs down two to ten times.
+macro(stele_allow_for_sanitizers timeout)
+  if(STELE_SANITIZE)
+    math(EXPR ${timeout} "4 * ${${timeout}}")
+  endif()
+endmacro()
+
 # stele_add_test(NAME TIMEOUT seconds COMMAND program argument... [LABELS label...]
 #                [ENVIRONMENT NAME=value...] [WEIGHT slots | SERIAL]
 #                [LONG] [SHORT_ARGS argument...] [SHORT_SCALE factor])
@@ -43,6 +50,9 @@ endfunction()
 # A LONG test runs only in ./dev test --long. SHORT_ARGS and SHORT_SCALE imply LONG, and add the
 # test NAME.short to the default tier: the same command with more arguments, or with that
 # STELE_PROCESS_SCALE.
+#
+# Under a sanitizer, the timeout is four times as long and STELE_SANITIZED is set. Tests then do not
+# judge memory use or speed.
 function(stele_add_test name)
   cmake_parse_arguments(ARG "SERIAL;LONG" "TIMEOUT;WEIGHT;SHORT_SCALE"
                         "COMMAND;LABELS;ENVIRONMENT;SHORT_ARGS" ${ARGN})
@@ -51,6 +61,10 @@ function(stele_add_test name)
   endif()
   if(NOT ARG_WEIGHT)
     set(ARG_WEIGHT 1)
+  endif()
+  stele_allow_for_sanitizers(ARG_TIMEOUT)
+  if(STELE_SANITIZE)
+    list(APPEND ARG_ENVIRONMENT STELE_SANITIZED=1)
   endif()
   # COST: the tests that may take longest start first, so that none is left alone at the end.
   set(properties TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} PROCESSORS ${ARG_WEIGHT}
@@ -89,9 +103,6 @@ function(stele_test name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 60)
   endif()
-  if(STELE_SANITIZE)
-    math(EXPR ARG_TIMEOUT "4 * ${ARG_TIMEOUT}")  # sanitizers slow programs down two to ten times
-  endif()
   add_executable(${name} ${ARG_SOURCES})
   target_compile_definitions(${name} PRIVATE
     STELE_SOURCE_DIR="${CMAKE_SOURCE_DIR}" STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
@@ -107,6 +118,7 @@ function(stele_test name)
     stele_add_test(${name} ${ARG_SCHEDULE} TIMEOUT ${ARG_TIMEOUT} LABELS ${ARG_LABELS} COMMAND ${name})
     return()
   endif()
+  stele_allow_for_sanitizers(ARG_TIMEOUT)
   set(properties TIMEOUT ${ARG_TIMEOUT} PROCESSORS 2)
   if(ARG_LONG_CASES)
     list(JOIN ARG_LONG_CASES ":" long_cases)

@@ -8,7 +8,8 @@ daemon_under_tsan() {
   preset=release build steled stele_{kill,pause,snapshot,lease,startup}_test
   rm -rf "$reports" && mkdir -p "$reports"
   say "Testing the tsan build's daemon with the release build's tests"
-  STELE_SERVER_BINARY=$PWD/build/tsan/bin/steled TSAN_OPTIONS="$TSAN_OPTIONS log_path=$reports/steled" \
+  STELE_SANITIZED=1 STELE_SERVER_BINARY=$PWD/build/tsan/bin/steled \
+    TSAN_OPTIONS="$TSAN_OPTIONS log_path=$reports/steled" \
     ctest --test-dir build/release --output-on-failure \
     -R '^stele_(kill|pause|snapshot|lease|startup)_test$' || return
   if [[ -n $(ls "$reports") ]]; then

@@ -14,7 +14,7 @@ import time
 import unittest
 
 import wire_client
-from etcdctl_cluster import Cluster
+from etcdctl_cluster import SANITIZED, Cluster
 from memory_cgroup import MemoryCgroup
 from wire_client import WireClient, eventually, failure_of
 
@@ -26,7 +26,7 @@ KEYS_PER_TXN = 5000
 LEASE = 7
 RANGE = dict(key=b"/big/", range_end=b"/big0")
 DELETE = 1  # mvccpb.Event.DELETE
-wire_client.PATIENCE_S = max(60, 25 * SCALE)
+wire_client.PATIENCE_S = max(60, 25 * SCALE) * (4 if SANITIZED else 1)
 
 
 def key_of(number):
@@ -108,7 +108,8 @@ class LargeDeleteTest(unittest.TestCase):
         ticks = sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:13]))
         print(f"{KEYS} keys, {seconds:.1f} s, {ticks / os.sysconf('SC_CLK_TCK'):.1f} CPU seconds, "
               f"peak RSS {peak_mib} MiB ... ", end="", file=sys.stderr)
-        self.assertLess(peak_mib, LIMIT_MIB)
+        if not SANITIZED:
+            self.assertLess(peak_mib, LIMIT_MIB)
 
     def watch(self, **create):
         client = WireClient(self.cluster.clients[0])

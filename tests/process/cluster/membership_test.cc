@@ -37,6 +37,7 @@ class MembershipTest : public ::testing::Test {
     cluster_.emplace(Cluster::Options{.members = members, .flags = flags});
     for (int i = 0; i < members; ++i) inside_.push_back(i);
     load.pause = BackgroundPause(absl::Milliseconds(20));
+    load.give_up_after = TimeLimit(load.give_up_after);
     load_.emplace(Addresses(), load);
     ExpectWritesGoOn();
   }

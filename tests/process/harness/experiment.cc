@@ -134,6 +134,12 @@ int Scaled(int count) {
   return std::max(1, static_cast<int>(count * scale));
 }
 
+bool ServerIsSanitized() { return std::getenv("STELE_SANITIZED") != nullptr; }
+
+absl::Duration TimeLimit(absl::Duration without_sanitizer) {
+  return ServerIsSanitized() ? 4 * without_sanitizer : without_sanitizer;
+}
+
 absl::Duration BackgroundPause(absl::Duration in_short_form) {
   return Scaled(100) < 100 ? in_short_form : absl::ZeroDuration();
 }

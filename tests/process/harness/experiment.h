@@ -70,6 +70,12 @@ class Experiment {
 // `count` scaled by $STELE_PROCESS_SCALE (default 1), for longer runs.
 int Scaled(int count);
 
+// Whether the server runs under a sanitizer, where its speed says nothing about the product.
+bool ServerIsSanitized();
+
+// A time limit that allows for a sanitizer.
+absl::Duration TimeLimit(absl::Duration without_sanitizer);
+
 // The pause between writes for a load that mostly runs while a test waits for timeouts, and would
 // take a core meanwhile: `in_short_form` with a scale below 1, otherwise none.
 absl::Duration BackgroundPause(absl::Duration in_short_form);

@@ -267,9 +267,9 @@ TEST_F(SteledStartupTest, RequestsAsLargeAsAllowedAreReplicated) {
   small.set_key("small");
   // Passed on to the leader, and from there to both.
   MemberClient& follower = cluster.client((leader + 1) % cluster.size());
-  const auto put = follower.Put(large, absl::Seconds(30));
+  const auto put = follower.Put(large, TimeLimit(absl::Seconds(30)));
   EXPECT_TRUE(put.ok()) << put.status();
-  EXPECT_TRUE(follower.Put(small, absl::Seconds(10)).ok());
+  EXPECT_TRUE(follower.Put(small, TimeLimit(absl::Seconds(10))).ok());
 }
 
 TEST_F(SteledStartupTest, AnAddressInUseIsNamed) {

@@ -27,7 +27,7 @@ import urllib.request
 
 import attacks
 import tls_certificates
-from etcdctl_cluster import PATIENCE_S, READY, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, SANITIZED, die_with_parent, free_ports
 from metrics_page import scrape
 
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -187,6 +187,9 @@ class Failures(list):
             self.append(text)
             print(f"  FAILED: {text}", flush=True)
 
+    def expect_figure(self, fact, text):
+        self.expect(fact or SANITIZED, text)
+
 
 class Comparison:
     """Whether the p99 at most doubles. `disturbed` and `calm` measure it in one window each.
@@ -247,7 +250,7 @@ def check_comparison(member, twin, failures):
                                lambda: calm_p99(twin, attacker))
         member.process.send_signal(signal.SIGCONT)
         print(f"{'control: ' + control.__name__:40} {delay}", flush=True)
-        failures.expect(delay.holds == holds, f"{control.__name__}: this machine is too noisy to judge")
+        failures.expect_figure(delay.holds == holds, f"{control.__name__}: this machine is too noisy to judge")
 
 
 def under_attack(attack, member, twin, failures):
@@ -277,8 +280,8 @@ def under_attack(attack, member, twin, failures):
     failures.expect(attacker.done.value > 0, f"{name}: nothing was done")
     if limit:
         failures.expect(member.limit_hits()[limit] > hits[limit], f"{name}: {limit} was not counted")
-    failures.expect(memory.growth < GROWTH_MAX, f"{name}: memory grew by {memory.growth >> 20} MiB")
-    failures.expect(delay.holds, f"{name}: {delay}")
+    failures.expect_figure(memory.growth < GROWTH_MAX, f"{name}: memory grew by {memory.growth >> 20} MiB")
+    failures.expect_figure(delay.holds, f"{name}: {delay}")
     failures.expect(not STRICT or max(reads) < STALL_MS, f"{name}: reads took {max(reads):.0f} ms")
     failures.expect(member.process.poll() is None, f"{name}: the server has ended")
 
@@ -316,8 +319,8 @@ def overload(member, twin, failures):
     print(f"{'overload':40} {delay}   {statistics.median(floods):.0f} against "
           f"{statistics.median(full_loads):.0f} writes/s   memory {growth / 2**20:+.1f} MiB "
           f"against {at_capacity.most / 2**20:.0f}", flush=True)
-    failures.expect(growth < GROWTH_MAX, f"overload: memory grew by {growth >> 20} MiB")
-    failures.expect(delay.holds, f"overload: {delay}")
+    failures.expect_figure(growth < GROWTH_MAX, f"overload: memory grew by {growth >> 20} MiB")
+    failures.expect_figure(delay.holds, f"overload: {delay}")
     failures.expect(not after.errors, f"after the overload: {after.errors}")
 
 

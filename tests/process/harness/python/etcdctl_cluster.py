@@ -12,6 +12,7 @@ from reserved_ports import free_ports
 
 READY = b"ready to serve client requests"
 PATIENCE_S = 30
+SANITIZED = "STELE_SANITIZED" in os.environ  # memory use and speed then mean nothing
 _LIBC = ctypes.CDLL(None)  # Loaded here: a child of a program with threads must not load anything.
 
 

@@ -3,6 +3,8 @@
 import os
 import pathlib
 
+from etcdctl_cluster import SANITIZED
+
 _MOUNTS = pathlib.Path("/sys/fs/cgroup")
 
 
@@ -21,6 +23,8 @@ class MemoryCgroup:
     """Raises OSError where the test may not make one."""
 
     def __init__(self, limit_bytes):
+        if SANITIZED:
+            raise OSError("a sanitizer's own memory would exceed the limit")
         parent, limit_file = _own_cgroup()
         if not (parent / limit_file).exists():
             raise FileNotFoundError(parent / limit_file)
