@@ -63,10 +63,13 @@ def main(report: str, code: str, tier: str) -> int:
             print_failure(case)
     if passed + failed + skipped == 0 and tier != "long":
         print("No test of the default tier matches; --long has more.")
+    elif failed == 0 and code != "0":
+        failed = 1
+        print(f"--- a step outside this report failed with exit code {code}; see its output above")
     if skipped:
         print(f"({skipped} skipped)")
     print(f"{passed} passed, {failed} failed")
-    return 0 if failed == 0 and passed > 0 and code == "0" else 1
+    return 0 if failed == 0 and passed > 0 else 1
 
 
 if __name__ == "__main__":
