@@ -256,9 +256,11 @@ TEST_F(SteledStartupTest, AMemberThatIsAloneMayMove) {
 
 // What the flag allows must also pass between members.
 TEST_F(SteledStartupTest, RequestsAsLargeAsAllowedAreReplicated) {
+  // A member's request timeout grows with its election timeout.
+  const std::int64_t election_ms = absl::ToInt64Milliseconds(TimeLimit(absl::Seconds(5)));
   Cluster cluster(
       {.flags = {"--max-request-bytes=80000000", "--stele-client-memory-bytes=1000000000",
-                 "--heartbeat-interval=500", "--election-timeout=5000"}});
+                 "--heartbeat-interval=500", absl::StrCat("--election-timeout=", election_ms)}});
   const int leader = cluster.Leader();
   etcdserverpb::PutRequest large;
   large.set_key("large");
