@@ -33,6 +33,11 @@ class Agent {
 
   void OnEngineEvent() { supervisor_.OnEngineEvent(); }
 
+  // The host's part of the fleet's network once containers can use it, or else why it has none.
+  void SetNetwork(const std::string& subnet, const std::string& problem) {
+    presence_.set_network(subnet, problem);
+  }
+
   // Whether the host is registered and in contact with the store, and its engine answers.
   bool IsHealthy() const;
 

@@ -20,6 +20,10 @@ class Presence {
   void Step(Tick& tick);
 
   void set_problem(const std::string& problem) { host_.problem = problem; }
+  void set_network(const std::string& subnet, const std::string& problem) {
+    host_.subnet = subnet;
+    host_.network_problem = problem;
+  }
 
   // The lease that `view` shows on the host's record, if it is this agent's; otherwise 0.
   int64_t registered_lease() const;

@@ -108,6 +108,7 @@ void AgentFlags::Register(cli::FlagSet& flags) {
   flags.Add("allow-host-network", &allows.host_network, "Let jobs use the host's network");
   flags.Add("allow-mount", &allows.mounts,
             "Let jobs mount exactly this host path: PATH, PATH:ro or any; may be repeated");
+  containers.Register(flags);
   updates.Register(flags);
 }
 
@@ -119,6 +120,7 @@ absl::StatusOr<AgentSettings> AgentFlags::Resolve() const {
       ReadListenFlag("dns-listen", dns_listen, {host.address, kDnsPort, true}, settings.dns));
   status.Update(
       ReadListenFlag("http-listen", http_listen, {host.address, kHttpPort, true}, settings.http));
+  status.Update(containers.Resolve(settings.agent.host));
   status.Update(updates.Check());
   if (!status.ok()) return status;
   if (ttl < kMinTtl || ttl > absl::Hours(24)) return BadFlag("ttl", "it must be from 5s to 24h");

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "src/command/flags.h"
 #include "src/fleet/agent/agent.h"
+#include "src/fleet/engine/settings.h"
 #include "src/fleet/update/settings.h"
 
 namespace stele::fleet {
@@ -44,6 +45,7 @@ struct AgentFlags {
   std::string http_cert;
   std::string http_key;
   Allowances allows;
+  EngineSettings containers;
   update::Settings updates;
 
   void Register(cli::FlagSet& flags);

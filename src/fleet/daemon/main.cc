@@ -55,8 +55,8 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
   if (settings.dns->port != 53 || address.starts_with("127.") || address == "::1") {
     LogWarning(absl::StrCat(kNoNames, "that needs --dns-listen on port 53, and not on loopback"));
   } else {
-    defaults.dns_server = address;
-    defaults.dns_domain = settings.agent.domain;
+    defaults.network.dns_server = address;
+    defaults.network.dns_domain = settings.agent.domain;
   }
   return server;
 }
@@ -84,7 +84,9 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   if (!machine.ok()) return machine.status();
   ContainerDefaults defaults = {.host = host.name,
                                 .cgroup_parent = flags.cgroup_parent,
-                                .fence_directory = (*machine)->fence_directory()};
+                                .fence_directory = (*machine)->fence_directory(),
+                                .state_directory = (*machine)->fence_directory().parent_path(),
+                                .settings = flags.containers};
   Catalog catalog(settings.agent.domain);
   const auto dns = StartDns(settings, catalog, defaults);
   if (!dns.ok()) return dns.status();

@@ -1,4 +1,5 @@
 stele_library(stele_fleet_engine
-  SOURCES docker_engine.cc docker_json.cc health_probe.cc http_call.cc
-  LIBS stele_fleet_agent PkgConfig::CURL)
+  SOURCES container_network.cc docker_api.cc docker_engine.cc docker_json.cc health_probe.cc
+          http_call.cc settings.cc
+  LIBS stele_command stele_fleet_agent PkgConfig::CURL)
 stele_optimize(1 stele_fleet_engine)

@@ -11,7 +11,6 @@
 namespace stele::fleet {
 namespace {
 
-constexpr absl::Duration kCallTimeout = absl::Minutes(1);
 constexpr absl::Duration kPullSilence = absl::Minutes(10);
 
 absl::Status Explained(const absl::Status& status, const std::string& what) {
@@ -38,40 +37,7 @@ std::string WithTag(const std::string& image) {
 }  // namespace
 
 DockerEngine::DockerEngine(std::string socket, ContainerDefaults defaults)
-    : socket_(std::move(socket)), defaults_(std::move(defaults)) {}
-
-// An engine answers 400 to a version that it does not serve. It may be upgraded at any time.
-absl::StatusOr<HttpResponse> DockerEngine::PerformInServedVersion(HttpCall call) const {
-  const std::string path = call.url;
-  call.unix_socket = socket_;
-  const auto perform_in = [&](int version) {
-    call.url = absl::StrCat("http://engine/v1.", version, path);
-    return Perform(call);
-  };
-  const int tried = api_version_;
-  absl::StatusOr<HttpResponse> response = perform_in(tried);
-  if (!response.ok() || response->code != 400) return response;
-  const absl::StatusOr<HttpResponse> about =
-      Perform({.url = "http://engine/version", .unix_socket = socket_, .timeout = kCallTimeout});
-  if (!about.ok() || about->code != 200) return response;
-  const int chosen = ChooseApiVersion(Json::parse(about->body, nullptr, false));
-  api_version_ = chosen;
-  return chosen == tried ? response : perform_in(chosen);
-}
-
-absl::StatusOr<Json> DockerEngine::Call(HttpCall call) const {
-  if (call.timeout == absl::ZeroDuration() && !call.on_data) call.timeout = kCallTimeout;
-  const absl::StatusOr<HttpResponse> response = PerformInServedVersion(std::move(call));
-  if (!response.ok()) {
-    return absl::UnavailableError(absl::StrCat("the container engine at ", socket_,
-                                               " does not answer (", response.status().message(),
-                                               "); start it, or correct --engine"));
-  }
-  Json body = Json::parse(response->body, nullptr, /*allow_exceptions=*/false);
-  if (response->code < 400) return body;
-  const std::string message = body.is_object() ? TextAt(body, "/message") : response->body;
-  return response->code == 404 ? absl::NotFoundError(message) : absl::UnknownError(message);
-}
+    : api_(std::move(socket)), defaults_(std::move(defaults)) {}
 
 // With the host's name, so that agents which share an engine cannot touch each other's containers.
 std::string DockerEngine::NameOf(const std::string& instance) const {
@@ -88,15 +54,17 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& label
   Json filters = {{"label", labels}};
   filters["label"].push_back(absl::StrCat(kHostLabel, "=", defaults_.host));
   const absl::StatusOr<Json> entries =
-      Call({.url = "/containers/json?all=1&filters=" + UrlEscaped(JsonText(filters))});
+      api_.Call({.url = "/containers/json?all=1&filters=" + UrlEscaped(JsonText(filters))});
   if (!entries.ok()) return Explained(entries.status(), "cannot list containers");
-  if (!entries->is_array()) return absl::UnknownError(socket_ + " does not serve the Docker API");
+  if (!entries->is_array())
+    return absl::UnknownError(api_.socket() + " does not serve the Docker API");
   std::vector<Container> containers;
   for (const Json& entry : *entries) {
     std::optional<Container> container = ContainerOf(entry);
     if (!container) continue;
     if (container->state == Container::State::kExited) {
-      const absl::StatusOr<Json> details = Call({.url = PathOf(container->instance) + "/json"});
+      const absl::StatusOr<Json> details =
+          api_.Call({.url = PathOf(container->instance) + "/json"});
       if (absl::IsNotFound(details.status())) continue;
       if (!details.ok()) return Explained(details.status(), "cannot inspect a container");
       container->exit_code = ExitCodeOf(*details, BootedAt());
@@ -109,7 +77,7 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& label
 absl::Status DockerEngine::Pull(const ContainerSpec& spec) const {
   const std::string what = "cannot pull " + spec.image;
   if (spec.pull != ContainerSpec::Pull::kAlways) {
-    absl::Status present = Call({.url = "/images/" + spec.image + "/json"}).status();
+    absl::Status present = api_.Call({.url = "/images/" + spec.image + "/json"}).status();
     if (present.ok() || absl::IsUnavailable(present)) return present;
     if (spec.pull == ContainerSpec::Pull::kNever) {
       return absl::NotFoundError(spec.image + " is not on the host, and its pull policy is never");
@@ -124,10 +92,10 @@ absl::Status DockerEngine::Pull(const ContainerSpec& spec) const {
     return true;
   };
   const absl::Status called =
-      Call({.method = "POST",
-            .url = "/images/create?fromImage=" + UrlEscaped(WithTag(spec.image)),
-            .silence = kPullSilence,
-            .on_data = keep_tail})
+      api_.Call({.method = "POST",
+                 .url = "/images/create?fromImage=" + UrlEscaped(WithTag(spec.image)),
+                 .silence = kPullSilence,
+                 .on_data = keep_tail})
           .status();
   if (!called.ok()) return Explained(called, what);
   absl::StripTrailingAsciiWhitespace(&tail);
@@ -139,23 +107,24 @@ absl::Status DockerEngine::Pull(const ContainerSpec& spec) const {
 absl::Status DockerEngine::Create(const Assignment& assignment) const {
   absl::StatusOr<Json> image = Json();
   if (assignment.container.exclusive) {
-    image = Call({.url = "/images/" + assignment.container.image + "/json"});
+    image = api_.Call({.url = "/images/" + assignment.container.image + "/json"});
     if (!image.ok()) return image.status();
   }
-  return Call({.method = "POST",
-               .url = "/containers/create?name=" + UrlEscaped(NameOf(assignment.id)),
-               .json = JsonText(CreateBody(assignment, defaults_, *image))})
+  return api_
+      .Call({.method = "POST",
+             .url = "/containers/create?name=" + UrlEscaped(NameOf(assignment.id)),
+             .json = JsonText(CreateBody(assignment, defaults_, *image))})
       .status();
 }
 
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
   ForgetOverdueCommand(assignment.id);
   const HttpCall start = {.method = "POST", .url = PathOf(assignment.id) + "/start"};
-  absl::Status started = Call(start).status();
+  absl::Status started = api_.Call(start).status();
   if (absl::IsNotFound(started)) {
     const absl::Status created = Create(assignment);
     if (!created.ok()) return Explained(created, "cannot create the container");
-    started = Call(start).status();
+    started = api_.Call(start).status();
   }
   if (!started.ok()) {
     // The next attempt gets a new container, with other ports.
@@ -172,9 +141,9 @@ absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const 
 absl::Status DockerEngine::Stop(const std::string& instance, absl::Duration grace) const {
   ForgetOverdueCommand(instance);
   const int64_t seconds = absl::ToInt64Seconds(absl::Ceil(grace, absl::Seconds(1)));
-  return UnlessAbsent(Call({.method = "POST",
-                            .url = absl::StrCat(PathOf(instance), "/stop?t=", seconds),
-                            .timeout = grace + kCallTimeout})
+  return UnlessAbsent(api_.Call({.method = "POST",
+                                 .url = absl::StrCat(PathOf(instance), "/stop?t=", seconds),
+                                 .timeout = grace + DockerApi::kCallTimeout})
                           .status());
 }
 
@@ -183,7 +152,7 @@ absl::Status DockerEngine::Remove(const std::string& instance, absl::Duration gr
   if (absl::IsUnavailable(stopped)) return stopped;
   // Volumes are kept: they may hold the only copy of something.
   const absl::Status removed =
-      Call({.method = "DELETE", .url = PathOf(instance) + "?force=1"}).status();
+      api_.Call({.method = "DELETE", .url = PathOf(instance) + "?force=1"}).status();
   return Explained(UnlessAbsent(removed), "cannot remove the container");
 }
 
@@ -193,7 +162,7 @@ absl::Status DockerEngine::CheckNoOverdueCommand(const std::string& instance) co
   if (found == overdue_commands_.end()) return absl::OkStatus();
   const std::string path = found->second;
   lock.unlock();
-  const absl::StatusOr<Json> state = Call({.url = path + "/json"});
+  const absl::StatusOr<Json> state = api_.Call({.url = path + "/json"});
   if (absl::IsUnavailable(state.status())) return state.status();
   if (state.ok() && MemberAt(*state, "/Running") == true) {
     return absl::DeadlineExceededError("the command has timed out, and is still running");
@@ -212,7 +181,7 @@ absl::Status DockerEngine::Exec(const std::string& instance, const Words& comman
   if (absl::Status idle = CheckNoOverdueCommand(instance); !idle.ok()) return idle;
   const Json request = {{"Cmd", command}, {"AttachStdout", true}, {"AttachStderr", true}};
   const absl::StatusOr<Json> created =
-      Call({.method = "POST", .url = PathOf(instance) + "/exec", .json = JsonText(request)});
+      api_.Call({.method = "POST", .url = PathOf(instance) + "/exec", .json = JsonText(request)});
   if (!created.ok()) return created.status();
   const std::string path = "/exec/" + UrlEscaped(TextAt(*created, "/Id"));
   OutputFrames frames;
@@ -222,13 +191,13 @@ absl::Status DockerEngine::Exec(const std::string& instance, const Words& comman
     output.append(frames.Take(data), 0, kKept - output.size());
     return true;
   };
-  absl::Status ran = Call({.method = "POST",
-                           .url = path + "/start",
-                           .json = R"({"Detach":false})",
-                           .timeout = timeout,
-                           .on_data = keep_start})
+  absl::Status ran = api_.Call({.method = "POST",
+                                .url = path + "/start",
+                                .json = R"({"Detach":false})",
+                                .timeout = timeout,
+                                .on_data = keep_start})
                          .status();
-  const absl::StatusOr<Json> result = Call({.url = path + "/json"});
+  const absl::StatusOr<Json> result = api_.Call({.url = path + "/json"});
   if (!result.ok()) return result.status();
   if (absl::IsUnavailable(ran) || MemberAt(*result, "/Running") == true) {
     const std::scoped_lock lock(mutex_);
@@ -251,9 +220,10 @@ absl::Status DockerEngine::CheckOwner(const std::string& instance, const std::st
 absl::Status DockerEngine::Logs(const std::string& instance, int64_t tail, bool follow,
                                 const OnData& on_data) const {
   OutputFrames frames;
-  return Call({.url = absl::StrCat(PathOf(instance), "/logs?stdout=1&stderr=1&follow=", follow,
-                                   "&tail=", tail < 0 ? "all" : absl::StrCat(tail)),
-               .on_data = [&](std::string_view data) { return on_data(frames.Take(data)); }})
+  return api_
+      .Call({.url = absl::StrCat(PathOf(instance), "/logs?stdout=1&stderr=1&follow=", follow,
+                                 "&tail=", tail < 0 ? "all" : absl::StrCat(tail)),
+             .on_data = [&](std::string_view data) { return on_data(frames.Take(data)); }})
       .status();
 }
 
@@ -261,7 +231,7 @@ absl::Status DockerEngine::WatchExits(const OnData& on_data) const {
   // Docker's names for the two events, and podman's.
   const Json filters = {{"type", Words{"container"}},
                         {"event", Words{"die", "destroy", "died", "remove"}}};
-  return Call({.url = "/events?filters=" + UrlEscaped(JsonText(filters)), .on_data = on_data})
+  return api_.Call({.url = "/events?filters=" + UrlEscaped(JsonText(filters)), .on_data = on_data})
       .status();
 }
 

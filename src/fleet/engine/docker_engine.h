@@ -1,7 +1,6 @@
 // The operations of Engine (agent/engine.h) as blocking calls of the Docker API. Thread-safe.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "src/fleet/agent/engine.h"
+#include "src/fleet/engine/docker_api.h"
 #include "src/fleet/engine/docker_json.h"
 #include "src/fleet/engine/http_call.h"
 
@@ -22,6 +22,8 @@ class DockerEngine {
   using OnData = std::function<bool(std::string_view)>;
 
   DockerEngine(std::string socket, ContainerDefaults defaults);
+
+  const DockerApi& api() const { return api_; }
 
   absl::StatusOr<std::vector<Container>> List() const;
   absl::Status Pull(const ContainerSpec& spec) const;
@@ -42,9 +44,6 @@ class DockerEngine {
   absl::Status WatchExits(const OnData& on_data) const;
 
  private:
-  // `call.url` is a path of the API. A 404 is NotFound, and no answer is Unavailable.
-  absl::StatusOr<Json> Call(HttpCall call) const;
-  absl::StatusOr<HttpResponse> PerformInServedVersion(HttpCall call) const;
   absl::Status CheckNoOverdueCommand(const std::string& instance) const;
   void ForgetOverdueCommand(const std::string& instance) const;
   absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
@@ -52,9 +51,8 @@ class DockerEngine {
   std::string NameOf(const std::string& instance) const;
   std::string PathOf(const std::string& instance) const;
 
-  const std::string socket_;
+  const DockerApi api_;
   const ContainerDefaults defaults_;
-  mutable std::atomic<int> api_version_ = kPreferredApiVersion;
   mutable std::mutex mutex_;
   // The API paths of commands that have timed out, by instance. Guarded by mutex_.
   mutable std::map<std::string, std::string> overdue_commands_;

@@ -87,22 +87,6 @@ void AddMounts(const Assignment& assignment, const ContainerDefaults& defaults, 
   }
 }
 
-void AddNetwork(const ContainerSpec& spec, const ContainerDefaults& defaults, Json& body) {
-  Json& host = body["HostConfig"];
-  host["NetworkMode"] = spec.host_network ? "host" : "bridge";
-  if (!defaults.dns_server.empty()) {
-    host["Dns"] = Words{defaults.dns_server};
-    host["DnsSearch"] = Words{defaults.dns_domain};
-  }
-  if (spec.host_network) return;
-  for (const Port& port : spec.ports) {
-    const std::string name = absl::StrCat(port.container, "/", port.protocol);
-    body["ExposedPorts"][name] = Json::object();
-    host["PortBindings"][name].push_back(
-        {{"HostIp", port.address}, {"HostPort", port.host == 0 ? "" : absl::StrCat(port.host)}});
-  }
-}
-
 }  // namespace
 
 Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
@@ -130,7 +114,7 @@ Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
   if (spec.init && !spec.exclusive) host["Init"] = true;  // the fence is an init
   AddCommand(assignment, image, body);
   AddMounts(assignment, defaults, body["HostConfig"]);
-  AddNetwork(spec, defaults, body);
+  AddNetwork(assignment, defaults.network, body);
   return body;
 }
 

@@ -6,6 +6,8 @@
 #include <string_view>
 
 #include "src/fleet/agent/engine.h"
+#include "src/fleet/engine/container_network.h"
+#include "src/fleet/engine/settings.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/json_record.h"
 
@@ -18,10 +20,11 @@ inline constexpr char kInstanceLabel[] = "stele.instance";
 // What all containers of an agent get.
 struct ContainerDefaults {
   std::string host = {};
-  std::string dns_server = {};  // empty: the engine's own choice
-  std::string dns_domain = {};
+  NetworkDefaults network = {};
   std::string cgroup_parent = {};
   std::string fence_directory = {};  // on the host
+  std::string state_directory = {};
+  EngineSettings settings = {};
 };
 
 // `image` is the engine's description of the image. Only an exclusive instance needs it.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,7 +16,8 @@ namespace stele::fleet {
 struct Allowances {
   bool privileged = false;  // also added capabilities
   bool host_network = false;
-  Words mounts = {};  // `PATH`, `PATH:ro` or `any`
+  Words mounts = {};   // `PATH`, `PATH:ro` or `any`
+  Words volumes = {};  // external volumes and those with a driver, by name, or `any`
 
   bool operator==(const Allowances&) const = default;
 };
@@ -32,6 +34,10 @@ struct Host {
   Allowances allows = {};
   absl::Time since = absl::UnixEpoch();  // when the agent got its lease
   std::string problem = {};              // why the host cannot start containers
+  int64_t reads_format = 1;              // the latest format of records that the agent reads
+  std::string subnet = {};               // its part of the fleet's network, such as `10.99.3.0/24`
+  std::string network_problem = {};      // why it has none
+  std::string key_id = {};               // of the key with which it decrypts secrets
 
   bool operator==(const Host&) const = default;
 };
@@ -58,6 +64,12 @@ struct Assignment {
   std::string replaces = {};  // the instance that stops when this one is stable
   bool finished = false;      // it exited for good, and holds no resources
   bool stop = false;          // never taken back
+  std::string address = {};   // on the fleet's network
+  std::string image = {};     // the version's digest, if it has one
+  // The volume for each VOLUME of the image. None: the scheduler does not keep track of them.
+  std::optional<StringMap> image_volumes = {};
+  Words tried = {};  // the hosts that could not start its predecessors
+  absl::Time run_at = absl::InfinitePast();
 
   bool operator==(const Assignment&) const = default;
 };
@@ -84,9 +96,33 @@ struct InstanceStatus {
   int64_t restarts = 0;
   std::vector<Port> ports = {};  // as published
   std::string message = {};
+  std::string image = {};        // `REPOSITORY@DIGEST`, if the image is from a registry
+  StringMap image_volumes = {};  // those that it has, or asks for
+  bool has_run = false;          // its container has been started
+  bool cannot_start = false;     // the last failure was the engine's, not the program's
 
   bool operator==(const InstanceStatus&) const = default;
 };
+
+// Data on a host. The record is written before the data, and only a command removes it.
+struct Volume {
+  std::string host;  // from the key
+  std::string name;  // from the key: the engine's name, or one made from `path`
+  std::string project = {};
+  std::string source = {};   // its name in the project
+  std::string path = {};     // if it is a host path
+  std::string target = {};   // if it is for a VOLUME of an image
+  Words users = {};          // the slots that return here, as `OWNER/SLOT`
+  bool released = false;     // it holds nothing to this host any more
+  bool remove = false;       // the agent is to delete it, and then the record
+  std::string problem = {};  // why the agent could not
+
+  bool operator==(const Volume&) const = default;
+};
+
+inline Words FixedPorts(const Assignment& assignment) {
+  return FixedPorts(assignment.container, !assignment.address.empty());
+}
 
 // The value of an attribute (see Constraint); empty if the host does not have it.
 std::string_view AttributeOf(const Host& host, std::string_view attribute);

@@ -21,8 +21,23 @@ struct Port {
   int64_t host = 0;  // 0: the engine picks a free port
   std::string protocol = "tcp";
   std::string address = {};  // the host address to publish on; empty: all
+  // These two apply to an instance that has an address on the fleet's network.
+  bool local = false;        // published only on the instance's own host
+  bool unpublished = false;  // only for health checks and discovery
 
   bool operator==(const Port&) const = default;
+};
+
+// A file that is sent with the job.
+struct File {
+  std::string path;  // below the mount's target; empty if the target is the file itself
+  std::string data;  // Base64
+  int64_t mode = 0444;
+  int64_t uid = 0;
+  int64_t gid = 0;
+  std::string key_id = {};  // if not empty, `data` is encrypted with this key
+
+  bool operator==(const File&) const = default;
 };
 
 struct Mount {
@@ -32,8 +47,72 @@ struct Mount {
   std::string source;  // a host path, or the name of a volume that belongs to the job
   std::string target;
   bool read_only = false;
+  // The engine's name of the volume; empty: `stele.JOB.SOURCE`. With kBind, a volume that stands in
+  // for the path.
+  std::string volume = {};
+  bool shared = false;    // all who mount it run on one host; otherwise each slot has its own host
+  bool external = false;  // the volume must exist, and may have any name
+  std::string driver = {};
+  StringMap driver_options = {};
+  Words options = {};  // such as `nocopy`, `rslave`, or `size=64m` for kTmpfs
 
   bool operator==(const Mount&) const = default;
+};
+
+// Files at one place in the container. If a mount has the same target, they take the place of its
+// host path, or are copied into its volume.
+struct FileSet {
+  std::string target;
+  std::vector<File> files = {};
+
+  bool operator==(const FileSet&) const = default;
+};
+
+// Instances reach each other if they have a network in common.
+struct Attachment {
+  std::string network;    // unique in the fleet, such as `shop.default`
+  Words names = {};       // under which the others on this network find the job
+  bool internal = false;  // gives no access to anything outside the fleet
+
+  bool operator==(const Attachment&) const = default;
+};
+
+struct Ulimit {
+  std::string name;
+  int64_t soft = 0;
+  int64_t hard = 0;
+
+  bool operator==(const Ulimit&) const = default;
+};
+
+// Settings that go to the engine as they are.
+struct EngineOptions {
+  std::string hostname = {};
+  std::string domainname = {};
+  std::vector<Ulimit> ulimits = {};
+  int64_t shm_bytes = 0;
+  Words security = {};
+  StringMap sysctls = {};
+  Words dns = {};
+  Words dns_search = {};
+  Words dns_options = {};
+  Words extra_hosts = {};  // `NAME:ADDRESS`
+  Words groups = {};
+  Words devices = {};  // `HOST:CONTAINER:PERMISSIONS`
+  std::string log_driver = {};
+  StringMap log_options = {};
+  std::string platform = {};
+  std::string runtime = {};
+  StringMap namespaces = {};  // `pid`, `ipc`, `uts`, `cgroup` or `userns`, and the mode
+  int64_t cpu_shares = 0;
+  std::string cpuset = {};
+  int64_t swap_bytes = 0;  // memory and swap together; -1: no limit
+  int64_t oom_score = 0;
+  int64_t gpus = 0;  // -1: all
+  bool tty = false;
+  bool stdin_open = false;
+
+  bool operator==(const EngineOptions&) const = default;
 };
 
 // Without a command or a path, an instance is ready when its first TCP port accepts connections.
@@ -101,6 +180,14 @@ struct ContainerSpec {
   // A slot never has two running containers, even if that costs availability.
   bool exclusive = false;
   int64_t generation = 0;  // raised by `stele fleet restart`
+  std::string project = {};
+  std::string service = {};               // its name in the project
+  std::vector<Attachment> networks = {};  // none: the engine's own network
+  std::string network_of = {};            // a job whose network namespace it shares, or `none`
+  std::vector<FileSet> files = {};
+  EngineOptions options = {};
+  bool has_templates = false;  // `{{.Task.Slot}}` and its like are replaced
+  bool disposable = false;     // its volumes do not hold it to a host
 
   bool operator==(const ContainerSpec&) const = default;
 };
@@ -140,11 +227,33 @@ struct UpdatePolicy {
   bool operator==(const UpdatePolicy&) const = default;
 };
 
+// A job that must be ready before a version of another one starts.
+struct Dependency {
+  enum class Condition { kStarted, kHealthy, kCompleted };
+
+  std::string job;
+  Condition condition = Condition::kStarted;
+
+  bool operator==(const Dependency&) const = default;
+};
+
+// HTTP and TLS connections for this host name go to the job.
+struct Domain {
+  std::string name;      // may start with `*.`
+  int64_t port = 0;      // of the container, for HTTP
+  int64_t tls_port = 0;  // of the container, if it ends TLS itself
+
+  bool operator==(const Domain&) const = default;
+};
+
 // What a rollback brings back.
 struct JobSpec {
   ContainerSpec container;
   Placement placement = {};
   UpdatePolicy update = {};
+  std::vector<Dependency> after = {};
+  std::vector<Domain> domains = {};
+  std::string schedule = {};  // a cron expression
 
   bool operator==(const JobSpec&) const = default;
 };
@@ -164,6 +273,7 @@ struct JobVersion {
   int64_t number = 1;
   JobSpec spec;
   bool completed = false;  // its rollout succeeded once
+  StringMap images = {};   // `REPOSITORY@DIGEST` by architecture, as first pulled
 
   bool operator==(const JobVersion&) const = default;
 };
@@ -190,6 +300,11 @@ struct Job {
   absl::Time ends_at = absl::InfiniteFuture();
   Rollout rollout = Rollout::kInProgress;
   std::string reason = {};  // why the rollout was paused or rolled back
+  // The instance that caused it, and its host, which keeps its output.
+  std::string failed_instance = {};
+  std::string failed_host = {};
+  absl::Time run_at = absl::InfinitePast();  // with a schedule: when the last run was due
+  absl::Time next_run = absl::InfiniteFuture();
 
   bool operator==(const Job&) const = default;
 };
@@ -197,8 +312,11 @@ struct Job {
 // What the scheduler sets aside for one instance.
 Resources Reserved(const ContainerSpec& spec);
 
+// Whether every host answers on the port, for an instance on the fleet's network.
+bool IsEntrance(const Port& port);
+
 // The ports that no other container on the host may use, as `8080/tcp`.
-Words FixedPorts(const ContainerSpec& spec);
+Words FixedPorts(const ContainerSpec& spec, bool is_on_network = false);
 
 // Whether two instances of a slot would share or miss each other's files.
 bool KeepsData(const ContainerSpec& spec);

@@ -11,9 +11,9 @@ absl::StatusOr<Json> ParseRecord(std::string_view text) {
   if (format == object.end() || !format->is_number_unsigned()) {
     return absl::InvalidArgumentError(R"(it lacks "format": 1)");
   }
-  if (*format != kRecordFormat) {
+  if (*format < 1 || *format > kRecordFormat) {
     return absl::InvalidArgumentError(absl::StrCat("it has format ", format->get<uint64_t>(),
-                                                   ", and this program reads format ",
+                                                   ", and this program reads formats 1 to ",
                                                    kRecordFormat, "; upgrade the program"));
   }
   return object;

@@ -17,15 +17,16 @@ using text::Json;
 using text::JsonText;
 using text::ToJson;
 
-inline constexpr int64_t kRecordFormat = 1;
+// The latest. A record is written in the earliest format that can hold it.
+inline constexpr int64_t kRecordFormat = 2;
 
 // The object in `text`, if it has a format that this program reads.
 absl::StatusOr<Json> ParseRecord(std::string_view text);
 
 template <typename T>
-std::string EncodeRecord(const T& record) {
+std::string EncodeRecord(const T& record, int64_t format = 1) {
   Json object = ToJson(record);
-  object["format"] = kRecordFormat;
+  object["format"] = format;
   return JsonText(object);
 }
 

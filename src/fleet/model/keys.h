@@ -11,6 +11,7 @@ inline constexpr char kHostsPrefix[] = "/stele/fleet/hosts/";
 inline constexpr char kStatusPrefix[] = "/stele/fleet/status/";
 inline constexpr char kDrainsPrefix[] = "/stele/fleet/drains/";
 inline constexpr char kLogTicketsPrefix[] = "/stele/fleet/log-tickets/";
+inline constexpr char kExecTicketsPrefix[] = "/stele/fleet/exec-tickets/";
 // Held, on its lease, by the agent that schedules.
 inline constexpr char kLeaderKey[] = "/stele/fleet/scheduler/leader";
 // Every transaction of the scheduler compares this key's version and raises it.
@@ -27,6 +28,18 @@ inline std::string ReportKey(const std::string& host) { return HostPrefix(host) 
 inline std::string AssignmentKey(const std::string& host, const std::string& id) {
   return HostPrefix(host) + "instances/" + id;
 }
+
+inline std::string VolumeKey(const std::string& host, const std::string& name) {
+  return HostPrefix(host) + "volumes/" + name;
+}
+
+// Every agent follows this prefix.
+inline constexpr char kNetworkPrefix[] = "/stele/fleet/network/";
+inline constexpr char kNetworkJobsPrefix[] = "/stele/fleet/network/jobs/";
+inline constexpr char kEndpointsPrefix[] = "/stele/fleet/network/instances/";
+
+inline std::string NetworkJobKey(const std::string& job) { return kNetworkJobsPrefix + job; }
+inline std::string EndpointKey(const std::string& id) { return kEndpointsPrefix + id; }
 
 inline std::string StatusKey(const std::string& host, const std::string& id) {
   return kStatusPrefix + host + "/" + id;

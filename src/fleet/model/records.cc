@@ -14,6 +14,7 @@ Words NamesOf(RestartPolicy::Condition /*unused*/) { return {"always", "on-failu
 Words NamesOf(ContainerSpec::Pull /*unused*/) { return {"missing", "always", "never"}; }
 Words NamesOf(UpdatePolicy::Order /*unused*/) { return {"auto", "start-first", "stop-first"}; }
 Words NamesOf(UpdatePolicy::OnFailure /*unused*/) { return {"rollback", "pause", "continue"}; }
+Words NamesOf(Dependency::Condition /*unused*/) { return {"started", "healthy", "completed"}; }
 Words NamesOf(Job::Rollout /*unused*/) {
   return {"in-progress", "complete", "paused", "rolled-back"};
 }
@@ -28,6 +29,66 @@ void Fields(Visitor& field, Port& port) {
   field("host", port.host);
   field("protocol", port.protocol);
   field("address", port.address);
+  field("local", port.local);
+  field("unpublished", port.unpublished);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, File& file) {
+  field("path", file.path);
+  field("data", file.data);
+  field("mode", file.mode);
+  field("uid", file.uid);
+  field("gid", file.gid);
+  field("key_id", file.key_id);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, FileSet& set) {
+  field("target", set.target);
+  field("files", set.files);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, Attachment& attachment) {
+  field("network", attachment.network);
+  field("names", attachment.names);
+  field("internal", attachment.internal);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, Ulimit& limit) {
+  field("name", limit.name);
+  field("soft", limit.soft);
+  field("hard", limit.hard);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, EngineOptions& options) {
+  field("hostname", options.hostname);
+  field("domainname", options.domainname);
+  field("ulimits", options.ulimits);
+  field("shm_bytes", options.shm_bytes);
+  field("security", options.security);
+  field("sysctls", options.sysctls);
+  field("dns", options.dns);
+  field("dns_search", options.dns_search);
+  field("dns_options", options.dns_options);
+  field("extra_hosts", options.extra_hosts);
+  field("groups", options.groups);
+  field("devices", options.devices);
+  field("log_driver", options.log_driver);
+  field("log_options", options.log_options);
+  field("platform", options.platform);
+  field("runtime", options.runtime);
+  field("namespaces", options.namespaces);
+  field("cpu_shares", options.cpu_shares);
+  field("cpuset", options.cpuset);
+  field("swap_bytes", options.swap_bytes);
+  field("oom_score", options.oom_score);
+  field("gpus", options.gpus);
+  field("tty", options.tty);
+  field("stdin_open", options.stdin_open);
 }
 
 template <typename Visitor>
@@ -36,6 +97,12 @@ void Fields(Visitor& field, Mount& mount) {
   field("source", mount.source);
   field("target", mount.target);
   field("read_only", mount.read_only);
+  field("volume", mount.volume);
+  field("shared", mount.shared);
+  field("external", mount.external);
+  field("driver", mount.driver);
+  field("driver_options", mount.driver_options);
+  field("options", mount.options);
 }
 
 template <typename Visitor>
@@ -90,6 +157,14 @@ void Fields(Visitor& field, ContainerSpec& spec) {
   field("host_network", spec.host_network);
   field("exclusive", spec.exclusive);
   field("generation", spec.generation);
+  field("project", spec.project);
+  field("service", spec.service);
+  field("networks", spec.networks);
+  field("network_of", spec.network_of);
+  field("files", spec.files);
+  field("options", spec.options);
+  field("has_templates", spec.has_templates);
+  field("disposable", spec.disposable);
 }
 
 template <typename Visitor>
@@ -119,10 +194,26 @@ void Fields(Visitor& field, UpdatePolicy& policy) {
 }
 
 template <typename Visitor>
+void Fields(Visitor& field, Dependency& dependency) {
+  field("job", dependency.job);
+  field("condition", dependency.condition);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, Domain& domain) {
+  field("name", domain.name);
+  field("port", domain.port);
+  field("tls_port", domain.tls_port);
+}
+
+template <typename Visitor>
 void Fields(Visitor& field, JobSpec& spec) {
   field("container", spec.container);
   field("placement", spec.placement);
   field("update", spec.update);
+  field("after", spec.after);
+  field("domains", spec.domains);
+  field("schedule", spec.schedule);
 }
 
 template <typename Visitor>
@@ -130,6 +221,7 @@ void Fields(Visitor& field, JobVersion& version) {
   field("number", version.number);
   field("spec", version.spec);
   field("completed", version.completed);
+  field("images", version.images);
 }
 
 template <typename Visitor>
@@ -150,6 +242,10 @@ void Fields(Visitor& field, Job& job) {
   field("ends_at", job.ends_at);
   field("rollout", job.rollout);
   field("reason", job.reason);
+  field("failed_instance", job.failed_instance);
+  field("failed_host", job.failed_host);
+  field("run_at", job.run_at);
+  field("next_run", job.next_run);
 }
 
 template <typename Visitor>
@@ -157,6 +253,7 @@ void Fields(Visitor& field, Allowances& allows) {
   field("privileged", allows.privileged);
   field("host_network", allows.host_network);
   field("mounts", allows.mounts);
+  field("volumes", allows.volumes);
 }
 
 template <typename Visitor>
@@ -170,6 +267,10 @@ void Fields(Visitor& field, Host& host) {
   field("allows", host.allows);
   field("since", host.since);
   field("problem", host.problem);
+  field("reads_format", host.reads_format);
+  field("subnet", host.subnet);
+  field("network_problem", host.network_problem);
+  field("key_id", host.key_id);
 }
 
 template <typename Visitor>
@@ -189,6 +290,11 @@ void Fields(Visitor& field, Assignment& assignment) {
   field("replaces", assignment.replaces);
   field("finished", assignment.finished);
   field("stop", assignment.stop);
+  field("address", assignment.address);
+  field("image", assignment.image);
+  field("image_volumes", assignment.image_volumes);
+  field("tried", assignment.tried);
+  field("run_at", assignment.run_at);
 }
 
 template <typename Visitor>
@@ -199,6 +305,39 @@ void Fields(Visitor& field, InstanceStatus& status) {
   field("restarts", status.restarts);
   field("ports", status.ports);
   field("message", status.message);
+  field("image", status.image);
+  field("image_volumes", status.image_volumes);
+  field("has_run", status.has_run);
+  field("cannot_start", status.cannot_start);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, Volume& volume) {
+  field("project", volume.project);
+  field("source", volume.source);
+  field("path", volume.path);
+  field("target", volume.target);
+  field("users", volume.users);
+  field("released", volume.released);
+  field("remove", volume.remove);
+  field("problem", volume.problem);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, NetworkJob& job) {
+  field("number", job.number);
+  field("project", job.project);
+  field("networks", job.networks);
+  field("domains", job.domains);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, Endpoint& endpoint) {
+  field("job", endpoint.job);
+  field("host", endpoint.host);
+  field("address", endpoint.address);
+  field("networks", endpoint.networks);
+  field("ports", endpoint.ports);
 }
 
 template <typename Visitor>
@@ -215,12 +354,35 @@ absl::StatusOr<Record> Validated(absl::StatusOr<Record> record) {
   return record;
 }
 
+int64_t ContainerFormat(const ContainerSpec& spec) {
+  const bool has_plain_mounts = std::ranges::all_of(spec.mounts, [](const Mount& mount) {
+    return mount == Mount{mount.type, mount.source, mount.target, mount.read_only};
+  });
+  const bool is_plain = has_plain_mounts && spec.project.empty() && spec.networks.empty() &&
+                        spec.network_of.empty() && spec.files.empty() &&
+                        spec.options == EngineOptions() && !spec.has_templates && !spec.disposable;
+  return is_plain ? 1 : 2;
+}
+
 }  // namespace
 
-std::string Encode(const Job& job) { return EncodeRecord(job); }
+int64_t FormatOf(const JobSpec& spec) {
+  const bool is_plain = spec.after.empty() && spec.domains.empty() && spec.schedule.empty();
+  return is_plain ? ContainerFormat(spec.container) : 2;
+}
+
+std::string Encode(const Job& job) {
+  return EncodeRecord(
+      job, std::max(FormatOf(job.current.spec), job.previous ? FormatOf(job.previous->spec) : 1));
+}
 std::string Encode(const Host& host) { return EncodeRecord(host); }
 std::string Encode(const Drain& drain) { return EncodeRecord(drain); }
-std::string Encode(const Assignment& assignment) { return EncodeRecord(assignment); }
+std::string Encode(const Assignment& assignment) {
+  return EncodeRecord(assignment, ContainerFormat(assignment.container));
+}
+std::string Encode(const Volume& volume) { return EncodeRecord(volume); }
+std::string Encode(const NetworkJob& job) { return EncodeRecord(job); }
+std::string Encode(const Endpoint& endpoint) { return EncodeRecord(endpoint); }
 std::string Encode(const InstanceStatus& status) { return EncodeRecord(status); }
 
 absl::StatusOr<Job> DecodeJob(const std::string& name, std::string_view text) {
@@ -249,6 +411,28 @@ absl::StatusOr<Assignment> DecodeAssignment(const std::string& host, const std::
 
 absl::StatusOr<InstanceStatus> DecodeStatus(std::string_view text) {
   return DecodeRecord<InstanceStatus>(text);
+}
+
+absl::StatusOr<Volume> DecodeVolume(const std::string& host, const std::string& name,
+                                    std::string_view text) {
+  absl::StatusOr<Volume> volume = DecodeRecord<Volume>(text);
+  if (volume.ok()) {
+    volume->host = host;
+    volume->name = name;
+  }
+  return volume;
+}
+
+absl::StatusOr<NetworkJob> DecodeNetworkJob(const std::string& name, std::string_view text) {
+  absl::StatusOr<NetworkJob> job = DecodeRecord<NetworkJob>(text);
+  if (job.ok()) job->name = name;
+  return Validated(std::move(job));
+}
+
+absl::StatusOr<Endpoint> DecodeEndpoint(const std::string& id, std::string_view text) {
+  absl::StatusOr<Endpoint> endpoint = DecodeRecord<Endpoint>(text);
+  if (endpoint.ok()) endpoint->id = id;
+  return Validated(std::move(endpoint));
 }
 
 std::string EncodeSchedulerName(const std::string& host) {

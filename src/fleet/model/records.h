@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/job.h"
+#include "src/fleet/model/network.h"
 
 namespace stele::fleet {
 
@@ -17,6 +18,12 @@ std::string Encode(const Host& host);
 std::string Encode(const Drain& drain);
 std::string Encode(const Assignment& assignment);
 std::string Encode(const InstanceStatus& status);
+std::string Encode(const Volume& volume);
+std::string Encode(const NetworkJob& job);
+std::string Encode(const Endpoint& endpoint);
+
+// 2 if a program that knows only format 1 would run it wrongly; otherwise 1.
+int64_t FormatOf(const JobSpec& spec);
 
 absl::StatusOr<Job> DecodeJob(const std::string& name, std::string_view text);
 absl::StatusOr<Host> DecodeHost(const std::string& name, std::string_view text);
@@ -24,6 +31,10 @@ absl::StatusOr<Drain> DecodeDrain(std::string_view text);
 absl::StatusOr<Assignment> DecodeAssignment(const std::string& host, const std::string& id,
                                             std::string_view text);
 absl::StatusOr<InstanceStatus> DecodeStatus(std::string_view text);
+absl::StatusOr<Volume> DecodeVolume(const std::string& host, const std::string& name,
+                                    std::string_view text);
+absl::StatusOr<NetworkJob> DecodeNetworkJob(const std::string& name, std::string_view text);
+absl::StatusOr<Endpoint> DecodeEndpoint(const std::string& id, std::string_view text);
 
 // The value of the scheduler's keys, which names the host that wrote it.
 std::string EncodeSchedulerName(const std::string& host);

@@ -108,9 +108,9 @@ void CheckTexts(const ContainerSpec& spec, Rules& rules) {
   }
 }
 
-void CheckPorts(const ContainerSpec& spec, Rules& rules) {
+void CheckPorts(const std::vector<Port>& ports, Rules& rules) {
   std::set<std::string> published;
-  for (const Port& port : spec.ports) {
+  for (const Port& port : ports) {
     rules.Text("protocol", port.protocol);
     rules.Require(port.container >= 1 && port.container <= kMaxPort && port.host >= 0 &&
                       port.host <= kMaxPort,
@@ -122,6 +122,31 @@ void CheckPorts(const ContainerSpec& spec, Rules& rules) {
     const std::string name = absl::StrCat(port.address, ":", port.host, "/", port.protocol);
     rules.Require(port.host == 0 || published.insert(name).second, "host port ", port.host,
                   " is given twice");
+  }
+}
+
+void CheckNetworks(const std::vector<Attachment>& networks, Rules& rules) {
+  constexpr char kNameRule[] = " must have 1 to 253 letters, digits, `.`, `-` or `_`";
+  for (const Attachment& each : networks) {
+    rules.Text("network", each.names);
+    rules.Require(IsName(each.network, "._-", kMaxName), "network ", Quoted(each.network),
+                  kNameRule);
+    for (const std::string& name : each.names) {
+      rules.Require(IsName(name, "._-", kMaxName), "alias ", Quoted(name), kNameRule);
+    }
+  }
+}
+
+void CheckDomains(const std::vector<Domain>& domains, Rules& rules) {
+  for (const Domain& domain : domains) {
+    rules.Text("domain", domain.name);
+    const std::string name = domain.name.substr(domain.name.starts_with("*.") ? 2 : 0);
+    rules.Require(IsName(name, ".-", kMaxName) && name == absl::AsciiStrToLower(name), "domain ",
+                  Quoted(domain.name), " must be a host name such as shop.example.com");
+    rules.Require(std::min(domain.port, domain.tls_port) >= 0 &&
+                      std::max(domain.port, domain.tls_port) >= 1 &&
+                      std::max(domain.port, domain.tls_port) <= kMaxPort,
+                  "domain ", Quoted(domain.name), " needs a port between 1 and 65535");
   }
 }
 
@@ -161,7 +186,8 @@ void CheckHealth(const ContainerSpec& spec, Rules& rules) {
 
 void CheckContainer(const ContainerSpec& spec, Rules& rules) {
   CheckTexts(spec, rules);
-  CheckPorts(spec, rules);
+  CheckPorts(spec.ports, rules);
+  CheckNetworks(spec.networks, rules);
   CheckMounts(spec, rules);
   CheckResources(spec.limits, rules);
   CheckResources(spec.reservations, rules);
@@ -180,6 +206,7 @@ void CheckContainer(const ContainerSpec& spec, Rules& rules) {
 void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
   const size_t before = rules.bytes();
   CheckContainer(spec.container, rules);
+  CheckDomains(spec.domains, rules);
   const Placement& placement = spec.placement;
   constexpr char kAttributeRule[] = " must be host, os, arch or label.KEY";
   for (const Constraint& constraint : placement.constraints) {
@@ -283,7 +310,30 @@ absl::Status Validate(const Assignment& assignment) {
   rules.Add(ValidateJobName(assignment.job));
   rules.Require(IsLowerCaseLabel(assignment.id, kMaxLabel), "the instance ID must be a DNS label");
   rules.Require(assignment.slot >= 1, "the slot must be at least 1");
+  rules.Require(assignment.address.empty() || IsIpAddress(assignment.address),
+                "the address must be an IP address");
   CheckContainer(assignment.container, rules);
+  return rules.status();
+}
+
+absl::Status Validate(const NetworkJob& job) {
+  Rules rules;
+  rules.Add(ValidateJobName(job.name));
+  rules.Require(job.number >= 1 && job.number <= kMaxNetworkJobs, "the number must be from 1 to ",
+                kMaxNetworkJobs);
+  CheckNetworks(job.networks, rules);
+  CheckDomains(job.domains, rules);
+  return rules.status();
+}
+
+absl::Status Validate(const Endpoint& endpoint) {
+  Rules rules;
+  rules.Require(IsLowerCaseLabel(endpoint.id, kMaxLabel), "the instance ID must be a DNS label");
+  rules.Add(ValidateJobName(endpoint.job));
+  rules.Add(ValidateHostName(endpoint.host));
+  rules.Require(IsIpAddress(endpoint.address), "the address must be an IP address");
+  CheckNetworks(endpoint.networks, rules);
+  CheckPorts(endpoint.ports, rules);
   return rules.status();
 }
 

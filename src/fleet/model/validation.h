@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/job.h"
+#include "src/fleet/model/network.h"
 
 namespace stele::fleet {
 
@@ -27,5 +28,7 @@ absl::Status Validate(const JobRequest& request);
 absl::Status Validate(const Job& job);
 absl::Status Validate(const Host& host);
 absl::Status Validate(const Assignment& assignment);
+absl::Status Validate(const NetworkJob& job);
+absl::Status Validate(const Endpoint& endpoint);
 
 }  // namespace stele::fleet
