@@ -1,5 +1,6 @@
 #include "src/fleet/agent/reporter.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +18,20 @@ bool IsReady(const std::optional<InstanceStatus>& status) {
   return status && status->state == InstanceStatus::State::kReady;
 }
 
+// The first port that other hosts can reach; or else the instance's own address, if it has one.
+std::string ServiceRecordOf(const std::vector<Port>& ports, const std::string& host_address,
+                            const std::string& own_address) {
+  const auto published = std::ranges::find_if(ports, [](const Port& port) {
+    return port.host != 0 && !port.address.starts_with("127.") && port.address != "::1";
+  });
+  if (published != ports.end()) {
+    return ServiceValue(published->address.empty() ? host_address : published->address,
+                        published->host);
+  }
+  if (own_address.empty()) return ServiceValue(host_address, 0);
+  return ServiceValue(own_address, ports.empty() ? 0 : ports.front().container);
+}
+
 }  // namespace
 
 Reporter::Reporter(Store& store, Machine& machine, const Host& host, std::string domain)
@@ -29,6 +44,7 @@ Reporter::Reporter(Store& store, Machine& machine, const Host& host, std::string
 void Reporter::Set(const Assignment& assignment, const InstanceStatus& status) {
   Report& report = reports_[assignment.id];
   report.job = assignment.job;
+  report.address = assignment.address;
   report.wanted = status;
 }
 
@@ -84,9 +100,7 @@ Transaction Reporter::WritesOf(const std::string& instance, const Report& report
   Write service = {ServiceKey(domain_, report.job, instance), std::nullopt, lease_};
   if (report.wanted) status.value = Encode(*report.wanted);
   if (IsReady(report.wanted)) {
-    const std::vector<Port>& ports = report.wanted->ports;
-    const Port port = ports.empty() ? Port() : ports.front();
-    service.value = ServiceValue(port.address.empty() ? address_ : port.address, port.host);
+    service.value = ServiceRecordOf(report.wanted->ports, address_, report.address);
   }
   return {{}, {std::move(status), std::move(service)}};
 }

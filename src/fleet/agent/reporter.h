@@ -31,6 +31,7 @@ class Reporter {
   // No status means that both records are absent.
   struct Report {
     std::string job;
+    std::string address;  // on the fleet's network
     std::optional<InstanceStatus> wanted;
     std::optional<InstanceStatus> written;
     bool is_written_known = false;

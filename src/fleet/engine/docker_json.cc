@@ -23,7 +23,7 @@ Json LabelsOf(const Assignment& assignment, const ContainerDefaults& defaults) {
   labels[kInstanceLabel] = assignment.id;
   labels[kMemoryLabel] = absl::StrCat(reserved.memory_bytes);
   labels[kCpuLabel] = absl::StrCat(reserved.cpu_millis);
-  labels[kPortsLabel] = absl::StrJoin(FixedPorts(assignment.container), ",");
+  labels[kPortsLabel] = absl::StrJoin(FixedPorts(assignment), ",");
   return labels;
 }
 

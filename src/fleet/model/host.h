@@ -42,6 +42,9 @@ struct Host {
   bool operator==(const Host&) const = default;
 };
 
+// The reason of the drain with which a host prepares its own reboot.
+inline constexpr char kUpdateDrainReason[] = "automatic host update";
+
 // A host with this record gets no new instances, and loses those it has.
 struct Drain {
   std::string reason = {};

@@ -34,7 +34,9 @@ bool KeepsData(const ContainerSpec& spec) {
 }
 
 int64_t CountAt(const Job& job, absl::Time now) {
-  if (now >= job.ends_at) return 0;
+  const bool awaits_first_run =
+      !job.current.spec.schedule.empty() && job.run_at == absl::InfinitePast();
+  if (now >= job.ends_at || awaits_first_run) return 0;
   return job.temporary && now < job.temporary->until ? job.temporary->count : job.count;
 }
 

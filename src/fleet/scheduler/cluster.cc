@@ -1,20 +1,45 @@
 #include "src/fleet/scheduler/cluster.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/fleet/model/records.h"
 
 namespace stele::fleet {
+namespace {
+
+// From .2 to .254; the host has .1.
+constexpr int64_t kFirstAddress = 2;
+constexpr int64_t kAddressesPerHost = 253;
+
+std::string AddressPrefix(const Host& host) {
+  return host.subnet.substr(0, host.subnet.rfind('.') + 1);
+}
+
+bool HasKeyFor(const Host& host, const ContainerSpec& spec) {
+  return std::ranges::all_of(spec.files, [&host](const FileSet& set) {
+    return std::ranges::all_of(set.files, [&host](const File& file) {
+      return file.key_id.empty() || file.key_id == host.key_id;
+    });
+  });
+}
+
+}  // namespace
 
 JobPresence HostLoad::Of(const std::string& job) const {
   const auto found = jobs.find(job);
   return found == jobs.end() ? JobPresence() : found->second;
 }
 
-Cluster::Cluster(const FleetState& state) {
+Cluster::Cluster(const FleetState& state) : revision_(state.revision) {
   hosts_.reserve(state.hosts.size());
   absl::flat_hash_map<std::string, HostLoad*> loads;
   for (const auto& [name, stored] : state.hosts) {
     if (!stored.host) continue;
+    const Host& host = *stored.host;
+    has_network_ = has_network_ || !host.subnet.empty() ||
+                   (host.reads_format > 1 && host.network_problem.empty());
     const auto drain = state.drains.find(name);
     loads[name] = &hosts_.emplace_back(
         HostLoad{&*stored.host, drain == state.drains.end() ? nullptr : &drain->second});
@@ -28,6 +53,9 @@ Cluster::Cluster(const FleetState& state) {
     Occupy(placed.load, assignment, 1);
     SetStaying(placed, !assignment.stop);
     instances_[assignment.job].push_back(placed);
+    if (assignment.address.empty()) continue;
+    addresses_.insert(assignment.address);
+    if (placed.load != nullptr) ++placed.load->addresses;
   }
   for (auto& [job, all] : instances_) {
     std::set<std::string_view> replaced;
@@ -55,12 +83,30 @@ Demand Cluster::DemandOf(const std::string& job, const JobSpec& spec) const {
     conflicts.insert(conflicts.end(), others->second.begin(), others->second.end());
   }
   const bool shuns_itself = std::erase(conflicts, job) > 0;
+  const bool needs_address = has_network_ && !spec.container.networks.empty();
   return {job,
           spec,
           Reserved(spec.container),
-          FixedPorts(spec.container),
+          FixedPorts(spec.container, needs_address),
           std::move(conflicts),
-          shuns_itself ? 1 : spec.placement.max_per_host};
+          shuns_itself ? 1 : spec.placement.max_per_host,
+          FormatOf(spec),
+          needs_address};
+}
+
+// It starts at another place each time, so that an address is seldom given again soon.
+std::string Cluster::TakeAddress(HostLoad& load) {
+  ++load.addresses;
+  for (int64_t i = 0; i < kAddressesPerHost; ++i) {
+    std::string address = absl::StrCat(AddressPrefix(*load.host),
+                                       kFirstAddress + (revision_ + i) % kAddressesPerHost);
+    if (addresses_.insert(address).second) return address;
+  }
+  return "";
+}
+
+bool IsAddressOf(const Host& host, const std::string& address) {
+  return !host.subnet.empty() && address.starts_with(AddressPrefix(host));
 }
 
 void Occupy(HostLoad* load, const Assignment& assignment, int64_t sign) {
@@ -68,7 +114,7 @@ void Occupy(HostLoad* load, const Assignment& assignment, int64_t sign) {
   const Resources reserved = Reserved(assignment.container);
   load->used.memory_bytes += sign * reserved.memory_bytes;
   load->used.cpu_millis += sign * reserved.cpu_millis;
-  for (const std::string& port : FixedPorts(assignment.container)) load->ports[port] += sign;
+  for (const std::string& port : FixedPorts(assignment)) load->ports[port] += sign;
   load->jobs[assignment.job].all += sign;
 }
 
@@ -80,59 +126,65 @@ void SetStaying(Placed& placed, bool staying) {
   placed.load->staying += staying ? 1 : -1;
 }
 
-std::string Mismatch(const HostLoad& load, const Demand& demand) {
-  if (load.drain != nullptr) return "drained";
+MaybeRefusal Mismatch(const HostLoad& load, const Demand& demand) {
+  using Kind = Refusal::Kind;
+  if (load.drain != nullptr) return Refusal{Kind::kDrained};
   const Placement& placement = demand.spec.placement;
   for (const Constraint& rule : placement.constraints) {
     if ((AttributeOf(*load.host, rule.attribute) == rule.value) == rule.negated) {
-      return absl::StrCat("does not match ", absl::StripPrefix(rule.attribute, "label."),
-                          rule.negated ? "!=" : "==", rule.value);
+      return Refusal{Kind::kConstraint, absl::StrCat(absl::StripPrefix(rule.attribute, "label."),
+                                                     rule.negated ? "!=" : "==", rule.value)};
     }
   }
+  if (load.host->reads_format < demand.format) return Refusal{Kind::kOldAgent};
   const std::string flag = MissingAllowance(load.host->allows, demand.spec.container);
-  if (!flag.empty()) return absl::StrCat("the agent lacks ", flag);
+  if (!flag.empty()) return Refusal{Kind::kNotAllowed, flag};
   for (const std::string& other : placement.beside) {
-    if (load.Of(other).all == 0) return absl::StrCat("no instance of ", other);
+    if (load.Of(other).all == 0) return Refusal{Kind::kLacksJob, other};
   }
   for (const std::string& other : placement.not_beside) {
-    if (other != demand.job && load.Of(other).staying > 0) return absl::StrCat("runs ", other);
+    if (other != demand.job && load.Of(other).staying > 0) return Refusal{Kind::kRunsJob, other};
   }
-  return "";
+  return std::nullopt;
 }
 
-std::string ReasonToLeave(const HostLoad& load, const Demand& demand) {
+MaybeRefusal ReasonToLeave(const HostLoad& load, const Demand& demand) {
   if (demand.max_per_host != 0 && load.Of(demand.job).staying > demand.max_per_host) {
-    return "too many instances on one host";
+    return Refusal{Refusal::Kind::kCrowded};
   }
   return Mismatch(load, demand);
 }
 
-std::string Obstacle(const HostLoad& load, const Demand& demand) {
-  if (std::string mismatch = Mismatch(load, demand); !mismatch.empty()) return mismatch;
-  if (!load.host->problem.empty()) return "the container engine is down";
+MaybeRefusal Obstacle(const HostLoad& load, const Demand& demand) {
+  using Kind = Refusal::Kind;
+  if (MaybeRefusal mismatch = Mismatch(load, demand)) return mismatch;
+  const Host& host = *load.host;
+  if (!host.problem.empty()) return Refusal{Kind::kEngineDown};
+  if (!HasKeyFor(host, demand.spec.container)) return Refusal{Kind::kSecretKey};
+  if (demand.needs_address) {
+    if (host.subnet.empty()) return Refusal{Kind::kNoNetwork, host.network_problem};
+    if (load.addresses >= kAddressesPerHost) return Refusal{Kind::kNoAddress};
+  }
   for (const std::string& other : demand.spec.placement.beside) {
-    if (load.Of(other).staying == 0) return absl::StrCat("no instance of ", other);
+    if (load.Of(other).staying == 0) return Refusal{Kind::kLacksJob, other};
   }
   for (const std::string& other : demand.conflicts) {
-    if (load.Of(other).all > 0) return absl::StrCat("runs ", other);
+    if (load.Of(other).all > 0) return Refusal{Kind::kRunsJob, other};
   }
   if (demand.max_per_host != 0 && load.Of(demand.job).all >= demand.max_per_host) {
-    return absl::StrCat("at the limit of ", demand.max_per_host, " per host");
+    return Refusal{Kind::kHostLimit, absl::StrCat(demand.max_per_host)};
   }
   for (const std::string& port : demand.ports) {
     const auto holders = load.ports.find(port);
-    if (holders != load.ports.end() && holders->second > 0) {
-      return absl::StrCat("port ", port, " is in use");
-    }
+    if (holders != load.ports.end() && holders->second > 0) return Refusal{Kind::kPortInUse, port};
   }
-  const Resources& capacity = load.host->capacity;
-  if (load.used.memory_bytes + demand.reserved.memory_bytes > capacity.memory_bytes) {
-    return "not enough free memory";
+  if (load.used.memory_bytes + demand.reserved.memory_bytes > host.capacity.memory_bytes) {
+    return Refusal{Kind::kMemory};
   }
-  if (load.used.cpu_millis + demand.reserved.cpu_millis > capacity.cpu_millis) {
-    return "not enough free CPU";
+  if (load.used.cpu_millis + demand.reserved.cpu_millis > host.capacity.cpu_millis) {
+    return Refusal{Kind::kCpu};
   }
-  return "";
+  return std::nullopt;
 }
 
 }  // namespace stele::fleet

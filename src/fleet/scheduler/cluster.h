@@ -10,9 +10,13 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "src/fleet/scheduler/refusal.h"
 #include "src/fleet/store/fleet_state.h"
 
 namespace stele::fleet {
+
+inline constexpr int64_t kStartAttempts = 2;  // on one host, before the next is tried
+inline constexpr size_t kHostsToTry = 3;
 
 struct JobPresence {
   int64_t all = 0;
@@ -26,6 +30,7 @@ struct HostLoad {
   std::map<std::string, int64_t> ports = {};  // how many instances hold each fixed port
   absl::flat_hash_map<std::string, JobPresence> jobs = {};
   int64_t staying = 0;
+  int64_t addresses = 0;  // in use
 
   JobPresence Of(const std::string& job) const;
 };
@@ -39,6 +44,11 @@ struct Placed {
 
   bool IsStable() const { return status != nullptr ? status->stable : assignment->finished; }
   bool IsFailing() const { return status != nullptr && status->failures > 0; }
+  // Its host fails to start it, and another may still be tried before that counts against the job.
+  bool MayTryElsewhere() const {
+    return IsFailing() && status->cannot_start && status->failures <= kStartAttempts &&
+           assignment->tried.size() + 1 < kHostsToTry;
+  }
   bool Is(InstanceStatus::State state) const { return status != nullptr && status->state == state; }
 };
 
@@ -50,6 +60,8 @@ struct Demand {
   Words ports;
   Words conflicts;  // the jobs that it must not be beside, by its rules or theirs
   int64_t max_per_host;
+  int64_t format;      // of its records
+  bool needs_address;  // on the fleet's network
 };
 
 class Cluster {
@@ -64,24 +76,31 @@ class Cluster {
   Demand DemandOf(const std::string& job, const JobSpec& spec) const;
   // Whether another job wants to be beside this one.
   bool IsFollowed(const std::string& job) const { return followed_.contains(job); }
+  // A free address in the host's subnet, which Obstacle has found to have one.
+  std::string TakeAddress(HostLoad& load);
 
  private:
   std::vector<HostLoad> hosts_;
   std::map<std::string, std::vector<Placed>> instances_;
   std::map<std::string, Words> shunned_by_;
   std::set<std::string> followed_;
+  std::set<std::string> addresses_;
+  int64_t revision_;
+  bool has_network_ = false;  // some host has a subnet, or is setting one up
 };
 
 // Adds an instance to its host's load, or with a `sign` of -1 takes it off. It is not staying.
 void Occupy(HostLoad* load, const Assignment& assignment, int64_t sign);
 void SetStaying(Placed& placed, bool staying);
 
-// Each of these returns a reason for people, or an empty string.
+// Whether the address is in the host's subnet.
+bool IsAddressOf(const Host& host, const std::string& address);
+
 // Why the host is not meant for the job at all.
-std::string Mismatch(const HostLoad& load, const Demand& demand);
+MaybeRefusal Mismatch(const HostLoad& load, const Demand& demand);
 // Why an instance that is on the host must leave.
-std::string ReasonToLeave(const HostLoad& load, const Demand& demand);
+MaybeRefusal ReasonToLeave(const HostLoad& load, const Demand& demand);
 // Why the host cannot take one more instance now.
-std::string Obstacle(const HostLoad& load, const Demand& demand);
+MaybeRefusal Obstacle(const HostLoad& load, const Demand& demand);
 
 }  // namespace stele::fleet

@@ -1,7 +1,5 @@
 #include "src/fleet/scheduler/host_picker.h"
 
-#include "absl/strings/str_cat.h"
-
 namespace stele::fleet {
 
 HostPicker::HostPicker(std::vector<HostLoad>& hosts, const Demand& demand) : demand_(demand) {
@@ -37,7 +35,7 @@ HostLoad* HostPicker::BestIn(Group& group) {
   while (!group.hosts.empty()) {
     const Rank queued = group.hosts.top();
     HostLoad& load = *std::get<HostLoad*>(queued);
-    const bool has_room = Obstacle(load, demand_).empty();
+    const bool has_room = !Obstacle(load, demand_);
     if (has_room && RankOf(load) == queued) return &load;
     group.hosts.pop();
     if (has_room) group.hosts.push(RankOf(load));
@@ -47,19 +45,6 @@ HostLoad* HostPicker::BestIn(Group& group) {
 
 std::string_view GroupOf(const HostLoad& load, const Demand& demand) {
   return AttributeOf(*load.host, demand.spec.placement.spread_by);
-}
-
-std::string ExplainNoRoom(const std::vector<HostLoad>& hosts, const Demand& demand) {
-  if (hosts.empty()) return "no host is up; start stele-agent on one";
-  std::map<std::string, int64_t> counts;
-  for (const HostLoad& load : hosts) ++counts[Obstacle(load, demand)];
-  counts.erase("");
-  std::string text;
-  for (const auto& [reason, count] : counts) {
-    absl::StrAppend(&text, text.empty() ? "" : "; ", count,
-                    count == 1 ? " host: " : " hosts: ", reason);
-  }
-  return text;
 }
 
 }  // namespace stele::fleet

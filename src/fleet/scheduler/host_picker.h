@@ -43,7 +43,4 @@ class HostPicker {
 
 std::string_view GroupOf(const HostLoad& load, const Demand& demand);
 
-// Why no host takes an instance, such as `2 hosts: not enough free memory; 1 host: drained`.
-std::string ExplainNoRoom(const std::vector<HostLoad>& hosts, const Demand& demand);
-
 }  // namespace stele::fleet

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/scheduler/host_picker.h"
+#include "src/fleet/scheduler/placer.h"
 #include "src/fleet/scheduler/slot.h"
 
 namespace stele::fleet {
@@ -20,6 +20,8 @@ class JobPlanner {
         job_(job),
         spec_(TargetOf(job).spec),
         demand_(planning.cluster.DemandOf(job.name, spec_)),
+        data_(job, spec_.container),
+        placer_(planning, demand_, data_),
         slots_(std::move(slots)) {}
 
   JobProgress Run() {
@@ -29,6 +31,7 @@ class JobPlanner {
       ChooseSlotsByCount();
     }
     for (auto& [number, slot] : slots_) {
+      if (!slot.live.empty()) LeaveHostIfItCannotStart(slot);
       if (!slot.live.empty()) Review(slot);
     }
     for (auto& [number, slot] : slots_) {
@@ -57,7 +60,7 @@ class JobPlanner {
     int64_t unused = slots_.empty() ? 1 : slots_.rbegin()->first + 1;
     for (auto each = slots_.begin(); each != slots_.end();) {
       Slot& slot = each->second;
-      std::string reason = slot.home == nullptr ? "" : Mismatch(*slot.home, demand_);
+      std::string reason = slot.home == nullptr ? "" : Describe(Mismatch(*slot.home, demand_));
       if (reason.empty() && slot.home != nullptr && !covered.insert(slot.home).second) {
         reason = "its host has another instance";
       }
@@ -65,26 +68,70 @@ class JobPlanner {
       each = reason.empty() ? std::next(each) : slots_.erase(each);
     }
     for (HostLoad& load : planning_.cluster.hosts()) {
-      if (!covered.contains(&load) && Mismatch(load, demand_).empty()) {
+      if (!covered.contains(&load) && !Mismatch(load, demand_)) {
         slots_[unused++].home = &load;
       }
     }
   }
 
   bool IsOutdated(const Placed& placed) const {
-    return job_.rollout != Job::Rollout::kPaused && placed.assignment->container != spec_.container;
+    const Assignment& assignment = *placed.assignment;
+    if (!spec_.schedule.empty() && assignment.run_at != absl::InfinitePast()) {
+      return assignment.run_at != job_.run_at;
+    }
+    if (job_.rollout == Job::Rollout::kPaused) return false;
+    if (assignment.container != spec_.container) return true;
+    if (placed.load == nullptr || assignment.finished) return false;
+    const Host& host = *placed.load->host;
+    if (demand_.needs_address && !host.subnet.empty() && !IsAddressOf(host, assignment.address)) {
+      return true;
+    }
+    // It was placed before the version was pinned, on a host that has another image for the tag.
+    const std::string pinned = ImageOf(job_.current, host);
+    return assignment.image.empty() && assignment.version == job_.current.number &&
+           assignment.image_volumes && placed.status != nullptr && !placed.status->image.empty() &&
+           !pinned.empty() && placed.status->image != pinned;
   }
 
+  // For people; empty if it may stay.
   std::string ReasonToMove(const Placed& placed) const {
     if (placed.load == nullptr || placed.assignment->finished || job_.global) return "";
     if (!placed.load->host->problem.empty() && !placed.Is(InstanceStatus::State::kReady)) {
-      return "the container engine is down";
+      return Describe(Refusal{Refusal::Kind::kEngineDown});
     }
-    return ReasonToLeave(*placed.load, demand_);
+    if (const MaybeRefusal refusal = ReasonToLeave(*placed.load, demand_)) return Describe(refusal);
+    const std::optional<Hold> hold = planning_.data.HoldOf(data_, placed.assignment->slot);
+    const bool is_astray =
+        hold && !hold->hosts.empty() && !hold->hosts.contains(placed.assignment->host);
+    return is_astray ? absl::StrCat("its ", hold->volume, " is on another host") : "";
   }
 
-  static bool IsEvicted(const Placed& placed) {
-    return placed.load != nullptr && placed.load->drain != nullptr && placed.load->drain->force;
+  bool StopsFirstIn(int64_t slot) const {
+    return StopsFirst(spec_, planning_.data.HasImageVolumes(data_, slot));
+  }
+
+  // An instance that only its data keeps on a drained host stops there, and waits for the host.
+  bool IsEvicted(const Placed& placed) const {
+    if (placed.load == nullptr || placed.load->drain == nullptr) return false;
+    const Drain& drain = *placed.load->drain;
+    return drain.force ||
+           (planning_.data.HoldOf(data_, placed.assignment->slot) &&
+            (drain.reason == kUpdateDrainReason || placer_.FitsBesides(*placed.load)));
+  }
+
+  void LeaveHostIfItCannotStart(Slot& slot) {
+    Placed& placed = *slot.live.back();
+    if (!placed.IsFailing() || !placed.status->cannot_start ||
+        placed.status->failures < kStartAttempts || placed.assignment->finished ||
+        placed.assignment->tried.size() + 1 >= kHostsToTry) {
+      return;
+    }
+    Wish wish = {placed.assignment->slot, nullptr, placed.assignment->tried};
+    wish.tried.push_back(placed.assignment->host);
+    const HostLoad* other = placer_.Choose(wish);
+    if (other == nullptr || other == placed.load) return;
+    slot.GiveUp(planning_, placed);
+    if (!slot.live.empty()) SetStaying(*slot.live.back(), true);
   }
 
   // Ends a replacement that has succeeded or is no longer wanted, and notes what is left to do.
@@ -93,7 +140,7 @@ class JobPlanner {
     while (slot.live.size() > 1) {
       Placed& older = *slot.live.front();
       Placed& newer = *slot.live.back();
-      if (IsOutdated(newer) || !ReasonToMove(newer).empty()) {
+      if (IsOutdated(newer) || !ReasonToMove(newer).empty() || MustWaitFor(older, newer)) {
         slot.Stop(planning_, newer, "it is no longer wanted as a replacement");
         SetStaying(*slot.live.back(), true);
       } else if (newer.IsStable() || (newer.IsFailing() && IsEvicted(older))) {
@@ -114,6 +161,12 @@ class JobPlanner {
     }
   }
 
+  // The new image has turned out to have a VOLUME that the old instance has too.
+  bool MustWaitFor(const Placed& older, const Placed& newer) const {
+    return newer.status != nullptr && !newer.status->has_run && older.status != nullptr &&
+           !older.status->image_volumes.empty() && StopsFirstIn(newer.assignment->slot);
+  }
+
   void CountUnstable(const Placed& placed) {
     progress_.is_settled = false;
     ++(placed.IsFailing() ? failing_ : in_flight_);
@@ -124,16 +177,17 @@ class JobPlanner {
       slot.RemoveGone(planning_, /*also_lost=*/false);
       return Note(planning_.plan.unplaced, "it has a malformed assignment; delete that key");
     }
-    HostLoad* load = slot.MustWait(spec_) ? nullptr : Choose(slot.home);
+    const Wish wish = {number, slot.home, slot.tried};
+    HostLoad* load = slot.MustWait(spec_, StopsFirstIn(number)) ? nullptr : placer_.Choose(wish);
     if (load == nullptr) {
       slot.RemoveGone(planning_, /*also_lost=*/false);
-      if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, slot.home);
+      if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, wish);
       // The room that it needs may be that of its predecessor.
       progress_.is_settled = false;
       ++in_flight_;
       return;
     }
-    Action action = Start(number, *load, nullptr);
+    Action action = Start(wish, *load, nullptr);
     slot.MoveGoneTo(action);
     planning_.plan.actions.push_back(std::move(action));
   }
@@ -164,42 +218,31 @@ class JobPlanner {
     const Assignment& old = *placed.assignment;
     if (placed.load == nullptr && !old.finished) return;  // its host may be about to return
     const std::string reason = ReasonToMove(placed);
-    HostLoad* home = reason.empty() ? placed.load : nullptr;
-    const bool stops_first = StopsFirst(spec_) || old.container.exclusive || old.finished;
+    const Wish wish = {old.slot, reason.empty() ? placed.load : nullptr, slot.tried};
+    const bool stops_first = StopsFirstIn(old.slot) || old.container.exclusive || old.finished;
     SetStaying(placed, false);
-    // An update must not take an instance away from its files.
-    const bool is_bound = home != nullptr && KeepsData(spec_.container) && KeepsData(old.container);
-    HostLoad* load = Choose(home);
-    if (is_bound && load != home) load = nullptr;
+    HostLoad* load = placer_.Choose(wish);
     if (load != nullptr && !stops_first) {
-      planning_.plan.actions.push_back(Start(old.slot, *load, &placed));
+      planning_.plan.actions.push_back(Start(wish, *load, &placed));
       progress_.is_moving = true;
       return;
     }
     // Room that is about to be free is better than an interruption.
     if (!stops_first && has_stopping_) return SetStaying(placed, true);
     Occupy(placed.load, old, -1);
-    const bool fits = load != nullptr || (home != nullptr && Obstacle(*home, demand_).empty());
-    if (!fits && !IsEvicted(placed)) NoteNoRoom(planning_.plan.unmoved, home);
+    const bool fits = load != nullptr || (wish.home != nullptr && placer_.Choose(wish) != nullptr);
+    if (!fits && !IsEvicted(placed)) NoteNoRoom(planning_.plan.unmoved, wish);
     Occupy(placed.load, old, 1);
     if (!fits && !IsEvicted(placed)) return SetStaying(placed, true);
     slot.Stop(planning_, placed, reason.empty() ? "it is outdated" : reason);
     ++in_flight_;
   }
 
-  // Prefers `home`, which has the slot's image and volumes.
-  HostLoad* Choose(HostLoad* home) {
-    if (home != nullptr && Obstacle(*home, demand_).empty()) return home;
-    if (job_.global) return nullptr;
-    if (!picker_) picker_.emplace(planning_.cluster.hosts(), demand_);
-    return picker_->Best();
-  }
-
-  Action Start(int64_t slot, HostLoad& load, const Placed* replaces) {
+  Action Start(const Wish& wish, HostLoad& load, const Placed* replaces) {
     progress_.is_settled = false;
     ++in_flight_;
-    if (picker_) picker_->Count(load);
-    return StartAction(planning_, job_, slot, load, replaces);
+    placer_.Count(load);
+    return StartAction(planning_, data_, demand_, wish.slot, load, replaces, wish.tried);
   }
 
   // Writes what changes in an assignment without a new container.
@@ -207,12 +250,21 @@ class JobPlanner {
     const Assignment& assignment = *placed.assignment;
     const absl::Time ends_at = EndOfSlot(job_, assignment.slot);
     const bool finished = assignment.finished || placed.Is(InstanceStatus::State::kExited);
-    if (ends_at == assignment.ends_at && finished == assignment.finished) return;
+    const bool asks = placed.status != nullptr && !placed.status->image_volumes.empty();
+    const std::optional<StringMap> volumes =
+        asks && assignment.image_volumes
+            ? planning_.data.ImageVolumesOf(data_, assignment.slot, assignment.host)
+            : assignment.image_volumes;
+    const bool has_new_volumes = volumes != assignment.image_volumes;
+    if (ends_at == assignment.ends_at && finished == assignment.finished && !has_new_volumes)
+      return;
     Assignment changed = assignment;
+    changed.image_volumes = volumes;
     changed.ends_at = ends_at;
     changed.finished = finished;
+    const char* news = has_new_volumes ? " has volumes" : " has a new duration";
     planning_.plan.actions.push_back(
-        {absl::StrCat(assignment.id, finished ? " has finished" : " has a new duration"), changed});
+        {assignment.id + (finished ? " has finished" : news), changed});
   }
 
   void Note(std::map<std::string, Shortfall>& shortfalls, const std::string& reason) {
@@ -220,19 +272,18 @@ class JobPlanner {
     if (shortfall.count++ == 0) shortfall.reason = reason;
   }
 
-  void NoteNoRoom(std::map<std::string, Shortfall>& shortfalls, const HostLoad* home) {
-    if (job_.global && home == nullptr) return;  // its host is missing
-    if (shortfalls.contains(job_.name)) return Note(shortfalls, "");
-    Note(shortfalls, job_.global ? absl::StrCat(home->host->name, ": ", Obstacle(*home, demand_))
-                                 : ExplainNoRoom(planning_.cluster.hosts(), demand_));
+  void NoteNoRoom(std::map<std::string, Shortfall>& shortfalls, const Wish& wish) {
+    if (job_.global && wish.home == nullptr) return;  // its host is missing
+    Note(shortfalls, shortfalls.contains(job_.name) ? "" : placer_.Explain(wish));
   }
 
   Planning& planning_;
   const Job& job_;
   const JobSpec& spec_;
   const Demand demand_;
+  const JobData data_;
+  Placer placer_;
   std::map<int64_t, Slot> slots_;  // those that are wanted, after the first step
-  std::optional<HostPicker> picker_;
   std::vector<Slot*> unfit_;
   int64_t in_flight_ = 0;  // slots that count against the update's parallelism
   int64_t failing_ = 0;

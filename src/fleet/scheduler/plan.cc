@@ -5,7 +5,9 @@
 
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/scheduler/dependencies.h"
 #include "src/fleet/scheduler/job_planner.h"
+#include "src/fleet/scheduler/network_planner.h"
 #include "src/fleet/scheduler/planning.h"
 #include "src/fleet/scheduler/rebalance.h"
 #include "src/fleet/scheduler/rollout.h"
@@ -72,18 +74,33 @@ std::vector<const Action*> GroupedByHost(const std::vector<Action>& actions) {
   return ordered;
 }
 
+void AddRemoval(const InstanceName& name, const FleetState& state, Transaction& transaction) {
+  const auto& [id, host] = name;
+  transaction.writes.push_back({AssignmentKey(host, id), std::nullopt});
+  if (state.endpoints.contains(id)) transaction.writes.push_back({EndpointKey(id), std::nullopt});
+}
+
 Transaction TransactionOf(const Action& action, const FleetState& state) {
-  Transaction transaction;
-  for (const auto& [id, host] : action.stopped) {
-    transaction.writes.push_back({AssignmentKey(host, id), std::nullopt});
-  }
-  for (const auto& [id, host] : action.lost) {
-    transaction.guards.push_back({HostKey(host), Guard::Field::kModRevision, 0});
-    transaction.writes.push_back({AssignmentKey(host, id), std::nullopt});
+  Transaction transaction = {{}, action.records};
+  for (const InstanceName& name : action.stopped) AddRemoval(name, state, transaction);
+  for (const InstanceName& name : action.lost) {
+    transaction.guards.push_back({HostKey(name.second), Guard::Field::kModRevision, 0});
+    AddRemoval(name, state, transaction);
   }
   if (action.write) {
+    const Assignment& assignment = *action.write;
     transaction.writes.push_back(
-        {AssignmentKey(action.write->host, action.write->id), Encode(*action.write)});
+        {AssignmentKey(assignment.host, assignment.id), Encode(assignment)});
+    if (!assignment.address.empty() && !state.endpoints.contains(assignment.id)) {
+      transaction.writes.push_back({EndpointKey(assignment.id), Encode(EndpointOf(assignment))});
+    }
+  }
+  if (action.volume) {
+    const std::string key = VolumeKey(action.volume->host, action.volume->name);
+    const auto stored = state.volumes.find({action.volume->name, action.volume->host});
+    transaction.guards.push_back({key, Guard::Field::kModRevision,
+                                  stored == state.volumes.end() ? 0 : stored->second.mod_revision});
+    transaction.writes.push_back({key, Encode(*action.volume)});
   }
   if (action.job) {
     const std::string key = JobKey(action.job->name);
@@ -94,26 +111,65 @@ Transaction TransactionOf(const Action& action, const FleetState& state) {
   return transaction;
 }
 
+// Instances that were started before there were records of volumes get them here.
+void NoticeData(Planning& planning, const Job& job, const std::vector<Placed>& instances) {
+  const JobData data(job, job.current.spec.container);
+  for (const Placed& placed : instances) {
+    if (!placed.staying || placed.load == nullptr) continue;
+    planning.data.Notice(data, *placed.assignment,
+                         placed.status != nullptr ? placed.status->image_volumes : StringMap());
+  }
+}
+
+// While a version waits for its dependencies, the one before it is kept running.
+JobProgress PlanOrAwait(Planning& planning, const Job& job, std::vector<Placed>& instances) {
+  const std::optional<Dependency> awaited = AwaitedBy(planning, job);
+  if (!awaited) return PlanJob(planning, &job, instances);
+  planning.plan.awaited[job.name] = *awaited;
+  Job paused = job;
+  paused.rollout = Job::Rollout::kPaused;
+  PlanJob(planning, job.previous && job.previous->completed ? &paused : nullptr, instances);
+  return {.is_settled = false};
+}
+
+// The records of volumes and networks come before the assignments that need them.
+void PrependRecords(Planning& planning) {
+  std::vector<Action> records = PlanNetwork(planning.state);
+  for (Volume& volume : planning.data.Changes()) {
+    records.push_back({.description = volume.name + " is on " + volume.host, .volume = volume});
+  }
+  std::vector<Action>& actions = planning.plan.actions;
+  actions.insert(actions.begin(), records.begin(), records.end());
+}
+
 }  // namespace
 
 Plan Schedule(const FleetState& state, const Timing& timing) {
-  Planning planning = {state, timing, Cluster(state)};
+  Planning planning = {state, timing, Cluster(state), DataMap(state)};
   std::vector<Action>& actions = planning.plan.actions;
   JudgeMissingHosts(planning);
   std::vector<JobToPlan> settled;
   bool is_moving = false;
-  for (const auto& [job, instances] : JobsInOrder(planning)) {
+  const std::vector<JobToPlan> jobs = JobsInOrder(planning);
+  for (const auto& [job, instances] : jobs) {
+    if (job != nullptr) NoticeData(planning, *job, *instances);
+  }
+  for (const auto& [job, instances] : jobs) {
     if (job == nullptr) {
       PlanJob(planning, nullptr, *instances);
       continue;
     }
     PlanAgainBy(planning, job->ends_at);
     if (job->temporary) PlanAgainBy(planning, job->temporary->until);
-    if (std::optional<Action> halt = HaltFailedRollout(*job, *instances)) {
-      actions.push_back(*std::move(halt));
+    PlanAgainBy(planning, job->next_run);
+    std::optional<Action> change = HaltFailedRollout(*job, *instances);
+    if (!change) change = PinImage(*job, *instances);
+    if (!change) change = BeginRun(*job, *instances, timing.now);
+    if (change) {
+      actions.push_back(*std::move(change));
       continue;
     }
-    const JobProgress progress = PlanJob(planning, job, *instances);
+    const JobProgress progress = PlanOrAwait(planning, *job, *instances);
     is_moving = is_moving || progress.is_moving;
     if (!progress.is_settled) continue;
     settled.push_back({job, instances});
@@ -125,6 +181,7 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
       if (Rebalance(planning, *job, *instances)) break;
     }
   }
+  PrependRecords(planning);
   return std::move(planning.plan);
 }
 

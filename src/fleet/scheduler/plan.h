@@ -33,6 +33,8 @@ struct Action {
   std::vector<InstanceName> stopped = {};  // deleted because their agents have stopped them
   std::vector<InstanceName> lost = {};     // deleted only if their hosts are still missing
   std::optional<Job> job = {};             // written only if its record is unchanged
+  std::optional<Volume> volume = {};       // likewise
+  std::vector<Write> records = {};         // that only the scheduler writes
 };
 
 // Instances of a job that cannot be placed or moved.
@@ -45,6 +47,7 @@ struct Plan {
   std::vector<Action> actions;  // every prefix of the list is safe
   std::map<std::string, Shortfall> unplaced;
   std::map<std::string, Shortfall> unmoved;
+  std::map<std::string, Dependency> awaited;
   std::set<std::string> missing_hosts;  // they have assignments and no record
   // When to plan again although no record has changed.
   absl::Time next_plan = absl::InfiniteFuture();

@@ -25,9 +25,15 @@ const JobVersion& TargetOf(const Job& job) {
   return job.rollout == Job::Rollout::kPaused && job.previous ? *job.previous : job.current;
 }
 
-bool StopsFirst(const JobSpec& spec) {
+bool StopsFirst(const JobSpec& spec, bool has_image_volumes) {
   return spec.container.exclusive || spec.update.order == UpdatePolicy::Order::kStopFirst ||
-         (spec.update.order == UpdatePolicy::Order::kAuto && KeepsData(spec.container));
+         (spec.update.order == UpdatePolicy::Order::kAuto &&
+          (has_image_volumes || KeepsData(spec.container)));
+}
+
+std::string ImageOf(const JobVersion& version, const Host& host) {
+  const auto image = version.images.find(host.arch);
+  return image == version.images.end() ? "" : image->second;
 }
 
 absl::Time EndOfSlot(const Job& job, int64_t slot) {
@@ -35,8 +41,10 @@ absl::Time EndOfSlot(const Job& job, int64_t slot) {
   return is_extra ? std::min(job.temporary->until, job.ends_at) : job.ends_at;
 }
 
-Action StartAction(Planning& planning, const Job& job, int64_t slot, HostLoad& load,
-                   const Placed* replaces) {
+Action StartAction(Planning& planning, const JobData& data, const Demand& demand, int64_t slot,
+                   HostLoad& load, const Placed* replaces, const Words& tried) {
+  const Job& job = data.job;
+  planning.data.Claim(data, slot, load.host->name);
   const JobVersion& target = TargetOf(job);
   const UpdatePolicy& update = target.spec.update;
   const bool is_update = job.rollout == Job::Rollout::kInProgress && job.previous;
@@ -51,7 +59,12 @@ Action StartAction(Planning& planning, const Job& job, int64_t slot, HostLoad& l
       .monitor = is_update || replaces != nullptr ? update.monitor + update.delay
                                                   : std::min(update.monitor, kFirstMonitor),
       .ends_at = EndOfSlot(job, slot),
-      .replaces = replaces == nullptr ? "" : replaces->assignment->id};
+      .replaces = replaces == nullptr ? "" : replaces->assignment->id,
+      .address = demand.needs_address ? planning.cluster.TakeAddress(load) : "",
+      .image = ImageOf(target, *load.host),
+      .image_volumes = planning.data.ImageVolumesOf(data, slot, load.host->name),
+      .tried = tried,
+      .run_at = job.run_at};
   Placed placed = {&assignment, nullptr, &load};
   Occupy(&load, assignment, 1);
   SetStaying(placed, true);

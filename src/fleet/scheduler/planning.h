@@ -6,6 +6,7 @@
 #include <string>
 
 #include "src/fleet/scheduler/cluster.h"
+#include "src/fleet/scheduler/data_map.h"
 #include "src/fleet/scheduler/plan.h"
 
 namespace stele::fleet {
@@ -14,6 +15,7 @@ struct Planning {
   const FleetState& state;
   const Timing& timing;
   Cluster cluster;
+  DataMap data;
   std::set<std::string> lost_hosts = {};       // their instances may start elsewhere
   std::set<std::string> forgotten_hosts = {};  // their assignments are deleted in any case
   Plan plan = {};
@@ -23,12 +25,15 @@ struct Planning {
 const JobVersion& TargetOf(const Job& job);
 
 // Whether an instance must be gone before its successor starts.
-bool StopsFirst(const JobSpec& spec);
+bool StopsFirst(const JobSpec& spec, bool has_image_volumes = false);
+
+// The digest to which the version is pinned on this host; empty if there is none yet.
+std::string ImageOf(const JobVersion& version, const Host& host);
 
 absl::Time EndOfSlot(const Job& job, int64_t slot);
 
-// Makes a new assignment, and adds it to the host's load.
-Action StartAction(Planning& planning, const Job& job, int64_t slot, HostLoad& load,
-                   const Placed* replaces);
+// Makes a new assignment, and adds it to the host's load and to the data map.
+Action StartAction(Planning& planning, const JobData& data, const Demand& demand, int64_t slot,
+                   HostLoad& load, const Placed* replaces, const Words& tried = {});
 
 }  // namespace stele::fleet

@@ -30,9 +30,13 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
   const auto crowding = [&](const HostLoad& load) {
     return std::array{groups[GroupOf(load, demand)], load.Of(job.name).staying, load.staying};
   };
+  const JobData data(job, spec.container);
   Placed* source = nullptr;
   for (Placed& placed : instances) {
     if (!placed.staying || placed.load == nullptr || placed.assignment->finished) continue;
+    // Clients may know the host of a fixed port.
+    if (!FixedPorts(*placed.assignment).empty()) continue;
+    if (planning.data.HoldOf(data, placed.assignment->slot)) continue;
     if (source == nullptr || crowding(*placed.load) > crowding(*source->load)) source = &placed;
   }
   if (source == nullptr) return false;
@@ -48,12 +52,12 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
     for (int64_t& count : after) ++count;
     if (GroupOf(load, demand) == GroupOf(*source->load, demand)) --after[0];
     const bool is_better = target == nullptr || crowding(load) < crowding(*target);
-    if (after < crowding(*source->load) && is_better && Obstacle(load, demand).empty()) {
+    if (after < crowding(*source->load) && is_better && !Obstacle(load, demand)) {
       target = &load;
     }
   }
   if (target == nullptr) return false;
-  Action action = StartAction(planning, job, source->assignment->slot, *target, source);
+  Action action = StartAction(planning, data, demand, source->assignment->slot, *target, source);
   action.description += ", for balance";
   planning.plan.actions.push_back(std::move(action));
   return true;

@@ -1,8 +1,10 @@
 #include "src/fleet/scheduler/rollout.h"
 
+#include <algorithm>
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/cron.h"
 #include "src/fleet/model/deployment.h"
 
 namespace stele::fleet {
@@ -19,7 +21,8 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
   for (const Placed& placed : instances) {
     const Assignment& assignment = *placed.assignment;
     slots.insert(assignment.slot);
-    if (!assignment.stop && assignment.version == job.current.number && placed.IsFailing()) {
+    if (!assignment.stop && assignment.version == job.current.number && placed.IsFailing() &&
+        !placed.MayTryElsewhere()) {
       ++failures;
       example = &placed;
     }
@@ -35,8 +38,43 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
     halted = *RollBack(job, halted.reason);
     halted.previous.reset();  // `rollback` must not bring back what has failed
   }
+  halted.failed_instance = example->assignment->id;
+  halted.failed_host = example->assignment->host;
   return Action{.description = absl::StrCat("halting ", job.name, ": ", halted.reason),
                 .job = halted};
+}
+
+std::optional<Action> PinImage(const Job& job, const std::vector<Placed>& instances) {
+  for (const Placed& placed : instances) {
+    if (placed.load == nullptr || placed.status == nullptr || placed.status->image.empty() ||
+        placed.assignment->version != job.current.number || placed.assignment->stop ||
+        job.current.images.contains(placed.load->host->arch) ||
+        placed.assignment->container != job.current.spec.container) {
+      continue;
+    }
+    Job pinned = job;
+    pinned.current.images[placed.load->host->arch] = placed.status->image;
+    return Action{.description = absl::StrCat(job.name, " has the image ", placed.status->image),
+                  .job = std::move(pinned)};
+  }
+  return std::nullopt;
+}
+
+std::optional<Action> BeginRun(const Job& job, const std::vector<Placed>& instances,
+                               absl::Time now) {
+  const std::string& schedule = job.current.spec.schedule;
+  const bool is_planned = job.next_run != absl::InfiniteFuture();
+  const bool is_running = std::ranges::any_of(instances, [](const Placed& placed) {
+    return !placed.assignment->finished && !placed.assignment->stop;
+  });
+  if (schedule.empty() || (is_planned && (now < job.next_run || is_running))) return std::nullopt;
+  const absl::StatusOr<absl::Time> next = NextRun(schedule, now);
+  if (!next.ok()) return std::nullopt;
+  Job due = job;
+  if (is_planned) due.run_at = job.next_run;
+  due.next_run = *next;
+  return Action{.description = absl::StrCat(job.name, is_planned ? " is due" : " has a schedule"),
+                .job = std::move(due)};
 }
 
 Action CompleteRollout(const Job& job) {

@@ -1,4 +1,4 @@
-// Decides when the rollout of a version has failed or is complete.
+// The scheduler's changes to a job's record.
 #pragma once
 
 #include <optional>
@@ -11,6 +11,13 @@ namespace stele::fleet {
 
 // Pauses or rolls back the job if too many of its new instances fail.
 std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed>& instances);
+
+// Ties the current version to the image that the first of its instances has got.
+std::optional<Action> PinImage(const Job& job, const std::vector<Placed>& instances);
+
+// For a job with a schedule: starts the run that is due, unless the last one is still going on.
+std::optional<Action> BeginRun(const Job& job, const std::vector<Placed>& instances,
+                               absl::Time now);
 
 // For a job whose instances are all up to date and stable.
 Action CompleteRollout(const Job& job);

@@ -25,9 +25,16 @@ void Slot::Stop(Planning& planning, Placed& placed, const std::string& reason) {
   stopping.push_back(&placed);
   Assignment assignment = *placed.assignment;
   assignment.stop = true;
+  assignment.tried = tried;
   planning.plan.actions.push_back(
       {absl::StrCat("stopping ", assignment.id, " on ", assignment.host, ": ", reason),
        std::move(assignment)});
+}
+
+void Slot::GiveUp(Planning& planning, Placed& placed) {
+  tried = placed.assignment->tried;
+  tried.push_back(placed.assignment->host);
+  Stop(planning, placed, "its host cannot start it");
 }
 
 void Slot::Close(Planning& planning, const std::string& reason) {
@@ -50,11 +57,11 @@ void Slot::MoveGoneTo(Action& action) {
   TakeNames(abandoned, " is lost", action.lost, action.description);
 }
 
-bool Slot::MustWait(const JobSpec& spec) const {
+bool Slot::MustWait(const JobSpec& spec, bool stops_first) const {
   const auto is_exclusive = [&spec](const Placed* placed) {
     return spec.container.exclusive || placed->assignment->container.exclusive;
   };
-  return std::ranges::any_of(stopping, is_exclusive) || (StopsFirst(spec) && IsEmptying());
+  return std::ranges::any_of(stopping, is_exclusive) || (stops_first && IsEmptying());
 }
 
 bool Slot::IsEmptying() const {
@@ -69,6 +76,10 @@ std::map<int64_t, Slot> SlotsOf(const Planning& planning, std::vector<Placed>& i
     const Assignment& assignment = *placed.assignment;
     Slot& slot = slots[assignment.slot];
     if (placed.staying || slot.home == nullptr) slot.home = placed.load;
+    if (assignment.stop && std::ranges::count(assignment.tried, assignment.host) > 0 &&
+        assignment.tried.size() > slot.tried.size()) {
+      slot.tried = assignment.tried;
+    }
     const bool is_lost = placed.load == nullptr && planning.lost_hosts.contains(assignment.host);
     if (assignment.stop && placed.Is(InstanceStatus::State::kStopped)) {
       Occupy(placed.load, assignment, -1);

@@ -20,8 +20,11 @@ struct Slot {
   std::vector<Placed*> lost;
   std::vector<Placed*> abandoned;  // on a lost host, and not to be resumed
   HostLoad* home = nullptr;        // the host of its last instance, if that is up
+  Words tried = {};                // the hosts that could not start it
 
   void Stop(Planning& planning, Placed& placed, const std::string& reason);
+  // Also keeps its successors from its host.
+  void GiveUp(Planning& planning, Placed& placed);
   // Stops and removes everything.
   void Close(Planning& planning, const std::string& reason);
   void RemoveGone(Planning& planning, bool also_lost);
@@ -29,7 +32,7 @@ struct Slot {
   void MoveGoneTo(Action& action);
 
   // Whether an instance with `spec` may not start before those that are stopping are gone.
-  bool MustWait(const JobSpec& spec) const;
+  bool MustWait(const JobSpec& spec, bool stops_first) const;
   // Whether an instance is stopping that can be expected to be gone soon.
   bool IsEmptying() const;
 };

@@ -61,6 +61,24 @@ absl::Status ApplyStatus(FleetState& state, const InstanceName& name, const Entr
   return decoded;
 }
 
+// A malformed record still says where the data is.
+absl::Status ApplyVolume(FleetState& state, const VolumeName& name, const Entry& entry) {
+  state.volumes.erase(name);
+  if (!entry.value) return absl::OkStatus();
+  const absl::StatusOr<Volume> volume = DecodeVolume(name.second, name.first, *entry.value);
+  state.volumes[name] = {volume.value_or(Volume{name.second, name.first}), entry.mod_revision};
+  return volume.status();
+}
+
+absl::Status ApplyNetworkJob(FleetState& state, const std::string& name, const Entry& entry) {
+  state.network_jobs.erase(name);
+  if (!entry.value) return absl::OkStatus();
+  absl::StatusOr<NetworkJob> job = DecodeNetworkJob(name, *entry.value);
+  if (!job.ok()) return job.status();
+  state.network_jobs[name] = *std::move(job);
+  return absl::OkStatus();
+}
+
 absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   const std::string& key = entry.key;
   if (key == kSequenceKey) state.sequence = entry.value ? entry.version : 0;
@@ -79,6 +97,15 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   }
   if (path.size() == 4 && key == AssignmentKey(path[1], path[3])) {
     return ApplyAssignment(state, {path[3], path[1]}, entry);
+  }
+  if (path.size() == 4 && key == VolumeKey(path[1], path[3])) {
+    return ApplyVolume(state, {path[3], path[1]}, entry);
+  }
+  if (path.size() == 3 && key == NetworkJobKey(path[2]))
+    return ApplyNetworkJob(state, path[2], entry);
+  if (path.size() == 3 && key == EndpointKey(path[2])) {
+    state.endpoints.erase(path[2]);
+    if (entry.value) state.endpoints.insert(path[2]);
   }
   return absl::OkStatus();  // belongs to another part, or to a later release
 }

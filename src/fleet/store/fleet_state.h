@@ -10,6 +10,7 @@
 
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/job.h"
+#include "src/fleet/model/network.h"
 #include "src/fleet/store/store.h"
 
 namespace stele::fleet {
@@ -33,6 +34,14 @@ struct Instance {
 // The instance ID and the host.
 using InstanceName = std::pair<std::string, std::string>;
 
+struct StoredVolume {
+  Volume volume;
+  int64_t mod_revision = 0;
+};
+
+// The volume's name and the host.
+using VolumeName = std::pair<std::string, std::string>;
+
 struct FleetState {
   int64_t revision = 0;  // 0 until the first snapshot
   std::map<std::string, StoredJob> jobs;
@@ -41,8 +50,11 @@ struct FleetState {
   std::map<InstanceName, Instance> instances;
   // These instances may be running, but nothing else is known about them.
   std::set<InstanceName> malformed_assignments;
-  std::string scheduler;  // the host that is elected, if any
-  int64_t sequence = 0;   // the version of kSequenceKey
+  std::map<VolumeName, StoredVolume> volumes;
+  std::map<std::string, NetworkJob> network_jobs;
+  std::set<std::string> endpoints;  // by instance
+  std::string scheduler;            // the host that is elected, if any
+  int64_t sequence = 0;             // the version of kSequenceKey
   // The reason for each key whose record is skipped.
   std::map<std::string, std::string> malformed;
 

@@ -13,14 +13,11 @@
 namespace stele::fleet::update {
 namespace {
 
-// Tells the update's drain from an operator's.
-constexpr char kDrainReason[] = "automatic host update";
-
 StoreFacts::Drain DrainOwner(const Entry& entry) {
   if (!entry.value) return StoreFacts::Drain::kNone;
   const absl::StatusOr<Drain> drain = DecodeDrain(*entry.value);
-  return drain.ok() && drain->reason == kDrainReason ? StoreFacts::Drain::kOurs
-                                                     : StoreFacts::Drain::kOperators;
+  return drain.ok() && drain->reason == kUpdateDrainReason ? StoreFacts::Drain::kOurs
+                                                           : StoreFacts::Drain::kOperators;
 }
 
 // Differs from the host's name, so that an update never releases a lock that an operator took.
@@ -147,8 +144,9 @@ absl::Status Coordinator::Unlock() {
 
 absl::Status Coordinator::Drain(bool force) {
   const std::string key = DrainKey(host_.name);
-  return CommitTransaction(client_, {{{key, Guard::Field::kModRevision, 0}},
-                                     {{key, fleet::Encode(fleet::Drain{kDrainReason, force})}}})
+  return CommitTransaction(client_,
+                           {{{key, Guard::Field::kModRevision, 0}},
+                            {{key, fleet::Encode(fleet::Drain{kUpdateDrainReason, force})}}})
       .status();
 }
 

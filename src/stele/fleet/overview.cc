@@ -32,8 +32,8 @@ InstanceOverview Describe(const Placed& placed) {
 int64_t WantedOf(const Job& job, Cluster& cluster, absl::Time now) {
   if (!job.global || now >= job.ends_at) return CountAt(job, now);
   const Demand demand = cluster.DemandOf(job.name, job.current.spec);
-  return std::ranges::count_if(
-      cluster.hosts(), [&](const HostLoad& load) { return Mismatch(load, demand).empty(); });
+  return std::ranges::count_if(cluster.hosts(),
+                               [&](const HostLoad& load) { return !Mismatch(load, demand); });
 }
 
 bool IsOnLiveHost(const InstanceOverview& instance) { return !instance.address.empty(); }

@@ -1,0 +1,226 @@
+#include "src/fleet/scheduler/data_map.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace stele::fleet {
+namespace {
+
+bool IsInForce(const Volume& copy) { return !copy.released && !copy.remove; }
+
+bool HasUser(const Volume& copy, const std::string& user) {
+  return std::ranges::count(copy.users, user) > 0;
+}
+
+std::string LabelOf(const Volume& volume) {
+  return volume.path.empty() ? "volume " + volume.name : "path " + volume.path;
+}
+
+// A volume that was made for a job without a project is that job's alone, until it joins one.
+bool MayUse(const JobData& data, const Volume& copy) {
+  if (!copy.name.starts_with("stele.")) return true;
+  return copy.name.starts_with(absl::StrCat("stele.", data.job.name, ".")) ||
+         (!copy.project.empty() && copy.project == data.container.project);
+}
+
+// Keeps the hosts that both allow.
+void Narrow(std::optional<Hold>& hold, const std::optional<Hold>& other) {
+  if (!other || (hold && hold->hosts.empty())) return;
+  if (!hold || other->hosts.empty()) {
+    hold = other;
+    return;
+  }
+  std::erase_if(hold->hosts, [&](const std::string& host) { return !other->hosts.contains(host); });
+  if (!hold->hosts.empty()) return;
+  hold->problem = absl::StrCat(hold->volume, " and ", other->volume,
+                               " are on different hosts; see `stele fleet volumes`");
+}
+
+}  // namespace
+
+JobData::JobData(const Job& of, const ContainerSpec& spec)
+    : job(of), container(spec), uses(DataOf(of.name, spec)) {}
+
+std::string JobData::User(int64_t slot) const {
+  return absl::StrCat(OwnerOf(job.name, job.current.spec.container), "/", job.global ? 0 : slot);
+}
+
+DataMap::DataMap(const FleetState& state) : state_(state) {
+  for (const auto& [name, stored] : state.volumes) {
+    copies_[name.first][name.second] = stored.volume;
+    if (stored.volume.target.empty()) continue;
+    for (const std::string& user : stored.volume.users) image_copies_[user].insert(name);
+  }
+  for (const auto& [name, stored] : state.jobs) {
+    if (!stored.job || stored.job->global) continue;
+    for (const DataUse& use : DataOf(name, stored.job->current.spec.container)) {
+      if (use.shared) sharers_[use.volume.name].push_back(&*stored.job);
+    }
+  }
+}
+
+const DataMap::Copies& DataMap::CopiesOf(const std::string& name) const {
+  static const auto* const none = new Copies;
+  const auto found = copies_.find(name);
+  return found == copies_.end() ? *none : found->second;
+}
+
+std::vector<const Volume*> DataMap::ImageCopiesOf(const std::string& user) const {
+  std::vector<const Volume*> copies;
+  const auto found = image_copies_.find(user);
+  if (found == image_copies_.end()) return copies;
+  for (const auto& [name, host] : found->second) {
+    const Volume& copy = copies_.at(name).at(host);
+    if (HasUser(copy, user) && !copy.remove) copies.push_back(&copy);
+  }
+  return copies;
+}
+
+std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int64_t slot) const {
+  const std::string user = data.User(slot);
+  Hold own = {{}, LabelOf(use.volume)};
+  Hold used = own;
+  Hold unused = own;  // found by an agent, or chosen by a command
+  for (const auto& [host, copy] : CopiesOf(use.volume.name)) {
+    if (!MayUse(data, copy)) return Hold{{}, own.volume, own.volume + " belongs to another job"};
+    if (!IsInForce(copy)) continue;
+    (HasUser(copy, user) ? own : copy.users.empty() ? unused : used).hosts.insert(host);
+  }
+  if (data.job.global || data.container.disposable) return std::nullopt;
+  if (!own.hosts.empty()) return own;
+  if (use.shared && !used.hosts.empty()) return used;
+  if (unused.hosts.empty()) return std::nullopt;
+  if (std::ssize(unused.hosts) <= (use.shared ? 1 : data.job.count)) return unused;
+  return Hold{{},
+              own.volume,
+              absl::StrCat(own.volume, " is on ", absl::StrJoin(unused.hosts, " and "),
+                           "; choose one with `stele fleet volumes use`")};
+}
+
+std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
+  std::optional<Hold> hold;
+  for (const DataUse& use : data.uses) Narrow(hold, HoldOf(data, use, slot));
+  if (data.job.global || data.container.disposable) return hold;
+  for (const Volume* copy : ImageCopiesOf(data.User(slot))) {
+    if (IsInForce(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
+  }
+  if (hold) return hold;
+  // It has no data yet, and must make it where the jobs that will share it have theirs.
+  for (const Job* sharer : SharersOf(data)) {
+    const JobData theirs(*sharer, sharer->current.spec.container);
+    for (const DataUse& use : theirs.uses) Narrow(hold, HoldOf(theirs, use, 1));
+    for (const Volume* copy : ImageCopiesOf(theirs.User(1))) {
+      if (IsInForce(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
+    }
+  }
+  return hold;
+}
+
+std::vector<const Job*> DataMap::SharersOf(const JobData& data) const {
+  std::vector<const Job*> jobs;
+  std::set<std::string> seen = {data.job.name};
+  const auto add_users_of = [&](const std::vector<DataUse>& uses) {
+    for (const DataUse& use : uses) {
+      const auto users = sharers_.find(use.volume.name);
+      if (!use.shared || users == sharers_.end()) continue;
+      for (const Job* job : users->second) {
+        if (seen.insert(job->name).second) jobs.push_back(job);
+      }
+    }
+  };
+  if (!data.job.global) add_users_of(data.uses);
+  for (size_t next = 0; next < jobs.size();) {
+    const Job& job = *jobs[next++];
+    add_users_of(DataOf(job.name, job.current.spec.container));
+  }
+  return jobs;
+}
+
+std::string DataMap::RemovalOn(const std::string& host, const JobData& data) const {
+  for (const DataUse& use : data.uses) {
+    const Copies& copies = CopiesOf(use.volume.name);
+    if (copies.contains(host) && copies.at(host).remove) return use.volume.name;
+  }
+  return "";
+}
+
+StringMap DataMap::ImageVolumesOf(const JobData& data, int64_t slot,
+                                  const std::string& host) const {
+  StringMap volumes;
+  if (data.container.disposable) return volumes;
+  for (const Volume* copy : ImageCopiesOf(data.User(slot))) {
+    if (copy->host == host) volumes[copy->target] = copy->name;
+  }
+  return volumes;
+}
+
+bool DataMap::HasImageVolumes(const JobData& data, int64_t slot) const {
+  return !data.container.disposable && !ImageCopiesOf(data.User(slot)).empty();
+}
+
+void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const std::string& host,
+                  bool revives) {
+  const std::string user = data.User(slot);
+  Copies& copies = copies_[wanted.name];
+  const auto [place, is_new] = copies.try_emplace(host, wanted);
+  Volume& copy = place->second;
+  const Volume before = copy;
+  if (copy.remove || (copy.released && !revives)) return;
+  copy.host = host;
+  copy.released = data.container.disposable;
+  if (copy.project.empty()) copy.project = wanted.project;
+  if (copy.source.empty()) copy.source = wanted.source;
+  if (copy.target.empty()) copy.target = wanted.target;
+  if (!HasUser(copy, user)) copy.users.push_back(user);
+  if (!is_new && copy == before) return;
+  changed_.emplace(wanted.name, host);
+  if (!copy.target.empty()) image_copies_[user].emplace(wanted.name, host);
+  if (data.job.global) return;
+  // The slot must never return to a copy that it has left.
+  for (auto& [other, left] : copies) {
+    if (other == host || !IsInForce(left) || std::erase(left.users, user) == 0) continue;
+    left.released = left.users.empty();
+    changed_.emplace(wanted.name, other);
+  }
+}
+
+void DataMap::Claim(const JobData& data, int64_t slot, const std::string& host) {
+  for (const DataUse& use : data.uses) Put(data, use.volume, slot, host, /*revives=*/true);
+  for (const auto& [target, name] : ImageVolumesOf(data, slot, host)) {
+    Put(data, Volume(copies_.at(name).at(host)), slot, host, /*revives=*/true);
+  }
+}
+
+void DataMap::Notice(const JobData& data, const Assignment& assignment,
+                     const StringMap& image_volumes) {
+  for (const DataUse& use : DataOf(assignment.job, assignment.container)) {
+    Put(data, use.volume, assignment.slot, assignment.host, /*revives=*/false);
+  }
+  if (image_volumes.empty() || data.container.disposable) return;
+  const StringMap known = ImageVolumesOf(data, assignment.slot, assignment.host);
+  const ContainerSpec& spec = data.job.current.spec.container;
+  for (const auto& [target, name] : image_volumes) {
+    if (known.contains(target)) continue;
+    const int64_t slot = data.job.global ? 0 : assignment.slot;
+    Put(data,
+        {.host = "",
+         .name = name.empty() ? ImageVolumeName(assignment.job, spec, slot, target) : name,
+         .project = spec.project,
+         .target = target},
+        assignment.slot, assignment.host, /*revives=*/false);
+  }
+}
+
+std::vector<Volume> DataMap::Changes() const {
+  std::vector<Volume> changes;
+  for (const VolumeName& name : changed_) {
+    const Volume& copy = copies_.at(name.first).at(name.second);
+    const auto stored = state_.volumes.find(name);
+    if (stored == state_.volumes.end() || stored->second.volume != copy) changes.push_back(copy);
+  }
+  return changes;
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,73 @@
+// Which hosts have the data of each slot, and the records that one plan adds to that.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/fleet/model/data.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+
+// What one job keeps on its hosts.
+struct JobData {
+  JobData(const Job& of, const ContainerSpec& spec);
+
+  // As a volume's record lists it. All instances of a global job count as slot 0.
+  std::string User(int64_t slot) const;
+
+  const Job& job;
+  const ContainerSpec& container;
+  std::vector<DataUse> uses;
+};
+
+// A slot may start only on one of `hosts`. If there is none, `problem` says why.
+struct Hold {
+  std::set<std::string> hosts;
+  std::string volume;  // for messages
+  std::string problem = {};
+};
+
+class DataMap {
+ public:
+  explicit DataMap(const FleetState& state);
+
+  // None if the slot may start anywhere.
+  std::optional<Hold> HoldOf(const JobData& data, int64_t slot) const;
+  // The other jobs that must be on the host of this one, also by way of a third.
+  std::vector<const Job*> SharersOf(const JobData& data) const;
+  // The name of one of the job's volumes that the host is deleting; empty if there is none.
+  std::string RemovalOn(const std::string& host, const JobData& data) const;
+  // By target.
+  StringMap ImageVolumesOf(const JobData& data, int64_t slot, const std::string& host) const;
+  bool HasImageVolumes(const JobData& data, int64_t slot) const;
+
+  // Notes that the slot is about to start on the host.
+  void Claim(const JobData& data, int64_t slot, const std::string& host);
+  // Notes what an instance of the slot already has. `image_volumes` may have empty names, for which
+  // it makes new ones. A copy that was released stays so.
+  void Notice(const JobData& data, const Assignment& assignment, const StringMap& image_volumes);
+
+  std::vector<Volume> Changes() const;
+
+ private:
+  using Copies = std::map<std::string, Volume>;  // by host
+
+  std::optional<Hold> HoldOf(const JobData& data, const DataUse& use, int64_t slot) const;
+  const Copies& CopiesOf(const std::string& name) const;
+  std::vector<const Volume*> ImageCopiesOf(const std::string& user) const;
+  void Put(const JobData& data, const Volume& wanted, int64_t slot, const std::string& host,
+           bool revives);
+
+  const FleetState& state_;
+  std::map<std::string, Copies> copies_;                      // by name
+  std::map<std::string, std::set<VolumeName>> image_copies_;  // by user
+  std::map<std::string, std::vector<const Job*>> sharers_;    // by name
+  std::set<VolumeName> changed_;
+};
+
+}  // namespace stele::fleet

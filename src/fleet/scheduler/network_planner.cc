@@ -1,0 +1,73 @@
+#include "src/fleet/scheduler/network_planner.h"
+
+#include <algorithm>
+#include <set>
+
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+
+namespace stele::fleet {
+namespace {
+
+// A number that was freed is given again as late as possible, because clients may still know it.
+int64_t TakeNumber(std::set<int64_t>& used, int64_t revision) {
+  for (int64_t i = 0; i < kMaxNetworkJobs; ++i) {
+    const int64_t number = (revision + i) % kMaxNetworkJobs + 1;
+    if (used.insert(number).second) return number;
+  }
+  return 0;
+}
+
+Action Writing(const std::string& description, Write write) {
+  return {.description = description, .records = {std::move(write)}};
+}
+
+}  // namespace
+
+std::vector<Action> PlanNetwork(const FleetState& state) {
+  std::vector<Action> actions;
+  std::set<std::string> with_instances;
+  std::set<std::string> orphans = state.endpoints;
+  for (const auto& [id, host] : state.malformed_assignments) orphans.erase(id);
+  for (const auto& [name, instance] : state.instances) {
+    if (!instance.assignment || instance.assignment->address.empty()) continue;
+    with_instances.insert(instance.assignment->job);
+    orphans.erase(name.first);
+  }
+  for (const std::string& id : orphans) {
+    actions.push_back(Writing(id + " has no assignment", {EndpointKey(id), std::nullopt}));
+  }
+  std::set<int64_t> numbers;
+  for (const auto& [name, record] : state.network_jobs) {
+    numbers.insert(record.number);
+    const auto stored = state.jobs.find(name);
+    const bool is_wanted =
+        stored != state.jobs.end() &&
+        (!stored->second.job || !stored->second.job->current.spec.container.networks.empty());
+    if (is_wanted || with_instances.contains(name)) continue;
+    actions.push_back(Writing(name + " leaves the network", {NetworkJobKey(name), std::nullopt}));
+  }
+  for (const auto& [name, stored] : state.jobs) {
+    if (!stored.job || stored.job->current.spec.container.networks.empty()) continue;
+    const JobSpec& spec = stored.job->current.spec;
+    const auto known = state.network_jobs.find(name);
+    const bool is_known = known != state.network_jobs.end();
+    const NetworkJob wanted = {
+        name, is_known ? known->second.number : TakeNumber(numbers, state.revision),
+        spec.container.project, spec.container.networks, spec.domains};
+    if (wanted.number == 0 || (is_known && known->second == wanted)) continue;
+    actions.push_back(Writing(name + " is on the network", {NetworkJobKey(name), Encode(wanted)}));
+  }
+  return actions;
+}
+
+Endpoint EndpointOf(const Assignment& assignment) {
+  return {assignment.id,
+          assignment.job,
+          assignment.host,
+          assignment.address,
+          assignment.container.networks,
+          assignment.container.ports};
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,46 @@
+// Decides where the instances of one job start. JobPlanner decides when.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/fleet/scheduler/data_map.h"
+#include "src/fleet/scheduler/host_picker.h"
+#include "src/fleet/scheduler/planning.h"
+
+namespace stele::fleet {
+
+// What one slot asks beyond its job.
+struct Wish {
+  int64_t slot = 1;
+  HostLoad* home = nullptr;  // is preferred, because it has the image
+  Words tried = {};          // the hosts that could not start it
+};
+
+class Placer {
+ public:
+  Placer(Planning& planning, const Demand& demand, const JobData& data);
+
+  // Null if no host takes it.
+  HostLoad* Choose(const Wish& wish);
+  // Why Choose finds no host.
+  std::string Explain(const Wish& wish) const;
+  // Call it for each instance that was placed.
+  void Count(const HostLoad& load);
+
+  // Whether only its data keeps an instance from the other hosts.
+  bool FitsBesides(const HostLoad& load) const;
+
+ private:
+  MaybeRefusal RefusalOf(const HostLoad& load, const Wish& wish, bool is_held) const;
+
+  Planning& planning_;
+  const Demand& demand_;
+  const JobData& data_;
+  std::vector<Demand> sharers_;
+  std::optional<HostPicker> picker_;
+};
+
+}  // namespace stele::fleet

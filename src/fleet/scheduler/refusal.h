@@ -1,0 +1,40 @@
+// Why a host does not take an instance.
+#pragma once
+
+#include <optional>
+#include <string>
+
+namespace stele::fleet {
+
+struct Refusal {
+  enum class Kind {
+    kDrained,
+    kConstraint,  // the detail is the constraint
+    kNotAllowed,  // the agent's flag
+    kOldAgent,
+    kSecretKey,
+    kLacksJob,  // the job
+    kRunsJob,   // the job
+    kCrowded,
+    kEngineDown,
+    kHostLimit,  // the limit
+    kPortInUse,  // the port
+    kMemory,
+    kCpu,
+    kNoNetwork,  // the agent's reason; empty while it sets the network up
+    kNoAddress,
+    kSharer,          // the job that must be on the same host, and its refusal
+    kRemovingVolume,  // the volume
+    kCannotStart,
+  };
+
+  Kind kind;
+  std::string detail = {};
+};
+
+using MaybeRefusal = std::optional<Refusal>;
+
+// For people; empty for none.
+std::string Describe(const MaybeRefusal& refusal);
+
+}  // namespace stele::fleet
