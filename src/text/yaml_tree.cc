@@ -132,6 +132,7 @@ class TreeBuilder final : public YAML::EventHandler {
     const bool is_literal = ExpectsKey() || expand_ == nullptr;
     node.text = is_literal ? value : (*expand_)(value, node.line);
     if (tag == "tag:yaml.org,2002:null") node.kind = Node::Kind::kNull;
+    if (IsMergeTag(tag)) Override(node, tag == "!reset");
     if (expand_ == nullptr) {
       Note(node.line, PitfallOfScalar(From(mark), tag, value, InFlow()));
       if (tag == "tag:yaml.org,2002:binary") {
@@ -167,6 +168,7 @@ class TreeBuilder final : public YAML::EventHandler {
     YAML::Mark key_mark = {};
     std::map<std::string, int> key_lines = {};
     std::vector<Node> merged = {};
+    std::string tag = {};  // !override or !reset
   };
 
   bool ExpectsKey() const {
@@ -192,10 +194,19 @@ class TreeBuilder final : public YAML::EventHandler {
     throw YAML::ParserException(mark, "the file is too large with aliases and variables expanded");
   }
 
+  bool IsMergeTag(const std::string& tag) const {
+    return expand_ != nullptr && (tag == "!override" || tag == "!reset");
+  }
+
+  static void Override(Node& node, bool resets) {
+    if (resets) node = {Node::Kind::kNull, node.line};
+    node.overrides = true;
+  }
+
   void CheckStart(const YAML::Mark& mark, const std::string& tag) {
     const bool in_block = !open_.empty() && !open_.back().is_flow;
     if (in_block && IsBadlyIndented(mark)) throw YAML::ParserException(mark, kIndentWithSpaces);
-    if (tag.size() > 1 && !tag.starts_with("tag:yaml.org,2002:")) {
+    if (tag.size() > 1 && !tag.starts_with("tag:yaml.org,2002:") && !IsMergeTag(tag)) {
       report_.Error({file_, mark.line + 1},
                     "YAML tags are not supported; put a value that starts with ! in quotes");
     }
@@ -206,6 +217,7 @@ class TreeBuilder final : public YAML::EventHandler {
     CheckStart(mark, tag);
     if (open_.size() == kMaxNesting) throw YAML::ParserException(mark, "nested more than 64 deep");
     open_.push_back({{kind, mark.line + 1}, mark, anchor, style == YAML::EmitterStyle::Flow});
+    if (IsMergeTag(tag)) open_.back().tag = tag;
   }
 
   void Close() {
@@ -217,6 +229,7 @@ class TreeBuilder final : public YAML::EventHandler {
         done.node.children.push_back(std::move(entry));
       }
     }
+    if (!done.tag.empty()) Override(done.node, done.tag == "!reset");
     Add(std::move(done.node), done.mark, done.anchor);
   }
 

@@ -2,6 +2,7 @@
 // so `no` and `010` are not reinterpreted.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -12,18 +13,22 @@
 namespace stele::text {
 
 struct Node {
-  enum class Kind { kNull, kScalar, kList, kMap };
+  enum class Kind : uint8_t { kNull, kScalar, kList, kMap };
 
   Kind kind = Kind::kNull;
   int line = 0;          // of the key, if it has one
   std::string key = {};  // in its parent, if that is a map
   std::string text = {};
   std::vector<Node> children = {};
+  // For callers that merge files. `!reset` is a null that overrides.
+  bool overrides = false;
+  uint16_t source = 0;
 };
 
 // Replaces the variables in a value that stands in this line.
 using Expansion = std::function<std::string(const std::string& value, int line)>;
 
+// The tags !override and !reset are allowed.
 // The documents that are not empty. None after an error that leaves no tree to examine.
 std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
                                            const Expansion& expand, Report& report);

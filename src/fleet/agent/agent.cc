@@ -19,6 +19,7 @@ Agent::Agent(AgentOptions options, Store& store, Engine& engine, Machine& machin
       presence_(store, machine, view_, options_.host, options_.ttl_seconds),
       reporter_(store, machine, options_.host, options_.domain),
       supervisor_(engine, machine, reporter_, options_.host),
+      volumes_(store, engine, machine, view_, options_.host.name),
       scheduler_(store, machine, options_.host.name) {
   subscription_ = store.Follow(HostPrefix(options_.host.name), [this](const Changes& changes) {
     for (const std::string& message : view_.Apply(changes)) machine_.Warn(message);
@@ -41,6 +42,7 @@ Uptime Agent::Step() {
   supervisor_.Step(
       tick, lease != 0 ? presence_.certain_until() - kFenceMargin : -absl::InfiniteDuration());
   reporter_.Step(tick, lease);
+  volumes_.Step(tick, lease);
   scheduler_.Step(tick, lease, presence_.settled_at());
   return tick.next;
 }

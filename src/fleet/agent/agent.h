@@ -12,6 +12,7 @@
 #include "src/fleet/agent/reporter.h"
 #include "src/fleet/agent/scheduler_loop.h"
 #include "src/fleet/agent/supervisor.h"
+#include "src/fleet/agent/volume_keeper.h"
 #include "src/fleet/model/service.h"
 #include "src/fleet/store/store.h"
 
@@ -48,6 +49,7 @@ class Agent {
   Presence presence_;
   Reporter reporter_;
   Supervisor supervisor_;
+  VolumeKeeper volumes_;
   SchedulerLoop scheduler_;
   std::unique_ptr<Subscription> subscription_;
 };

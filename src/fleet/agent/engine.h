@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,13 @@ struct Container {
   // What it was created with, for a container whose assignment is gone.
   Resources reserved = {};
   Words fixed_ports = {};
+  StringMap image_volumes = {};            // by target: those that its job does not name
+  std::optional<HealthCheck> health = {};  // if it has the image's
+};
+
+struct Image {
+  std::string reference = {};  // `REPOSITORY@DIGEST`, if other hosts can pull that
+  Words volumes = {};
 };
 
 // The ports of `spec` in its order, each with the host port that the container has for it.
@@ -40,15 +48,21 @@ class Engine {
   // The containers of this agent, running or not.
   virtual void List(std::function<void(absl::StatusOr<std::vector<Container>>)> done) = 0;
   // Gets the image, as the specification's pull policy says.
-  virtual void Pull(const ContainerSpec& spec, Done done) = 0;
+  virtual void Pull(const Assignment& assignment,
+                    std::function<void(absl::StatusOr<Image>)> done) = 0;
   // Creates the container unless it exists, and starts it.
   virtual void Run(const Assignment& assignment,
                    std::function<void(absl::StatusOr<Container>)> done) = 0;
   // Stop and Remove succeed if there is no such container. Remove stops it first.
   virtual void Stop(const std::string& instance, absl::Duration grace, Done done) = 0;
-  virtual void Remove(const std::string& instance, absl::Duration grace, Done done) = 0;
+  virtual void Remove(const std::string& instance, absl::Duration grace, bool keeps_output,
+                      Done done) = 0;
   // Runs the health check once.
   virtual void Check(const ContainerSpec& spec, const Container& container, Done done) = 0;
+  // The names of the volumes that agents have made.
+  virtual void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) = 0;
+  // Succeeds if there is no such volume, and fails if a container has it.
+  virtual void RemoveVolume(const std::string& name, Done done) = 0;
 };
 
 }  // namespace stele::fleet

@@ -58,8 +58,9 @@ void Supervisor::Step(Tick& tick, Uptime permit) {
     for (const auto& [id, runner] : runners_) {
       const std::optional<Assignment>& assignment = runner->assignment();
       if (!assignment && (!has_heard_store_ || malformed_.contains(id))) continue;
-      runner->Step(tick, {reporter_.MayBeInDiscovery(id), permit,
-                          [&] { return HasRoomFor(assignment->container); }});
+      runner->Step(tick, {.may_be_in_discovery = reporter_.MayBeInDiscovery(id),
+                          .permit = permit,
+                          .has_room = [&] { return HasRoomFor(*assignment); }});
       const std::optional<InstanceStatus> status = runner->status();
       if (assignment && status) reporter_.Set(*assignment, *status);
       if (!assignment) reporter_.Forget(id);
@@ -86,16 +87,16 @@ void Supervisor::ListIfDue(Tick& tick) {
   if (!(is_listing_wanted_ || tick.Reached(list_by_)) || !tick.Reached(list_not_before_)) return;
   is_listing_wanted_ = false;
   list_not_before_ = kNever;
-  std::map<std::string, int64_t> operations;
-  for (const auto& [id, runner] : runners_) operations[id] = runner->operations();
-  engine_.List([this, operations](const absl::StatusOr<std::vector<Container>>& containers) {
+  std::map<std::string, int64_t> ended_calls;
+  for (const auto& [id, runner] : runners_) ended_calls[id] = runner->ended_calls();
+  engine_.List([this, ended_calls](const absl::StatusOr<std::vector<Container>>& containers) {
     const Uptime now = machine_.Now().uptime;
     list_not_before_ = now + (containers.ok() ? kListPause : kListRetry);
     list_by_ = containers.ok() ? now + kListInterval : now;
     failing_since_ = containers.ok() ? kNever : std::min(failing_since_, now);
     if (containers.ok()) {
       if (!std::exchange(problem_, "").empty()) machine_.Info("the container engine is back");
-      TakeListing(*containers, operations);
+      TakeListing(*containers, ended_calls);
     } else if (problem_.empty() && (!has_listed_ || now >= failing_since_ + kEnginePatience)) {
       problem_ = std::string(containers.status().message());
       machine_.Warn(problem_);
@@ -104,26 +105,27 @@ void Supervisor::ListIfDue(Tick& tick) {
 }
 
 void Supervisor::TakeListing(const std::vector<Container>& containers,
-                             const std::map<std::string, int64_t>& operations) {
+                             const std::map<std::string, int64_t>& ended_calls) {
   has_listed_ = true;
   std::map<std::string, const Container*> listed;
   for (const Container& container : containers) {
     listed[container.instance] = &container;
     // One that had a runner when the listing began, and has none now, was removed since.
-    if (!operations.contains(container.instance)) RunnerOf(container.instance);
+    if (!ended_calls.contains(container.instance)) RunnerOf(container.instance);
   }
   for (const auto& [id, runner] : runners_) {
-    const auto then = operations.find(id);
-    runner->Observe(listed[id], then == operations.end() ? 0 : then->second);
+    const auto then = ended_calls.find(id);
+    runner->Observe(listed[id], then == ended_calls.end() ? 0 : then->second);
   }
 }
 
-bool Supervisor::HasRoomFor(const ContainerSpec& spec) const {
-  Resources used = Reserved(spec);
-  const Words ports = FixedPorts(spec);
+bool Supervisor::HasRoomFor(const Assignment& assignment) const {
+  Resources used = Reserved(assignment.container);
+  const Words ports = FixedPorts(assignment);
   for (const auto& [id, runner] : runners_) {
     const Container* other = runner->occupant();
     if (other == nullptr) continue;
+    if (!assignment.address.empty() && other->address == assignment.address) return false;
     used.memory_bytes += other->reserved.memory_bytes;
     used.cpu_millis += other->reserved.cpu_millis;
     if (std::ranges::find_first_of(ports, other->fixed_ports) != ports.end()) return false;

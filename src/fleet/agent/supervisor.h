@@ -36,8 +36,8 @@ class Supervisor {
   InstanceRunner& RunnerOf(const std::string& instance);
   void ListIfDue(Tick& tick);
   void TakeListing(const std::vector<Container>& containers,
-                   const std::map<std::string, int64_t>& operations);
-  bool HasRoomFor(const ContainerSpec& spec) const;
+                   const std::map<std::string, int64_t>& ended_calls);
+  bool HasRoomFor(const Assignment& assignment) const;
 
   Engine& engine_;
   Machine& machine_;

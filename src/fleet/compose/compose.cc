@@ -5,42 +5,24 @@
 #include <map>
 #include <set>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "src/fleet/compose/env_file.h"
+#include "src/fleet/compose/dependency_keys.h"
+#include "src/fleet/compose/loader.h"
 #include "src/fleet/compose/mount_keys.h"
 #include "src/fleet/compose/service_keys.h"
-#include "src/fleet/compose/setting.h"
-#include "src/fleet/compose/variables.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet {
 namespace compose {
 namespace {
 
-Project LoadProject(const ComposeOptions& options, Report& report) {
-  Project project = {std::filesystem::path(options.path).parent_path(), options.environment};
-  const bool is_default = options.env_file.empty();
-  const std::string path = is_default ? (project.directory / ".env").string() : options.env_file;
-  std::error_code error;
-  // Python's virtual environments are often in a directory of this name.
-  if (is_default && std::filesystem::is_directory(path, error)) return project;
-  const absl::StatusOr<std::string> text = ReadTextFile(path);
-  if (text.ok()) {
-    StringMap values;
-    ParseEnvFile(*text, path, EnvFormat::kCompose, options.environment, values, report);
-    project.variables.merge(values);
-  } else if (!is_default || !absl::IsNotFound(text.status())) {
-    report.Error({path}, std::string(text.status().message()));
-  }
-  return project;
-}
+constexpr char kProjectNameVariable[] = "COMPOSE_PROJECT_NAME";
 
-std::set<std::string> ActiveProfiles(const ComposeOptions& options, const Project& project) {
-  const auto variable = project.variables.find("COMPOSE_PROFILES");
-  if (!options.profiles.empty() || variable == project.variables.end()) {
+std::set<std::string> ActiveProfiles(const ComposeOptions& options, const StringMap& variables) {
+  const auto variable = variables.find("COMPOSE_PROFILES");
+  if (!options.profiles.empty() || variable == variables.end()) {
     return {options.profiles.begin(), options.profiles.end()};
   }
   return absl::StrSplit(variable->second, absl::ByAnyChar(", "), absl::SkipEmpty());
@@ -49,46 +31,58 @@ std::set<std::string> ActiveProfiles(const ComposeOptions& options, const Projec
 // Gathers the jobs of all documents, and checks what concerns more than one service.
 class JobCollector {
  public:
-  JobCollector(const Project& project, std::set<std::string> profiles, Report& report)
-      : project_(project), active_profiles_(std::move(profiles)), report_(report) {}
+  JobCollector(const std::filesystem::path& directory, std::set<std::string> profiles,
+               Report& report)
+      : project_{"", directory}, active_profiles_(std::move(profiles)), report_(report) {}
 
   void AddDocument(const Setting& document) {
     Section keys(document);
-    for (const Setting& service : keys["services"].Entries()) {
-      if (IsActive(service)) AddService(service);
+    for (const Setting& service : keys["services"].Entries()) AddService(service);
+    const std::map<std::string, Definitions*> kinds = {{"volumes", &project_.volumes},
+                                                       {"networks", &project_.networks},
+                                                       {"secrets", &project_.secrets},
+                                                       {"configs", &project_.configs}};
+    for (const auto& [key, definitions] : kinds) {
+      if (key == "networks" && !keys[key].is_map()) continue;
+      for (const Setting& entry : keys[key].Entries())
+        definitions->emplace(entry.node().key, entry);
     }
-    for (const Setting& volume : keys["volumes"].Entries()) volumes_.push_back(volume);
+    keys["name"].Read(project_.name);
     keys.Ignore({"version"}, "it is obsolete");
-    keys.Ignore({"name"}, "jobs are named after their services alone");
-    keys.Ignore({"networks"}, "there are no separate networks");
-    keys.Refuse({"secrets", "configs"}, "use environment, env_file or a read-only bind mount");
-    keys.Refuse({"include"}, "apply each file, or what `docker compose config` prints");
     keys.Refuse({"models"}, "remove it");
   }
 
-  std::vector<JobRequest> Finish(const std::string& file) {
-    for (const Setting& volume : volumes_) {
-      if (volume_users_.contains(volume.node().key)) CheckVolumeDefinition(volume);
-    }
+  // `given_name` wins over the file's.
+  std::string NameProject(const std::string& given_name) {
+    return project_.name =
+               ProjectNameOf(given_name.empty() ? project_.name : given_name, project_.directory);
+  }
+
+  ComposeFile Finish(const std::string& file) {
+    ComposeFile result = {
+        .jobs = {}, .warnings = {}, .project = project_.name, .services = all_services_};
+    for (const Setting& service : services_)
+      result.jobs.push_back(ReadService(service, project_, report_));
+    ReadDependencies(services_, result.jobs);
+    ShareMounts(result.jobs);
+    for (size_t i = 0; i < services_.size(); ++i) CheckService(services_[i], result.jobs[i]);
     for (const std::string& profile : active_profiles_) {
       if (profile == "*" || known_profiles_.contains(profile)) continue;
       report_.Warn({file}, absl::StrCat("no service has the profile ", Quoted(profile)));
     }
-    if (jobs_.empty() && known_profiles_.empty()) {
+    if (services_.empty() && known_profiles_.empty()) {
       report_.Error({file}, "has no services; list them under the top-level key `services`");
-    } else if (jobs_.empty()) {
+    } else if (services_.empty()) {
       report_.Error({file}, absl::StrCat("no service is active; choose a profile: ",
                                          absl::StrJoin(known_profiles_, ", ")));
     }
-    return std::move(jobs_);
+    return result;
   }
 
  private:
   bool IsActive(const Setting& service) {
     Words profiles;
-    for (const Node& child : service.node().children) {
-      if (child.key == "profiles") service.Child(child).Read(profiles);
-    }
+    service.At("profiles").Read(profiles);
     known_profiles_.insert(profiles.begin(), profiles.end());
     return profiles.empty() || active_profiles_.contains("*") ||
            std::ranges::any_of(profiles, [this](const std::string& profile) {
@@ -98,45 +92,43 @@ class JobCollector {
 
   void AddService(const Setting& service) {
     constexpr size_t kMaxServices = 1000;
-    if (jobs_.size() == kMaxServices) return service.Error("a file has at most 1000 services");
-    const JobRequest& job = jobs_.emplace_back(ReadService(service, project_, report_));
-    if (const auto [first, is_new] = job_lines_.emplace(job.name, service.node().line); !is_new) {
-      service.Error(absl::StrCat("job ", Quoted(job.name), " is already defined in line ",
-                                 first->second, "; rename or join the two services"));
+    const std::string name = JobNameOf(service.node().key);
+    all_services_.insert(name);
+    if (!IsActive(service)) return;
+    if (services_.size() == kMaxServices) return service.Error("a file has at most 1000 services");
+    if (const auto [first, is_new] = first_places_.emplace(name, service); !is_new) {
+      const std::string& file = first->second.source().file;
+      return service.Error(absl::StrCat(
+          "job ", Quoted(name), " is already defined in line ", first->second.node().line,
+          file == service.source().file ? "" : " of " + file, "; rename or join the two services"));
     }
-    for (const Mount& mount : job.spec.container.mounts) {
-      if (mount.type != Mount::Type::kVolume) continue;
-      const std::string& user = volume_users_.emplace(mount.source, job.name).first->second;
-      if (user == job.name) continue;
-      service.Error(absl::StrCat("volume ", Quoted(mount.source), " is also used by ", Quoted(user),
-                                 ", and jobs cannot share a volume; use a bind mount and "
-                                 "x-stele.beside"));
-    }
+    services_.push_back(service);
   }
 
-  const Project& project_;
+  Project project_;
   const std::set<std::string> active_profiles_;
   Report& report_;
-  std::vector<JobRequest> jobs_;
-  std::map<std::string, int> job_lines_;
-  StringMap volume_users_;
-  std::vector<Setting> volumes_;
+  std::vector<Setting> services_;  // the active ones
+  std::set<std::string> all_services_;
+  Definitions first_places_;
   std::set<std::string> known_profiles_;
 };
 
-std::vector<JobRequest> ReadJobs(const ComposeOptions& options, Report& report) {
-  const std::string file = options.path == "-" ? "<stdin>" : options.path;
-  const absl::StatusOr<std::string> text = ReadTextFile(options.path);
-  if (!text.ok()) {
-    report.Error({file}, std::string(text.status().message()));
-    return {};
-  }
-  const Project project = LoadProject(options, report);
-  const auto documents = ParseYaml(*text, file, project.variables, report);
-  if (!documents) return {};
-  JobCollector collector(project, ActiveProfiles(options, project), report);
-  for (const Node& document : *documents) collector.AddDocument({document, "", file, report});
-  return collector.Finish(file);
+ComposeFile ReadProject(const ComposeOptions& options, bool name_only, Report& report) {
+  const std::filesystem::path directory = std::filesystem::path(options.path).parent_path();
+  StringMap variables = LoadVariables(options.environment, directory, options.env_file, report);
+  if (!options.project.empty()) variables[kProjectNameVariable] = options.project;
+  Words paths = {options.path};
+  paths.insert(paths.end(), options.later_paths.begin(), options.later_paths.end());
+  Loader loader(report);
+  const std::vector<Node> documents = loader.Load(paths, directory, variables);
+  if (documents.empty() && !report.status().ok()) return {};
+  JobCollector collector(std::filesystem::absolute(directory / ".").lexically_normal(),
+                         ActiveProfiles(options, variables), report);
+  for (const Node& document : documents) collector.AddDocument(loader.View(document));
+  const std::string name = collector.NameProject(variables[kProjectNameVariable]);
+  if (name_only) return {.jobs = {}, .warnings = {}, .project = name};
+  return collector.Finish(options.path == "-" ? "<stdin>" : options.path);
 }
 
 }  // namespace
@@ -144,9 +136,18 @@ std::vector<JobRequest> ReadJobs(const ComposeOptions& options, Report& report) 
 
 absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options) {
   compose::Report report;
-  std::vector<JobRequest> jobs = compose::ReadJobs(options, report);
+  ComposeFile file = compose::ReadProject(options, /*name_only=*/false, report);
   if (absl::Status status = report.status(); !status.ok()) return status;
-  return ComposeFile{std::move(jobs), report.warnings()};
+  file.warnings = report.warnings();
+  return file;
+}
+
+absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options) {
+  if (!options.project.empty()) return compose::ProjectNameOf(options.project, ".");
+  compose::Report report;
+  const ComposeFile file = compose::ReadProject(options, /*name_only=*/true, report);
+  if (absl::Status status = report.status(); !status.ok()) return status;
+  return file.project;
 }
 
 }  // namespace stele::fleet

@@ -1,6 +1,7 @@
 // Reads a Compose file as job requests. docs/fleet/compose.md lists the supported keys.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,15 +15,22 @@ struct ComposeOptions {
   std::string env_file = {};   // empty: `.env` beside the file, if there is one
   StringMap environment = {};  // the process's, which wins over `.env`
   Words profiles = {};         // empty: those in COMPOSE_PROFILES
+  Words later_paths = {};      // files that are laid over the first
+  std::string project = {};    // empty: COMPOSE_PROJECT_NAME, `name`, or the directory's name
 };
 
 struct ComposeFile {
-  std::vector<JobRequest> jobs;  // valid, and in the order of the file
+  // Valid, and in the order of the file. They are not ready to be stored: see installation.h.
+  std::vector<JobRequest> jobs;
   Words warnings;
+  std::string project = {};
+  std::set<std::string> services = {};  // also those whose profile is not active
 };
 
 // The message of a failure has one line for each error. Errors and warnings start with
 // `FILE:LINE: ` and are safe to print.
 absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options);
+
+absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options);
 
 }  // namespace stele::fleet

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/fleet/compose/option_keys.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet::compose {
@@ -66,7 +67,8 @@ void ReadResources(Section& service, const Setting& setting, ContainerSpec& spec
   spec.reservations = {
       EitherOf(service["mem_reservation"], reservations["memory"], ParseMemory).value_or(0),
       reservations["cpus"].Parse(ParseCpus).value_or(0)};
-  reservations.Refuse({"devices", "generic_resources"}, "remove it");
+  ReadGpus(reservations["devices"], spec.options);
+  reservations.Refuse({"generic_resources"}, "remove it");
 }
 
 void ReadRestart(const Setting& restart, const Setting& restart_policy, RestartPolicy& policy) {
@@ -141,7 +143,9 @@ void ReadDeployment(Section& service, JobRequest& job) {
   ReadUpdateConfig(deploy["update_config"], job.spec.update);
   deploy.Ignore({"labels"}, "jobs have no labels; the service's `labels` go on its containers");
   deploy.Ignore({"rollback_config"}, "a rollback follows update_config");
-  deploy.Ignore({"endpoint_mode"}, "a service's name always resolves to its instances' hosts");
+  if (deploy["endpoint_mode"].node().text != "vip") {
+    deploy.Ignore({"endpoint_mode"}, "the name tasks.SERVICE resolves to the instances' addresses");
+  }
 }
 
 }  // namespace stele::fleet::compose

@@ -7,9 +7,13 @@
 #include "absl/strings/str_join.h"
 #include "src/fleet/compose/deploy_keys.h"
 #include "src/fleet/compose/env_file.h"
+#include "src/fleet/compose/file_keys.h"
 #include "src/fleet/compose/mount_keys.h"
+#include "src/fleet/compose/network_keys.h"
+#include "src/fleet/compose/option_keys.h"
 #include "src/fleet/compose/shell_words.h"
 #include "src/fleet/compose/variables.h"
+#include "src/fleet/model/templates.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 
@@ -69,8 +73,7 @@ void ReadImage(Section& service, const Setting& whole, ContainerSpec& spec) {
                   : "needs `image`");
 }
 
-void ReadEnvFileItem(const Setting& item, const Project& project, StringMap& values,
-                     Report& report) {
+void ReadEnvFileItem(const Setting& item, StringMap& values, Report& report) {
   std::string path;
   bool required = true;
   EnvFormat format = EnvFormat::kCompose;
@@ -83,84 +86,31 @@ void ReadEnvFileItem(const Setting& item, const Project& project, StringMap& val
     item.Read(path);
   }
   if (path.empty() || path == "-") return item.Error("needs the path of a file");
-  path = (project.directory / path).string();
+  path = (item.source().directory / path).string();
   const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (text.ok()) {
-    ParseEnvFile(*text, path, format, project.variables, values, report);
+    ParseEnvFile(*text, path, format, item.source().variables, values, report);
   } else if (required || !absl::IsNotFound(text.status())) {
     item.Error(absl::StrCat(Quoted(path), " ", text.status().message()));
   }
 }
 
-StringMap ReadEnvironment(Section& service, const Project& project, Report& report) {
+StringMap ReadEnvironment(Section& service, Report& report) {
+  const StringMap& variables = service["environment"].source().variables;
   StringMap values;
   for (const Setting& item : service["env_file"].Items()) {
-    ReadEnvFileItem(item, project, values, report);
+    ReadEnvFileItem(item, values, report);
   }
   for (const auto& [name, value] : service["environment"].Pairs()) {
     if (value) {
       values[name] = *value;
-    } else if (project.variables.contains(name)) {
-      values[name] = project.variables.at(name);
+    } else if (variables.contains(name)) {
+      values[name] = variables.at(name);
     } else {
       values.erase(name);
     }
   }
   return values;
-}
-
-// Returns the port in the short syntax.
-std::string ReadLongPort(const Setting& item) {
-  Section keys(item);
-  std::string target;
-  std::string published;
-  std::string address;
-  std::string protocol = "tcp";
-  bool is_ingress = false;
-  keys["target"].Read(target);
-  keys["published"].Read(published);
-  keys["host_ip"].Read(address);
-  keys["protocol"].Read(protocol);
-  keys["mode"].Choose(is_ingress, {{"host", false}, {"ingress", true}});
-  if (is_ingress) keys["mode"].Warn("ignored: a port is published only where an instance runs");
-  keys["name"].Text();
-  keys["app_protocol"].Text();
-  return absl::StrCat(address, ":", published, ":", target, "/", protocol);
-}
-
-std::vector<Port> ReadPorts(const Setting& setting) {
-  constexpr size_t kMaxPorts = 10'000;
-  std::vector<Port> ports;
-  for (const Setting& item : setting.Items()) {
-    const std::optional<std::vector<Port>> range =
-        item.is_map() ? item.Checked(ParsePorts(ReadLongPort(item))) : item.Parse(ParsePorts);
-    if (range) ports.insert(ports.end(), range->begin(), range->end());
-    if (ports.size() > kMaxPorts) {
-      setting.Error("has more than 10000 ports; use network_mode: host");
-      return {};
-    }
-  }
-  return ports;
-}
-
-void ReadNetwork(Section& service, ContainerSpec& spec) {
-  service["network_mode"].Choose(spec.host_network,
-                                 {{"host", true}, {"bridge", false}, {"default", false}});
-  spec.ports = ReadPorts(service["ports"]);
-  const std::vector<Port> exposed = ReadPorts(service["expose"]);
-  if (std::ranges::any_of(exposed, [](const Port& port) { return port.host != 0; })) {
-    service["expose"].Error("takes only container ports; put HOST:CONTAINER under `ports`");
-  }
-  if (spec.ports.empty()) {
-    spec.ports = exposed;
-    return;
-  }
-  for (const Port& port : exposed) {
-    if (std::ranges::count(spec.ports, port.container, &Port::container) > 0) continue;
-    service["expose"].Warn(
-        absl::StrCat("port ", port.container, " is not published; add it to `ports` to reach it"));
-    return;
-  }
 }
 
 void ReadHealthTest(const Setting& test, HealthCheck& check) {
@@ -211,6 +161,12 @@ void ReadExtension(const Setting& setting, JobRequest& job) {
   job.spec.placement.beside = ReadJobNames(keys["beside"]);
   job.spec.placement.not_beside = ReadJobNames(keys["not_beside"]);
   keys["exclusive"].Read(spec.exclusive);
+  keys["disposable"].Read(spec.disposable);
+  job.spec.domains = ReadDomains(keys["domains"], spec);
+  keys["schedule"].Read(job.spec.schedule);
+  if (!job.spec.schedule.empty() && spec.restart.condition == RestartPolicy::Condition::kAlways) {
+    spec.restart.condition = RestartPolicy::Condition::kNever;
+  }
   keys["ready_timeout"].Read(spec.ready_timeout);
   keys["health_http"].Read(spec.health.http_path);
   if (!spec.health.http_path.empty() && (spec.health.disabled || !spec.health.command.empty())) {
@@ -219,60 +175,18 @@ void ReadExtension(const Setting& setting, JobRequest& job) {
 }
 
 void ReportUnsupportedKeys(Section& service) {
-  service.Ignore({"container_name"}, "instances are named after their job");
-  service.Ignore({"depends_on"}, "jobs start at the same time, and restart until they work");
-  service.Ignore({"networks", "links", "external_links"},
-                 "services reach each other by job name and published port, without isolation");
-  service.Ignore({"logging"}, "the engine keeps the logs; read them with `stele fleet logs`");
+  service.Ignore({"external_links"}, "services find each other on a network that both have");
   service.Ignore({"develop", "attach", "annotations"}, "it has no use in a fleet");
-  service.Refuse({"secrets", "configs"}, "use environment, env_file or a read-only bind mount");
-  service.Refuse({"extends"},
-                 "use a YAML anchor and <<, or apply what `docker compose config` prints");
-  service.Refuse({"platform"}, "use the constraint node.platform.arch under deploy.placement");
-  service.Refuse({"cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_rt_period",
-                  "cpu_rt_runtime", "cpu_shares", "cpuset"},
-                 "limit CPU time with `cpus`");
-  service.Refuse({"blkio_config",
-                  "cgroup",
-                  "cgroup_parent",
-                  "credential_spec",
-                  "device_cgroup_rules",
-                  "devices",
-                  "dns",
-                  "dns_opt",
-                  "dns_search",
-                  "domainname",
-                  "extra_hosts",
-                  "gpus",
-                  "group_add",
-                  "hostname",
-                  "ipc",
-                  "isolation",
-                  "label_file",
-                  "mac_address",
-                  "mem_swappiness",
-                  "memswap_limit",
-                  "models",
-                  "oom_kill_disable",
-                  "oom_score_adj",
-                  "pid",
-                  "post_start",
-                  "pre_stop",
-                  "provider",
-                  "runtime",
-                  "security_opt",
-                  "shm_size",
-                  "stdin_open",
-                  "storage_opt",
-                  "sysctls",
-                  "tty",
-                  "ulimits",
-                  "use_api_socket",
-                  "userns_mode",
-                  "uts",
-                  "volume_driver",
-                  "volumes_from"},
-                 "remove it if the container works without it");
+  service.Refuse(
+      {"cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_rt_period", "cpu_rt_runtime"},
+      "limit CPU time with `cpus`");
+  service.Refuse({"volumes_from"}, "name the volumes in both services");
+  service.Refuse({"volume_driver"}, "give `driver` under the top-level key `volumes`");
+  service.Refuse(
+      {"blkio_config", "cgroup_parent", "credential_spec", "device_cgroup_rules", "isolation",
+       "label_file", "mac_address", "mem_swappiness", "models", "oom_kill_disable", "post_start",
+       "pre_stop", "provider", "storage_opt", "use_api_socket"},
+      "remove it if the container works without it");
 }
 
 }  // namespace
@@ -292,20 +206,31 @@ JobRequest ReadService(const Setting& service, const Project& project, Report& r
   if (!service.present()) service.Error("is empty; indent `image` and its other keys below it");
   ContainerSpec& spec = job.spec.container;
   Section keys(service);
-  keys["profiles"];  // the caller has read it
+  spec.project = project.name;
+  spec.service = job.name;
+  for (const char* key : {"profiles", "extends", "depends_on", "links"})
+    keys[key];  // read elsewhere
   ReadImage(keys, service, spec);
   ReadProcess(keys, spec);
-  spec.environment = ReadEnvironment(keys, project, report);
+  spec.environment = ReadEnvironment(keys, report);
   for (const auto& [name, value] : keys["labels"].Pairs()) spec.labels[name] = value.value_or("");
-  ReadNetwork(keys, spec);
-  spec.mounts = ReadMounts(keys);
+  ReadEngineOptions(keys, spec.options);
+  spec.has_templates =
+      HasTemplates(spec.options.hostname) ||
+      std::ranges::any_of(spec.environment, [](auto& each) { return HasTemplates(each.second); });
+  ReadNetwork(keys, service.node().key, project, spec);
+  ReadMounts(keys, project, spec);
+  ReadSecretsAndConfigs(keys, project, spec);
   spec.health = ReadHealthCheck(keys["healthcheck"]);
   ReadDeployment(keys, job);
   ReadExtension(keys["x-stele"], job);
   ReportUnsupportedKeys(keys);
-  const absl::Status valid = spec.image.empty() ? absl::OkStatus() : Validate(job);
-  if (!valid.ok()) service.Error(std::string(valid.message()));
   return job;
+}
+
+void CheckService(const Setting& service, const JobRequest& job) {
+  const absl::Status valid = job.spec.container.image.empty() ? absl::OkStatus() : Validate(job);
+  if (!valid.ok()) service.Error(std::string(valid.message()));
 }
 
 }  // namespace stele::fleet::compose

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/fleet/model/data.h"
 #include "src/fleet/model/text.h"
 #include "src/text/nearest.h"
 
@@ -34,21 +35,49 @@ bool HasEffect(const Node& node) {
 
 }  // namespace
 
+std::string ProjectNameOf(const std::string& name, const std::filesystem::path& directory) {
+  constexpr size_t kMaxProjectName = 100;
+  const std::filesystem::path inside =
+      std::filesystem::absolute(directory / "x").lexically_normal();
+  std::string normal =
+      absl::AsciiStrToLower(name.empty() ? inside.parent_path().filename().string() : name);
+  const std::string typed = normal;
+  std::erase_if(normal,
+                [](unsigned char c) { return !absl::ascii_isalnum(c) && c != '-' && c != '_'; });
+  normal.erase(0, normal.find_first_not_of("-_"));
+  // Names in other scripts must not all become the same.
+  return normal.empty() ? "project-" + ShortHash(typed) : normal.substr(0, kMaxProjectName);
+}
+
+std::filesystem::path Setting::PathTo(const std::string& path) const {
+  const auto home = source().variables.find("HOME");
+  if ((path == "~" || path.starts_with("~/")) && home != source().variables.end()) {
+    return home->second + path.substr(1);
+  }
+  return std::filesystem::absolute("." / source().directory / path).lexically_normal();
+}
+
+Setting Setting::At(const std::string& key) const {
+  static const Node absent;
+  const auto found = std::ranges::find(node_->children, key, &Node::key);
+  return Child(is_map() && found != node_->children.end() ? *found : absent);
+}
+
 std::string Setting::Prefixed(const std::string& message) const {
   return path_.empty() ? message : absl::StrCat(path_, ": ", message);
 }
 
 void Setting::Error(const std::string& message) const {
-  report_->Error({*file_, node_->line}, Prefixed(message));
+  report_->Error({source().file, node_->line}, Prefixed(message));
 }
 
 void Setting::Warn(const std::string& message) const {
-  report_->Warn({*file_, node_->line}, Prefixed(message));
+  report_->Warn({source().file, node_->line}, Prefixed(message));
 }
 
 Setting Setting::Child(const Node& child) const {
   const char* dot = path_.empty() || child.key.empty() ? "" : ".";
-  return {child, absl::StrCat(path_, dot, child.key.substr(0, kMaxKeyShown)), *file_, *report_};
+  return {child, absl::StrCat(path_, dot, child.key.substr(0, kMaxKeyShown)), *sources_, *report_};
 }
 
 std::optional<std::string> Setting::Text() const {
@@ -160,12 +189,8 @@ Section::~Section() {
 }
 
 Setting Section::operator[](const std::string& key) {
-  static const Node absent;
   known_.push_back(key);
-  for (const Setting& entry : entries_) {
-    if (entry.node().key == key) return entry;
-  }
-  return setting_.Child(absent);
+  return setting_.At(key);
 }
 
 void Section::Ignore(const Words& keys, const std::string& reason) {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <filesystem>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -15,13 +17,25 @@
 
 namespace stele::fleet::compose {
 
+// A file of the project. Node::source is its index.
+struct Source {
+  std::string file;
+  std::filesystem::path directory;  // where its relative paths start
+  StringMap variables;
+};
+using Sources = std::deque<Source>;
+
+// `name`, or else the directory's, with only the characters that Compose allows.
+std::string ProjectNameOf(const std::string& name, const std::filesystem::path& directory);
+
 // One value. A reader leaves its target alone if the value is absent, null or invalid.
 class Setting {
  public:
-  Setting(const Node& node, std::string path, const std::string& file, Report& report)
-      : node_(&node), path_(std::move(path)), file_(&file), report_(&report) {}
+  Setting(const Node& node, std::string path, const Sources& sources, Report& report)
+      : node_(&node), path_(std::move(path)), sources_(&sources), report_(&report) {}
 
   const Node& node() const { return *node_; }
+  const Source& source() const { return sources_->at(node_->source); }
   bool present() const { return node_->kind != Node::Kind::kNull; }
   bool is_map() const { return node_->kind == Node::Kind::kMap; }
   bool is_list() const { return node_->kind == Node::Kind::kList; }
@@ -70,6 +84,11 @@ class Setting {
   // The position of the value in `names`.
   std::optional<size_t> IndexIn(const Words& names) const;
 
+  // A path in this setting's file, as an absolute one.
+  std::filesystem::path PathTo(const std::string& path) const;
+
+  // The value of a key of this map. Unlike a Section, it does not mind other keys.
+  Setting At(const std::string& key) const;
   // A setting inside this one.
   Setting Child(const Node& child) const;
 
@@ -78,7 +97,7 @@ class Setting {
 
   const Node* node_;
   std::string path_;
-  const std::string* file_;
+  const Sources* sources_;
   Report* report_;
 };
 

@@ -6,7 +6,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "src/fleet/daemon/log.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
@@ -18,28 +17,39 @@ namespace {
 constexpr int kMaxLogStreams = 256;
 constexpr size_t kMaxConnections = kMaxLogStreams + 32;
 
-void Answer(httplib::Response& response, int code, const std::string& text) {
-  response.status = code;
-  response.set_content(text + "\n", "text/plain; charset=utf-8");
+// Empty if the request has none.
+std::string SecretOf(const httplib::Request& request) {
+  const std::string header = request.get_header_value("Authorization");
+  return header.starts_with("Bearer ") ? header.substr(header.find(' ') + 1) : "";
 }
 
 }  // namespace
 
 HttpApi::HttpApi(client::Client& client, const Catalog& catalog, const DockerEngine& docker)
-    : client_(client), catalog_(catalog), docker_(docker) {}
+    : client_(client), catalog_(catalog), docker_(docker), exec_(client, docker) {}
 
 absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
                                     const std::string& cert_file, const std::string& key_file) {
   const auto on_head = [this](const httplib::Request& request, httplib::Response& response) {
-    Serve(request, response);
-    return true;
+    const bool is_exec = request.method == "POST" && !SecretOf(request).empty() &&
+                         (request.path == "/v1/exec" || request.path == "/v1/exec/input");
+    if (!is_exec) Serve(request, response);
+    return !is_exec;
   };
-  auto server = http::Server::Start({.listen = HostAndPort(address, port),
-                                     .handlers = {on_head},
-                                     .limits = {.connections = kMaxConnections},
-                                     .tls = {cert_file, key_file},
-                                     .headers = {{"X-Content-Type-Options", "nosniff"}},
-                                     .warn = LogWarning});
+  const auto on_body = [this](const httplib::Request& request,
+                              const absl::StatusOr<std::string>& body,
+                              httplib::Response& response) {
+    if (!body.ok()) return Answer(response, 400, std::string(body.status().message()));
+    if (request.path == "/v1/exec") return exec_.Start(SecretOf(request), *body, response);
+    exec_.TakeInput(SecretOf(request), request, *body, response);
+  };
+  auto server =
+      http::Server::Start({.listen = HostAndPort(address, port),
+                           .handlers = {on_head, on_body},
+                           .limits = {.body_bytes = kMaxExecBody, .connections = kMaxConnections},
+                           .tls = {cert_file, key_file},
+                           .headers = {{"X-Content-Type-Options", "nosniff"}},
+                           .warn = LogWarning});
   if (absl::IsUnavailable(server.status())) {
     return absl::UnavailableError(
         absl::StrCat(server.status().message(), "; choose another address with --http-listen"));
@@ -74,15 +84,18 @@ void HttpApi::ServeTargets(const httplib::Request& request, httplib::Response& r
 void HttpApi::ServeLogs(const httplib::Request& request, httplib::Response& response) {
   const std::string job = request.get_param_value("job");
   const std::string instance = request.get_param_value("instance");
-  const std::string header = request.get_header_value("Authorization");
-  absl::string_view secret = header;
-  if (!absl::ConsumePrefix(&secret, "Bearer ") || !ValidateJobName(job).ok()) {
+  const std::string secret = SecretOf(request);
+  if (secret.empty() || !ValidateJobName(job).ok()) {
     return Answer(response, 401, "read logs with `stele fleet logs`");
   }
-  const absl::StatusOr<Entry> ticket = ReadEntry(client_, LogTicketKey(job, std::string(secret)));
+  const absl::StatusOr<Entry> ticket = ReadEntry(client_, LogTicketKey(job, secret));
   if (!ticket.ok()) return Answer(response, 503, "the agent cannot ask the store for permission");
   if (!ticket->value) return Answer(response, 403, "the ticket is not valid for this job");
   if (const absl::Status owned = docker_.CheckOwner(instance, job); !owned.ok()) {
+    if (const std::optional<std::string> output = docker_.SavedOutput(instance, job)) {
+      response.status = 200;
+      return response.set_content(*output, "application/octet-stream");
+    }
     return Answer(response, absl::IsNotFound(owned) ? 404 : 503, std::string(owned.message()));
   }
   int64_t tail = -1;

@@ -1,4 +1,4 @@
-// The agent's HTTP server: /health, /v1/targets for Prometheus, and /v1/logs.
+// The agent's HTTP server: /health, /v1/targets for Prometheus, /v1/logs and /v1/exec.
 #pragma once
 
 #include <atomic>
@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/fleet/daemon/exec_api.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/store/client_calls.h"
@@ -32,6 +33,7 @@ class HttpApi {
   client::Client& client_;
   const Catalog& catalog_;
   const DockerEngine& docker_;
+  ExecApi exec_;
   std::atomic<bool> is_healthy_ = false;
   std::atomic<int> log_streams_ = 0;
   std::unique_ptr<http::Server> server_;

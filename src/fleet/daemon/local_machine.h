@@ -10,7 +10,7 @@
 
 namespace stele::fleet {
 
-// Nothing in the directory is the only copy of anything, so nothing is synced.
+// None of its files is the only copy of anything, so nothing is synced.
 class LocalMachine final : public Machine {
  public:
   // Creates the directory, and locks it for the life of the process.

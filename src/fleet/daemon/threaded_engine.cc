@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "src/client/boot_time.h"
 #include "src/fleet/engine/health_probe.h"
 
 namespace stele::fleet {
@@ -34,13 +35,19 @@ void ThreadedEngine::WatchEvents(const Task& on_event) {
 }
 
 void ThreadedEngine::List(std::function<void(absl::StatusOr<std::vector<Container>>)> done) {
+  constexpr absl::Duration kCleanInterval = absl::Minutes(5);
+  if (const Uptime now = client::BootTime(); now >= clean_at_) {
+    clean_at_ = now + kCleanInterval;
+    pulls_.Submit([this] { docker_.images().RemoveUnused(); });
+  }
   others_.Call(
       loop_, [this] { return docker_.List(); }, std::move(done));
 }
 
-void ThreadedEngine::Pull(const ContainerSpec& spec, Done done) {
+void ThreadedEngine::Pull(const Assignment& assignment,
+                          std::function<void(absl::StatusOr<Image>)> done) {
   pulls_.Call(
-      loop_, [this, spec] { return docker_.Pull(spec); }, std::move(done));
+      loop_, [this, assignment] { return docker_.images().Get(assignment); }, std::move(done));
 }
 
 void ThreadedEngine::Run(const Assignment& assignment,
@@ -54,9 +61,20 @@ void ThreadedEngine::Stop(const std::string& instance, absl::Duration grace, Don
       loop_, [=, this] { return docker_.Stop(instance, grace); }, std::move(done));
 }
 
-void ThreadedEngine::Remove(const std::string& instance, absl::Duration grace, Done done) {
+void ThreadedEngine::Remove(const std::string& instance, absl::Duration grace, bool keeps_output,
+                            Done done) {
   others_.Call(
-      loop_, [=, this] { return docker_.Remove(instance, grace); }, std::move(done));
+      loop_, [=, this] { return docker_.Remove(instance, grace, keeps_output); }, std::move(done));
+}
+
+void ThreadedEngine::ListVolumes(std::function<void(absl::StatusOr<Words>)> done) {
+  others_.Call(
+      loop_, [this] { return docker_.ListVolumes(); }, std::move(done));
+}
+
+void ThreadedEngine::RemoveVolume(const std::string& name, Done done) {
+  others_.Call(
+      loop_, [this, name] { return docker_.RemoveVolume(name); }, std::move(done));
 }
 
 void ThreadedEngine::Check(const ContainerSpec& spec, const Container& container, Done done) {

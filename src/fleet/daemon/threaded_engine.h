@@ -19,11 +19,14 @@ class ThreadedEngine final : public Engine {
   ~ThreadedEngine() override;
 
   void List(std::function<void(absl::StatusOr<std::vector<Container>>)> done) override;
-  void Pull(const ContainerSpec& spec, Done done) override;
+  void Pull(const Assignment& assignment, std::function<void(absl::StatusOr<Image>)> done) override;
   void Run(const Assignment& assignment,
            std::function<void(absl::StatusOr<Container>)> done) override;
   void Stop(const std::string& instance, absl::Duration grace, Done done) override;
-  void Remove(const std::string& instance, absl::Duration grace, Done done) override;
+  void Remove(const std::string& instance, absl::Duration grace, bool keeps_output,
+              Done done) override;
+  void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) override;
+  void RemoveVolume(const std::string& name, Done done) override;
   void Check(const ContainerSpec& spec, const Container& container, Done done) override;
 
  private:
@@ -32,6 +35,7 @@ class ThreadedEngine final : public Engine {
   const DockerEngine& docker_;
   EventLoop& loop_;
   const std::string host_address_;
+  Uptime clean_at_ = absl::ZeroDuration();  // when unused images are next looked for
   // Apart, so that slow work of one kind never delays another.
   Workers pulls_{8};
   Workers starts_{4};

@@ -4,6 +4,11 @@
 
 namespace stele::fleet {
 
+absl::Status Explained(const absl::Status& status, const std::string& what) {
+  if (status.ok() || absl::IsUnavailable(status)) return status;
+  return {status.code(), absl::StrCat(what, ": ", status.message())};
+}
+
 // An engine answers 400 to a version that it does not serve. It may be upgraded at any time.
 absl::StatusOr<HttpResponse> DockerApi::PerformInServedVersion(HttpCall call) const {
   const std::string path = call.url;

@@ -10,6 +10,9 @@
 
 namespace stele::fleet {
 
+// Puts `what` before the message, unless the engine did not answer.
+absl::Status Explained(const absl::Status& status, const std::string& what);
+
 class DockerApi {
  public:
   static constexpr absl::Duration kCallTimeout = absl::Minutes(1);

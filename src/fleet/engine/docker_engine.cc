@@ -1,5 +1,6 @@
 #include "src/fleet/engine/docker_engine.h"
 
+#include <algorithm>
 #include <ctime>
 #include <utility>
 
@@ -7,16 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/fleet/engine/container_options.h"
 
 namespace stele::fleet {
 namespace {
-
-constexpr absl::Duration kPullSilence = absl::Minutes(10);
-
-absl::Status Explained(const absl::Status& status, const std::string& what) {
-  if (status.ok() || absl::IsUnavailable(status)) return status;
-  return {status.code(), absl::StrCat(what, ": ", status.message())};
-}
 
 absl::Status UnlessAbsent(const absl::Status& status) {
   return absl::IsNotFound(status) ? absl::OkStatus() : status;
@@ -28,16 +23,17 @@ absl::Time BootedAt() {
   return absl::Now() - absl::DurationFromTimespec(uptime);
 }
 
-// Without a tag, the API would pull all of them.
-std::string WithTag(const std::string& image) {
-  const bool has_tag = image.find_first_of(":@", image.rfind('/') + 1) != std::string::npos;
-  return has_tag ? image : image + ":latest";
+bool IsOwnVolume(const std::string& name) {
+  return name.starts_with("stele.") || name.starts_with("stele-");
 }
 
 }  // namespace
 
 DockerEngine::DockerEngine(std::string socket, ContainerDefaults defaults)
-    : api_(std::move(socket)), defaults_(std::move(defaults)) {}
+    : api_(std::move(socket)),
+      defaults_(std::move(defaults)),
+      images_(api_, defaults_.settings, defaults_.state_directory),
+      files_(defaults_.state_directory, defaults_.settings.secret_key_file) {}
 
 // With the host's name, so that agents which share an engine cannot touch each other's containers.
 std::string DockerEngine::NameOf(const std::string& instance) const {
@@ -74,61 +70,62 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& label
   return containers;
 }
 
-absl::Status DockerEngine::Pull(const ContainerSpec& spec) const {
-  const std::string what = "cannot pull " + spec.image;
-  if (spec.pull != ContainerSpec::Pull::kAlways) {
-    absl::Status present = api_.Call({.url = "/images/" + spec.image + "/json"}).status();
-    if (present.ok() || absl::IsUnavailable(present)) return present;
-    if (spec.pull == ContainerSpec::Pull::kNever) {
-      return absl::NotFoundError(spec.image + " is not on the host, and its pull policy is never");
+// The engine would silently make an empty local volume for a name that it does not know.
+absl::Status DockerEngine::PrepareVolumes(const Assignment& assignment) const {
+  for (const Mount& mount : assignment.container.mounts) {
+    if (!mount.external && mount.driver.empty() && mount.driver_options.empty()) continue;
+    absl::Status status = api_.Call({.url = "/volumes/" + mount.volume}).status();
+    if (absl::IsNotFound(status) && !mount.external) {
+      const Json volume = {
+          {"Name", mount.volume}, {"Driver", mount.driver}, {"DriverOpts", mount.driver_options}};
+      status = api_.Call({.method = "POST", .url = "/volumes/create", .json = JsonText(volume)})
+                   .status();
     }
+    if (!status.ok())
+      return Explained(status, (mount.external ? "external volume " : "volume ") + mount.volume);
   }
-  // The response is a line of JSON for each step, and an error is the last one.
-  std::string tail;
-  const auto keep_tail = [&tail](std::string_view data) {
-    constexpr size_t kKept = 16 << 10;
-    tail.append(data);
-    if (tail.size() > 2 * kKept) tail.erase(0, kKept);
-    return true;
-  };
-  const absl::Status called =
-      api_.Call({.method = "POST",
-                 .url = "/images/create?fromImage=" + UrlEscaped(WithTag(spec.image)),
-                 .silence = kPullSilence,
-                 .on_data = keep_tail})
-          .status();
-  if (!called.ok()) return Explained(called, what);
-  absl::StripTrailingAsciiWhitespace(&tail);
-  const Json last = Json::parse(tail.substr(tail.rfind('\n') + 1), nullptr, false);
-  const std::string error = PullErrorOf(last);
-  return error.empty() ? absl::OkStatus() : Explained(absl::UnknownError(error), what);
+  return absl::OkStatus();
 }
 
-absl::Status DockerEngine::Create(const Assignment& assignment) const {
-  absl::StatusOr<Json> image = Json();
-  if (assignment.container.exclusive) {
-    image = api_.Call({.url = "/images/" + assignment.container.image + "/json"});
-    if (!image.ok()) return image.status();
-  }
+// podman is not asked, because its /info can take many seconds.
+absl::StatusOr<std::string> DockerEngine::DefaultLogDriver() const {
+  if (api_.Call({.url = "/libpod/_ping"}).ok()) return "";
+  const absl::StatusOr<Json> about = api_.Call({.url = "/info"});
+  if (absl::IsUnavailable(about.status())) return about.status();
+  return about.ok() && about->is_object() ? TextAt(*about, "/LoggingDriver") : "";
+}
+
+absl::Status DockerEngine::Create(const Assignment& assignment, const StringMap& paths) const {
+  const absl::StatusOr<Json> image = images_.Inspect(assignment);
+  if (!image.ok()) return image.status();
+  const absl::StatusOr<std::string> log_driver = DefaultLogDriver();
+  if (!log_driver.ok()) return log_driver.status();
+  if (absl::Status volumes = PrepareVolumes(assignment); !volumes.ok()) return volumes;
+  const Json body =
+      CreateBody(WithTemplatesFilled(assignment), defaults_, {*image, paths, *log_driver});
   return api_
       .Call({.method = "POST",
              .url = "/containers/create?name=" + UrlEscaped(NameOf(assignment.id)),
-             .json = JsonText(CreateBody(assignment, defaults_, *image))})
+             .json = JsonText(body)})
       .status();
 }
 
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
   ForgetOverdueCommand(assignment.id);
+  // Also for a container that exists, because a reboot takes its secrets away.
+  const absl::StatusOr<StringMap> paths = files_.Prepare(assignment);
+  if (!paths.ok()) return Explained(paths.status(), "cannot prepare its files");
   const HttpCall start = {.method = "POST", .url = PathOf(assignment.id) + "/start"};
   absl::Status started = api_.Call(start).status();
   if (absl::IsNotFound(started)) {
-    const absl::Status created = Create(assignment);
+    const absl::Status created = Create(assignment, *paths);
     if (!created.ok()) return Explained(created, "cannot create the container");
     started = api_.Call(start).status();
   }
   if (!started.ok()) {
     // The next attempt gets a new container, with other ports.
-    if (!absl::IsUnavailable(started)) Remove(assignment.id, absl::ZeroDuration()).IgnoreError();
+    if (!absl::IsUnavailable(started))
+      Remove(assignment.id, absl::ZeroDuration(), false).IgnoreError();
     return Explained(started, "cannot start the container");
   }
   absl::StatusOr<std::vector<Container>> listed =
@@ -147,13 +144,67 @@ absl::Status DockerEngine::Stop(const std::string& instance, absl::Duration grac
                           .status());
 }
 
-absl::Status DockerEngine::Remove(const std::string& instance, absl::Duration grace) const {
+absl::Status DockerEngine::Remove(const std::string& instance, absl::Duration grace,
+                                  bool keeps_output) const {
   absl::Status stopped = Stop(instance, grace);
   if (absl::IsUnavailable(stopped)) return stopped;
-  // Volumes are kept: they may hold the only copy of something.
-  const absl::Status removed =
-      api_.Call({.method = "DELETE", .url = PathOf(instance) + "?force=1"}).status();
-  return Explained(UnlessAbsent(removed), "cannot remove the container");
+  if (keeps_output) {
+    constexpr int64_t kKeptLines = 200;
+    constexpr size_t kKeptBytes = 64 << 10;
+    std::string output;
+    const auto keep_end = [&output](std::string_view data) {
+      output.append(data);
+      output.erase(0, output.size() - std::min(output.size(), kKeptBytes));
+      return true;
+    };
+    if (Logs(instance, kKeptLines, false, keep_end).ok()) files_.SaveOutput(instance, output);
+  }
+  // Volumes may hold the only copy of something. Only a job that says otherwise loses those that
+  // have no name.
+  const absl::StatusOr<Json> details = api_.Call({.url = PathOf(instance) + "/json"});
+  const bool is_disposable = details.ok() && details->is_object() &&
+                             MemberAt(*details, "/Config/Labels").contains(kDisposableLabel);
+  const absl::Status removed = UnlessAbsent(
+      api_.Call({.method = "DELETE",
+                 .url = PathOf(instance) + (is_disposable ? "?force=1&v=1" : "?force=1")})
+          .status());
+  if (removed.ok()) files_.Remove(instance);
+  return Explained(removed, "cannot remove the container");
+}
+
+absl::StatusOr<Words> DockerEngine::ListVolumes() const {
+  const absl::StatusOr<Json> listed = api_.Call({.url = "/volumes"});
+  if (!listed.ok()) return listed.status();
+  Words names = files_.StandIns();
+  if (!listed->is_object()) return names;
+  for (const Json& volume : MemberAt(*listed, "/Volumes")) {
+    const std::string name = TextAt(volume, "/Name");
+    if (IsOwnVolume(name) && name.find('/') == std::string::npos) names.push_back(name);
+  }
+  return names;
+}
+
+absl::Status DockerEngine::RemoveVolume(const std::string& name) const {
+  if (std::ranges::count(files_.StandIns(), name) == 0) {
+    return UnlessAbsent(
+        api_.Call({.method = "DELETE", .url = "/volumes/" + UrlEscaped(name)}).status());
+  }
+  // The engine does not know that the directory is a volume.
+  const absl::StatusOr<Json> containers = api_.Call({.url = "/containers/json?all=1"});
+  if (!containers.ok()) return containers.status();
+  for (const Json& container : *containers) {
+    for (const Json& mount : MemberAt(container, "/Mounts")) {
+      if (TextAt(mount, "/Source").ends_with("/" + name))
+        return absl::UnknownError("a container has it");
+    }
+  }
+  return files_.RemoveStandIn(name);
+}
+
+std::optional<std::string> DockerEngine::SavedOutput(const std::string& instance,
+                                                     const std::string& job) const {
+  const bool is_of_job = JobOfInstance(instance) == job && instance.find('/') == std::string::npos;
+  return is_of_job ? files_.SavedOutput(instance) : std::nullopt;
 }
 
 absl::Status DockerEngine::CheckNoOverdueCommand(const std::string& instance) const {

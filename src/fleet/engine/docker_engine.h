@@ -13,6 +13,8 @@
 #include "src/fleet/engine/docker_api.h"
 #include "src/fleet/engine/docker_json.h"
 #include "src/fleet/engine/http_call.h"
+#include "src/fleet/engine/image_store.h"
+#include "src/fleet/engine/instance_files.h"
 
 namespace stele::fleet {
 
@@ -24,12 +26,16 @@ class DockerEngine {
   DockerEngine(std::string socket, ContainerDefaults defaults);
 
   const DockerApi& api() const { return api_; }
+  const ImageStore& images() const { return images_; }
+  // Of the container in the API.
+  std::string PathOf(const std::string& instance) const;
 
   absl::StatusOr<std::vector<Container>> List() const;
-  absl::Status Pull(const ContainerSpec& spec) const;
   absl::StatusOr<Container> Run(const Assignment& assignment) const;
   absl::Status Stop(const std::string& instance, absl::Duration grace) const;
-  absl::Status Remove(const std::string& instance, absl::Duration grace) const;
+  absl::Status Remove(const std::string& instance, absl::Duration grace, bool keeps_output) const;
+  absl::StatusOr<Words> ListVolumes() const;
+  absl::Status RemoveVolume(const std::string& name) const;
   // Runs a command in the container. OK if it exits with 0. The API cannot end a command, so this
   // fails without starting another while one that has timed out is still running.
   absl::Status Exec(const std::string& instance, const Words& command,
@@ -37,6 +43,8 @@ class DockerEngine {
 
   // NotFound unless the instance is on this host and belongs to the job.
   absl::Status CheckOwner(const std::string& instance, const std::string& job) const;
+  // The last output of an instance of the job that failed, and whose container is gone.
+  std::optional<std::string> SavedOutput(const std::string& instance, const std::string& job) const;
   // A negative `tail` means all lines.
   absl::Status Logs(const std::string& instance, int64_t tail, bool follow,
                     const OnData& on_data) const;
@@ -47,12 +55,15 @@ class DockerEngine {
   absl::Status CheckNoOverdueCommand(const std::string& instance) const;
   void ForgetOverdueCommand(const std::string& instance) const;
   absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
-  absl::Status Create(const Assignment& assignment) const;
+  absl::Status Create(const Assignment& assignment, const StringMap& paths) const;
+  absl::Status PrepareVolumes(const Assignment& assignment) const;
+  absl::StatusOr<std::string> DefaultLogDriver() const;
   std::string NameOf(const std::string& instance) const;
-  std::string PathOf(const std::string& instance) const;
 
   const DockerApi api_;
   const ContainerDefaults defaults_;
+  const ImageStore images_;
+  const InstanceFiles files_;
   mutable std::mutex mutex_;
   // The API paths of commands that have timed out, by instance. Guarded by mutex_.
   mutable std::map<std::string, std::string> overdue_commands_;

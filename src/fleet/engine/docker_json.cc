@@ -1,12 +1,16 @@
 #include "src/fleet/engine/docker_json.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/fleet/engine/container_options.h"
 #include "src/fleet/fence/protocol.h"
+#include "src/fleet/model/data.h"
+#include "src/fleet/model/records.h"
 
 namespace stele::fleet {
 namespace {
@@ -14,6 +18,8 @@ namespace {
 constexpr char kMemoryLabel[] = "stele.reserved-memory";
 constexpr char kCpuLabel[] = "stele.reserved-cpu";
 constexpr char kPortsLabel[] = "stele.ports";
+constexpr char kProjectLabel[] = "stele.project";
+constexpr char kHealthLabel[] = "stele.health";
 
 Json LabelsOf(const Assignment& assignment, const ContainerDefaults& defaults) {
   const Resources reserved = Reserved(assignment.container);
@@ -24,6 +30,8 @@ Json LabelsOf(const Assignment& assignment, const ContainerDefaults& defaults) {
   labels[kMemoryLabel] = absl::StrCat(reserved.memory_bytes);
   labels[kCpuLabel] = absl::StrCat(reserved.cpu_millis);
   labels[kPortsLabel] = absl::StrJoin(FixedPorts(assignment), ",");
+  if (!assignment.container.project.empty()) labels[kProjectLabel] = assignment.container.project;
+  if (assignment.container.disposable) labels[kDisposableLabel] = "true";
   return labels;
 }
 
@@ -69,30 +77,60 @@ void AddCommand(const Assignment& assignment, const Json& image, Json& body) {
   body["Cmd"] = words;
 }
 
-void AddMounts(const Assignment& assignment, const ContainerDefaults& defaults, Json& host) {
-  for (const Mount& mount : assignment.container.mounts) {
-    if (mount.type == Mount::Type::kTmpfs) {
-      host["Tmpfs"][mount.target] = mount.read_only ? "ro" : "rw";
-      continue;
-    }
-    // A job's name has no dot, so no job can name another's volume.
-    const std::string source = mount.type == Mount::Type::kVolume
-                                   ? absl::StrCat("stele.", assignment.job, ".", mount.source)
-                                   : mount.source;
-    host["Binds"].push_back(absl::StrCat(source, ":", mount.target, mount.read_only ? ":ro" : ""));
+// The image's HEALTHCHECK with the job's own times, unless the job has a check or wants none.
+std::optional<HealthCheck> HealthOfImage(const Json& image, HealthCheck check) {
+  const Words test = WordsAt(image, "/Config/Healthcheck/Test");
+  if (check.disabled || !check.command.empty() || !check.http_path.empty() || test.size() < 2) {
+    return std::nullopt;
   }
-  if (assignment.container.exclusive) {
-    host["Binds"].push_back(
-        absl::StrCat(defaults.fence_directory, ":", fence::kDirectory, ":ro,z"));
-  }
+  check.command.assign(test.begin() + 1, test.end());
+  if (test[0] == "CMD-SHELL") check.command = {"/bin/sh", "-c", absl::StrJoin(check.command, " ")};
+  const HealthCheck defaults;
+  const auto take = [&](absl::Duration HealthCheck::*field, const char* path) {
+    const int64_t nanoseconds = NumberAt(image, path);
+    if (check.*field == defaults.*field && nanoseconds > 0)
+      check.*field = absl::Nanoseconds(nanoseconds);
+  };
+  take(&HealthCheck::interval, "/Config/Healthcheck/Interval");
+  take(&HealthCheck::timeout, "/Config/Healthcheck/Timeout");
+  take(&HealthCheck::start_period, "/Config/Healthcheck/StartPeriod");
+  const int64_t retries = NumberAt(image, "/Config/Healthcheck/Retries");
+  if (check.retries == defaults.retries && retries > 0) check.retries = retries;
+  return check;
+}
+
+std::string NormalPath(const std::string& path) {
+  std::string normal = (std::filesystem::path("/") / path).lexically_normal();
+  if (normal.size() > 1 && normal.back() == '/') normal.pop_back();
+  return normal;
+}
+
+// An engine names a volume by 64 random digits, and ImageVolumeName has two dots in a row.
+bool IsUnnamedVolume(const std::string& name) {
+  return (name.size() == 64 && name.find_first_not_of("0123456789abcdef") == std::string::npos) ||
+         (name.starts_with("stele") && name.find("..") != std::string::npos);
 }
 
 }  // namespace
 
+const std::string& ImageNameOf(const Assignment& assignment) {
+  return assignment.image.empty() ? assignment.container.image : assignment.image;
+}
+
+Words VolumesOfImage(const Json& image) {
+  Words targets;
+  const Json& volumes = MemberAt(image, "/Config/Volumes");
+  if (!volumes.is_object()) return targets;
+  for (const auto& [path, nothing] : volumes.items()) {
+    if (path.find_first_of(":,") == std::string::npos) targets.push_back(NormalPath(path));
+  }
+  return targets;
+}
+
 Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
-                const Json& image) {
+                const Preparation& prepared) {
   const ContainerSpec& spec = assignment.container;
-  Json body = {{"Image", spec.image},
+  Json body = {{"Image", ImageNameOf(assignment)},
                {"Env", EnvironmentOf(assignment)},
                {"Labels", LabelsOf(assignment, defaults)},
                {"User", spec.user},
@@ -101,6 +139,15 @@ Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
                {"StopTimeout", absl::ToInt64Seconds(spec.stop_grace.value_or(absl::Seconds(10)))}};
   if (!spec.host_network) body["Hostname"] = assignment.id;
   if (!spec.stop_signal.empty()) body["StopSignal"] = spec.stop_signal;
+  if (spec.options.tty) body["Tty"] = true;
+  if (spec.options.stdin_open) body["OpenStdin"] = true;
+  if (const std::optional<HealthCheck> check = HealthOfImage(prepared.image, spec.health)) {
+    body["Labels"][kHealthLabel] = Encode(*check);
+    body["Healthcheck"]["Test"] = Words{"NONE"};  // the agent runs it
+  }
+  for (const Mount& mount : spec.mounts) {
+    if (IsAnonymous(mount) && spec.disposable) body["Volumes"][mount.target] = Json::object();
+  }
   Json& host = body["HostConfig"];
   host = {{"Memory", spec.limits.memory_bytes},
           {"MemorySwap", spec.limits.memory_bytes},
@@ -112,8 +159,14 @@ Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
           {"CgroupParent", defaults.cgroup_parent}};
   if (spec.pids_limit != 0) host["PidsLimit"] = spec.pids_limit;
   if (spec.init && !spec.exclusive) host["Init"] = true;  // the fence is an init
-  AddCommand(assignment, image, body);
-  AddMounts(assignment, defaults, body["HostConfig"]);
+  AddOptions(spec.options, host);
+  AddLogging(spec.options, prepared.log_driver, defaults.settings.log_bytes(), host);
+  AddMounts(assignment, prepared.paths, VolumesOfImage(prepared.image), host);
+  if (spec.exclusive) {
+    host["Binds"].push_back(
+        absl::StrCat(defaults.fence_directory, ":", fence::kDirectory, ":ro,z"));
+  }
+  AddCommand(assignment, prepared.image, body);
   AddNetwork(assignment, defaults.network, body);
   return body;
 }
@@ -142,6 +195,13 @@ std::optional<Container> ContainerOf(const Json& entry) {
     container.reserved = {};
   }
   container.fixed_ports = absl::StrSplit(labels[kPortsLabel], ',', absl::SkipEmpty());
+  if (auto check = DecodeHealthCheck(labels[kHealthLabel]); check.ok()) container.health = *check;
+  for (const Json& mount : MemberAt(entry, "/Mounts")) {
+    if (!mount.is_object() || labels.contains(kDisposableLabel)) continue;
+    const std::string name = TextAt(mount, "/Name");
+    if (IsUnnamedVolume(name))
+      container.image_volumes[NormalPath(TextAt(mount, "/Destination"))] = name;
+  }
   return container;
 }
 
@@ -192,6 +252,8 @@ int64_t NumberAt(const Json& json, const char* path) {
 
 std::string OutputFrames::Take(std::string_view bytes) {
   constexpr size_t kHeaderSize = 8;
+  if (!is_framed_ && !bytes.empty()) is_framed_ = bytes[0] >= 0 && bytes[0] <= 2;
+  if (is_framed_ == false) return std::string(bytes);
   std::string output;
   while (!bytes.empty()) {
     const bool is_payload = payload_left_ > 0;

@@ -16,6 +16,7 @@ namespace stele::fleet {
 inline constexpr char kHostLabel[] = "stele.host";
 inline constexpr char kJobLabel[] = "stele.job";
 inline constexpr char kInstanceLabel[] = "stele.instance";
+inline constexpr char kDisposableLabel[] = "stele.disposable";
 
 // What all containers of an agent get.
 struct ContainerDefaults {
@@ -27,8 +28,19 @@ struct ContainerDefaults {
   EngineSettings settings = {};
 };
 
-// `image` is the engine's description of the image. Only an exclusive instance needs it.
-Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults, const Json& image);
+// What the agent has found out or prepared for one container.
+struct Preparation {
+  Json image = {};              // the engine's description of it
+  StringMap paths = {};         // see AddMounts
+  std::string log_driver = {};  // see AddLogging
+};
+
+// The digest if the version has one, or else the tag.
+const std::string& ImageNameOf(const Assignment& assignment);
+Words VolumesOfImage(const Json& image);
+
+Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
+                const Preparation& prepared);
 
 // From an entry of /containers/json. None if it has no instance label.
 std::optional<Container> ContainerOf(const Json& entry);
@@ -53,11 +65,13 @@ int64_t NumberAt(const Json& json, const char* path);
 // Removes the 8-byte headers with which the engine separates stdout from stderr.
 class OutputFrames {
  public:
+  // The output of a container with a terminal has none, and passes as it is.
   std::string Take(std::string_view bytes);
 
  private:
   std::string header_;
   size_t payload_left_ = 0;
+  std::optional<bool> is_framed_;
 };
 
 }  // namespace stele::fleet

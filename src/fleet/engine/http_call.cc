@@ -47,6 +47,7 @@ absl::StatusOr<HttpResponse> Perform(const HttpCall& call) {
   const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(
       curl_slist_append(curl_slist_append(nullptr, "Content-Type: application/json"), "Expect:"),
       curl_slist_free_all);
+  if (!call.header.empty()) curl_slist_append(headers.get(), call.header.c_str());
   CURL* curl = handle.get();
   if (curl == nullptr) return absl::UnavailableError("libcurl could not start");
   Transfer transfer = {call, curl};

@@ -20,6 +20,7 @@ struct HttpCall {
   std::string json = {};                          // the body, if any
   absl::Duration timeout = absl::ZeroDuration();  // zero: none
   absl::Duration silence = absl::ZeroDuration();  // give up after this long without data
+  std::string header = {};                        // of a POST, as `NAME: VALUE`
   bool connect_only = false;
   // Gets the body of a 2xx response in pieces, and an empty piece about once a second. Returning
   // false ends the call without an error. Without it, the body is collected.

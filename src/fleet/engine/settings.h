@@ -17,6 +17,9 @@ struct EngineSettings {
   std::string secret_key_file = {};
   Words allowed_volumes = {};
 
+  // 0: no limit.
+  int64_t log_bytes() const;
+
   void Register(cli::FlagSet& flags);
   // Checks the flags, and adds what follows from them to the host's record.
   absl::Status Resolve(Host& host) const;

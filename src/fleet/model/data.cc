@@ -91,10 +91,12 @@ const FileSet* FilesAt(const ContainerSpec& spec, const std::string& target) {
   return found == spec.files.end() ? nullptr : &*found;
 }
 
-std::string ShortHash(const std::string& text) {
+std::string Sha256Hex(const std::string& text) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash = {};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), hash.data());
-  return absl::BytesToHexString(std::string(hash.begin(), hash.begin() + 4));
+  return absl::BytesToHexString(std::string(hash.begin(), hash.end()));
 }
+
+std::string ShortHash(const std::string& text) { return Sha256Hex(text).substr(0, 8); }
 
 }  // namespace stele::fleet

@@ -35,7 +35,8 @@ std::vector<DataUse> DataOf(const std::string& job, const ContainerSpec& spec);
 // The files that are mounted at `target`; null if there are none.
 const FileSet* FilesAt(const ContainerSpec& spec, const std::string& target);
 
-// Eight hexadecimal digits.
+std::string Sha256Hex(const std::string& text);
+// Its first eight hexadecimal digits.
 std::string ShortHash(const std::string& text);
 
 }  // namespace stele::fleet

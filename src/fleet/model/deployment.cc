@@ -14,9 +14,14 @@ void StartRollout(Job& job, JobSpec spec) {
     job.previous = job.current;
   }
   job.last_version = std::max(job.last_version, job.current.number) + 1;
-  job.current = {job.last_version, std::move(spec)};
+  // A version that keeps the containers also keeps their image.
+  StringMap images =
+      spec.container == job.current.spec.container ? job.current.images : StringMap();
+  job.current = {job.last_version, std::move(spec), false, std::move(images)};
   job.rollout = Job::Rollout::kInProgress;
   job.reason.clear();
+  job.failed_instance.clear();
+  job.failed_host.clear();
 }
 
 }  // namespace
@@ -25,6 +30,8 @@ Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::
   Job job = existing.value_or(Job{.name = request.name, .current = {1, request.spec}});
   JobSpec spec = request.spec;
   spec.container.generation = job.current.spec.container.generation;
+  if (spec.schedule != job.current.spec.schedule) job.next_run = absl::InfiniteFuture();
+  if (spec.schedule.empty()) job.run_at = absl::InfinitePast();
   if (spec != job.current.spec) StartRollout(job, std::move(spec));
   if (job.rollout == Job::Rollout::kPaused) job = Restart(std::move(job));
   if (request.count && *request.count != job.count) {
@@ -36,6 +43,31 @@ Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::
     job.duration = request.duration;
     job.ends_at = request.duration ? now + *request.duration : absl::InfiniteFuture();
   }
+  return job;
+}
+
+JobRequest InProjectOf(const Job& existing, JobRequest request) {
+  const ContainerSpec& old = existing.current.spec.container;
+  ContainerSpec& spec = request.spec.container;
+  spec.project = old.project;
+  spec.service = old.service;
+  if (!spec.host_network && spec.networks.empty() && !old.project.empty())
+    spec.networks = old.networks;
+  for (Mount& mount : spec.mounts) {
+    for (const Mount& known : old.mounts) {
+      if (known.type != Mount::Type::kVolume || known.type != mount.type ||
+          known.source != mount.source)
+        continue;
+      const Mount asked = std::exchange(mount, known);
+      mount.target = asked.target;
+      mount.read_only = asked.read_only;
+    }
+  }
+  return request;
+}
+
+Job RunNow(Job job, absl::Time now) {
+  job.run_at = now;
   return job;
 }
 
@@ -72,6 +104,8 @@ absl::StatusOr<Job> RollBack(Job job, std::string reason) {
   std::swap(job.current, *job.previous);
   job.rollout = Job::Rollout::kRolledBack;
   job.reason = std::move(reason);
+  job.failed_instance.clear();
+  job.failed_host.clear();
   return job;
 }
 

@@ -15,6 +15,12 @@ namespace stele::fleet {
 // It only retries a rollout that is paused.
 Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::Time now);
 
+// A request by flags for a job of a project keeps the job in it, with its networks and volumes.
+JobRequest InProjectOf(const Job& existing, JobRequest request);
+
+// For a job with a schedule: starts a run, and ends one that is going on.
+Job RunNow(Job job, absl::Time now);
+
 // With a duration, the job returns to its own count afterwards.
 absl::StatusOr<Job> Scale(Job job, int64_t count, std::optional<absl::Duration> duration,
                           absl::Time now);

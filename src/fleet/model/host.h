@@ -127,6 +127,9 @@ inline Words FixedPorts(const Assignment& assignment) {
   return FixedPorts(assignment.container, !assignment.address.empty());
 }
 
+// An instance's ID is JOB-SLOT-SUFFIX.
+std::string JobOfInstance(std::string id);
+
 // The value of an attribute (see Constraint); empty if the host does not have it.
 std::string_view AttributeOf(const Host& host, std::string_view attribute);
 

@@ -183,7 +183,7 @@ struct ContainerSpec {
   std::string project = {};
   std::string service = {};               // its name in the project
   std::vector<Attachment> networks = {};  // none: the engine's own network
-  std::string network_of = {};            // a job whose network namespace it shares, or `none`
+  std::string network_of = {};            // `none`: only a loopback interface
   std::vector<FileSet> files = {};
   EngineOptions options = {};
   bool has_templates = false;  // `{{.Task.Slot}}` and its like are replaced

@@ -11,5 +11,7 @@ namespace stele::fleet {
 std::string NewTicketSecret();
 
 std::string LogTicketKey(const std::string& job, const std::string& secret);
+// The same for `stele fleet exec`.
+std::string ExecTicketKey(const std::string& job, const std::string& secret);
 
 }  // namespace stele::fleet

@@ -1,5 +1,6 @@
 #include "src/fleet/model/records.h"
 
+#include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/validation.h"
 
@@ -356,7 +357,8 @@ absl::StatusOr<Record> Validated(absl::StatusOr<Record> record) {
 
 int64_t ContainerFormat(const ContainerSpec& spec) {
   const bool has_plain_mounts = std::ranges::all_of(spec.mounts, [](const Mount& mount) {
-    return mount == Mount{mount.type, mount.source, mount.target, mount.read_only};
+    return !IsAnonymous(mount) &&
+           mount == Mount{mount.type, mount.source, mount.target, mount.read_only};
   });
   const bool is_plain = has_plain_mounts && spec.project.empty() && spec.networks.empty() &&
                         spec.network_of.empty() && spec.files.empty() &&
@@ -445,9 +447,16 @@ absl::StatusOr<std::string> DecodeSchedulerName(std::string_view text) {
   return name->host;
 }
 
+std::string Encode(const HealthCheck& check) { return EncodeRecord(check); }
+
+absl::StatusOr<HealthCheck> DecodeHealthCheck(std::string_view text) {
+  return DecodeRecord<HealthCheck>(text);
+}
+
 Json SpecJson(const JobSpec& spec) { return ToJson(spec); }
 
 std::string NameOf(InstanceStatus::State state) { return ToJson(state); }
 std::string NameOf(Job::Rollout rollout) { return ToJson(rollout); }
+std::string NameOf(Dependency::Condition condition) { return ToJson(condition); }
 
 }  // namespace stele::fleet

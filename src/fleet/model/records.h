@@ -40,9 +40,14 @@ absl::StatusOr<Endpoint> DecodeEndpoint(const std::string& id, std::string_view 
 std::string EncodeSchedulerName(const std::string& host);
 absl::StatusOr<std::string> DecodeSchedulerName(std::string_view text);
 
+// For a label of the container.
+std::string Encode(const HealthCheck& check);
+absl::StatusOr<HealthCheck> DecodeHealthCheck(std::string_view text);
+
 nlohmann::json SpecJson(const JobSpec& spec);
 
 std::string NameOf(InstanceStatus::State state);
 std::string NameOf(Job::Rollout rollout);
+std::string NameOf(Dependency::Condition condition);
 
 }  // namespace stele::fleet

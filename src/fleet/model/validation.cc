@@ -8,6 +8,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/cron.h"
+#include "src/fleet/model/data.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet {
@@ -41,6 +43,10 @@ class Rules {
   }
   void Text(const char* field, const Words& words) {
     for (const std::string& word : words) Text(field, word);
+  }
+
+  void Text(const char* field, const StringMap& map) {
+    for (const auto& [name, value] : map) Text(field, Words{name, value});
   }
 
   size_t bytes() const { return bytes_; }
@@ -150,6 +156,31 @@ void CheckDomains(const std::vector<Domain>& domains, Rules& rules) {
   }
 }
 
+void CheckMountDetails(const Mount& mount, Rules& rules) {
+  rules.Text("volume driver", mount.driver);
+  rules.Text("volume driver", mount.driver_options);
+  rules.Text("mount option", mount.options);
+  const bool is_ours = mount.volume.starts_with("stele-") ||
+                       (mount.volume.starts_with("stele.") && mount.type == Mount::Type::kVolume);
+  rules.Require(
+      mount.volume.empty()
+          ? !mount.external && mount.driver.empty() && mount.driver_options.empty()
+          : IsName(mount.volume, "._-", kMaxName - 10) && (is_ours || mount.external),
+      "volume ", Quoted(mount.volume),
+      " must have letters, digits, `.`, `-` or `_`, and start with `stele-` unless it is external");
+  const Words known = mount.type == Mount::Type::kTmpfs
+                          ? Words{"size",   "mode", "uid",    "gid",   "nr_inodes", "exec",
+                                  "noexec", "suid", "nosuid", "nodev", "noatime",   "relatime"}
+                      : mount.type == Mount::Type::kVolume
+                          ? Words{"nocopy"}
+                          : Words{"shared", "rshared", "slave", "rslave", "private"};
+  for (const std::string& option : mount.options) {
+    rules.Require(IsName(option, "=_%", kMaxLabel) &&
+                      std::ranges::count(known, option.substr(0, option.find('='))) > 0,
+                  "mount option ", Quoted(option), " is not supported; remove it");
+  }
+}
+
 void CheckMounts(const ContainerSpec& spec, Rules& rules) {
   constexpr char kPathRule[] = " must be an absolute path without `..`, `:` or `,`";
   for (const Mount& mount : spec.mounts) {
@@ -158,10 +189,70 @@ void CheckMounts(const ContainerSpec& spec, Rules& rules) {
     rules.Require(!mount.target.starts_with("/.stele"), "mount target /.stele is reserved");
     rules.Require(mount.type != Mount::Type::kBind || IsMountPath(mount.source), "mount source ",
                   Quoted(mount.source), kPathRule);
-    rules.Require(mount.type != Mount::Type::kVolume || IsName(mount.source, "._-", kMaxLabel),
+    rules.Require(mount.type != Mount::Type::kVolume || IsAnonymous(mount) ||
+                      IsName(mount.source, "._-", kMaxLabel),
                   "volume name ", Quoted(mount.source),
                   " must have 1 to 63 letters, digits, `.`, `-` or `_`");
+    CheckMountDetails(mount, rules);
   }
+}
+
+size_t FileBytes(const ContainerSpec& spec) {
+  constexpr size_t kFieldBytes = 64;
+  size_t bytes = 0;
+  for (const FileSet& set : spec.files) {
+    for (const File& file : set.files) bytes += file.data.size() + file.path.size() + kFieldBytes;
+  }
+  return bytes;
+}
+
+void CheckFiles(const ContainerSpec& spec, Rules& rules) {
+  std::set<std::string> targets;
+  for (const FileSet& set : spec.files) {
+    rules.Text("file", set.target);
+    rules.Require(IsMountPath(set.target) && !set.target.starts_with("/.stele") &&
+                      targets.insert(set.target).second,
+                  "the target of a file, ", Quoted(set.target),
+                  ", must be an absolute path that is given once");
+    for (const File& file : set.files) {
+      const std::filesystem::path path = "/" + file.path;
+      rules.Require(IsUtf8(file.path) && file.path.find('\0') == std::string::npos &&
+                        path.lexically_normal().string() == path.string() &&
+                        (file.path.empty() ? set.files.size() == 1 : path.has_filename()),
+                    "file ", Quoted(file.path), " must be a UTF-8 path below its target");
+      rules.Require(std::min({file.mode, file.uid, file.gid}) >= 0 && file.mode <= 07777,
+                    "the mode of a file must be from 0 to 7777");
+    }
+  }
+  rules.Require(FileBytes(spec) <= kMaxFileBytes / 3 * 4 + (32 << 10),
+                "the files of a job may have 256 KiB; put larger ones into the image");
+}
+
+void CheckOptions(const EngineOptions& options, Rules& rules) {
+  rules.Text("option", Words{options.hostname, options.domainname, options.log_driver,
+                             options.platform, options.runtime, options.cpuset});
+  for (const Words* words :
+       {&options.security, &options.dns, &options.dns_search, &options.dns_options,
+        &options.extra_hosts, &options.groups, &options.devices}) {
+    rules.Text("option", *words);
+  }
+  for (const StringMap* map : {&options.sysctls, &options.log_options, &options.namespaces}) {
+    rules.Text("option", *map);
+  }
+  for (const Ulimit& limit : options.ulimits) rules.Text("ulimit", limit.name);
+  for (const std::string& server : options.dns) {
+    rules.Require(IsIpAddress(server), "DNS server ", Quoted(server), " must be an IP address");
+  }
+}
+
+void CheckProject(const ContainerSpec& spec, Rules& rules) {
+  rules.Require(spec.project.empty() ? spec.service.empty()
+                                     : IsLowerCaseLabel(spec.project, kMaxName / 2) &&
+                                           IsLowerCaseLabel(spec.service, kMaxJobName),
+                "a project and its service need names of lower-case letters, digits, `-` or `_`");
+  rules.Require(spec.network_of.empty() || spec.network_of == "none", "network_of must be none");
+  rules.Require(spec.networks.empty() || (!spec.host_network && spec.network_of.empty()),
+                "a job with a network mode cannot also have networks");
 }
 
 void CheckResources(const Resources& resources, Rules& rules) {
@@ -189,6 +280,9 @@ void CheckContainer(const ContainerSpec& spec, Rules& rules) {
   CheckPorts(spec.ports, rules);
   CheckNetworks(spec.networks, rules);
   CheckMounts(spec, rules);
+  CheckFiles(spec, rules);
+  CheckOptions(spec.options, rules);
+  CheckProject(spec, rules);
   CheckResources(spec.limits, rules);
   CheckResources(spec.reservations, rules);
   CheckHealth(spec, rules);
@@ -207,6 +301,12 @@ void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
   const size_t before = rules.bytes();
   CheckContainer(spec.container, rules);
   CheckDomains(spec.domains, rules);
+  for (const Dependency& dependency : spec.after) rules.Add(ValidateJobName(dependency.job));
+  if (!spec.schedule.empty()) {
+    rules.Add(NextRun(spec.schedule, absl::UnixEpoch()).status());
+    rules.Require(spec.container.restart.condition != RestartPolicy::Condition::kAlways,
+                  "a job with a schedule must end, so its restart policy cannot be always");
+  }
   const Placement& placement = spec.placement;
   constexpr char kAttributeRule[] = " must be host, os, arch or label.KEY";
   for (const Constraint& constraint : placement.constraints) {
@@ -229,7 +329,7 @@ void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
   const size_t bytes = rules.bytes() - before;
   rules.Require(bytes <= kMaxSpecBytes, "the job has ", bytes,
                 " bytes of text, and the limit is 128 KiB; put large data into the image");
-  rules.Require(bytes * static_cast<size_t>(count) <= kMaxJobBytes,
+  rules.Require((bytes + FileBytes(spec.container)) * static_cast<size_t>(count) <= kMaxJobBytes,
                 "the job's size times its count is over the limit of 256 MiB");
 }
 
@@ -279,6 +379,8 @@ absl::Status Validate(const JobRequest& request) {
   CheckSpec(request.spec, request.count.value_or(1), rules);
   rules.Require(!request.duration || *request.duration > absl::ZeroDuration(),
                 "the duration must be more than 0");
+  rules.Require(!request.global || request.spec.schedule.empty(),
+                "a global job cannot have a schedule");
   rules.Require(!request.global || !request.count, "a global job has no count");
   rules.Require(!request.global || !request.spec.container.exclusive,
                 "a global job cannot be exclusive");
@@ -289,6 +391,9 @@ absl::Status Validate(const Job& job) {
   Rules rules;
   CheckName(job.name, job.current.spec, rules);
   CheckSpec(job.current.spec, job.count, rules);
+  for (const auto& [arch, image] : job.current.images) {
+    rules.Require(IsImageReference(image), "image ", Quoted(image), " is not a reference");
+  }
   if (job.temporary) CheckSpec(job.current.spec, job.temporary->count, rules);
   if (job.previous) CheckSpec(job.previous->spec, job.count, rules);
   return rules.status();
@@ -312,6 +417,8 @@ absl::Status Validate(const Assignment& assignment) {
   rules.Require(assignment.slot >= 1, "the slot must be at least 1");
   rules.Require(assignment.address.empty() || IsIpAddress(assignment.address),
                 "the address must be an IP address");
+  rules.Require(assignment.image.empty() || IsImageReference(assignment.image),
+                "the image must be a reference");
   CheckContainer(assignment.container, rules);
   return rules.status();
 }

@@ -14,6 +14,8 @@ namespace stele::fleet {
 inline constexpr int64_t kMaxCount = 100'000;
 // Leaves room for the slot and the suffix of an instance ID in one DNS label.
 inline constexpr size_t kMaxJobName = 40;
+// Of the files that are sent with one job. Two versions of it must fit into a request.
+inline constexpr size_t kMaxFileBytes = 256 << 10;
 
 // For jobs and services: lower-case letters, digits, `-` and `_`.
 absl::Status ValidateJobName(const std::string& name);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 
 namespace stele::fleet {
 namespace {
@@ -16,13 +17,6 @@ bool HasUser(const Volume& copy, const std::string& user) {
 
 std::string LabelOf(const Volume& volume) {
   return volume.path.empty() ? "volume " + volume.name : "path " + volume.path;
-}
-
-// A volume that was made for a job without a project is that job's alone, until it joins one.
-bool MayUse(const JobData& data, const Volume& copy) {
-  if (!copy.name.starts_with("stele.")) return true;
-  return copy.name.starts_with(absl::StrCat("stele.", data.job.name, ".")) ||
-         (!copy.project.empty() && copy.project == data.container.project);
 }
 
 // Keeps the hosts that both allow.
@@ -78,13 +72,28 @@ std::vector<const Volume*> DataMap::ImageCopiesOf(const std::string& user) const
   return copies;
 }
 
+// `stele.JOB.NAME` is for that job alone, and for the others of its project if it has one.
+bool DataMap::MayUse(const JobData& data, const std::string& name) const {
+  const Words parts = absl::StrSplit(name, absl::MaxSplits('.', 2));
+  if (parts[0] != "stele" || parts.size() < 3 || parts[1] == data.job.name) return true;
+  const std::string& project = data.container.project;
+  const auto named = state_.jobs.find(parts[1]);
+  const bool is_in_project = named != state_.jobs.end() && named->second.job &&
+                             named->second.job->current.spec.container.project == project;
+  return !project.empty() &&
+         (is_in_project || std::ranges::any_of(CopiesOf(name), [&](const auto& copy) {
+            return copy.second.project == project;
+          }));
+}
+
 std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int64_t slot) const {
   const std::string user = data.User(slot);
   Hold own = {{}, LabelOf(use.volume)};
+  if (!MayUse(data, use.volume.name))
+    return Hold{{}, own.volume, own.volume + " belongs to another job"};
   Hold used = own;
   Hold unused = own;  // found by an agent, or chosen by a command
   for (const auto& [host, copy] : CopiesOf(use.volume.name)) {
-    if (!MayUse(data, copy)) return Hold{{}, own.volume, own.volume + " belongs to another job"};
     if (!IsInForce(copy)) continue;
     (HasUser(copy, user) ? own : copy.users.empty() ? unused : used).hosts.insert(host);
   }

@@ -58,6 +58,7 @@ class DataMap {
   using Copies = std::map<std::string, Volume>;  // by host
 
   std::optional<Hold> HoldOf(const JobData& data, const DataUse& use, int64_t slot) const;
+  bool MayUse(const JobData& data, const std::string& name) const;
   const Copies& CopiesOf(const std::string& name) const;
   std::vector<const Volume*> ImageCopiesOf(const std::string& user) const;
   void Put(const JobData& data, const Volume& wanted, int64_t slot, const std::string& host,

@@ -274,7 +274,10 @@ class JobPlanner {
 
   void NoteNoRoom(std::map<std::string, Shortfall>& shortfalls, const Wish& wish) {
     if (job_.global && wish.home == nullptr) return;  // its host is missing
-    Note(shortfalls, shortfalls.contains(job_.name) ? "" : placer_.Explain(wish));
+    if (shortfalls.contains(job_.name)) return Note(shortfalls, "");
+    Note(shortfalls, placer_.Explain(wish));
+    const std::optional<Hold> hold = planning_.data.HoldOf(data_, wish.slot);
+    if (hold && !hold->hosts.empty()) shortfalls[job_.name].host = *hold->hosts.begin();
   }
 
   Planning& planning_;

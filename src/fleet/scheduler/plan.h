@@ -41,6 +41,7 @@ struct Action {
 struct Shortfall {
   int64_t count = 0;
   std::string reason;
+  std::string host = {};  // if the first of them waits for its data
 };
 
 struct Plan {

@@ -12,7 +12,8 @@ namespace stele::fleet {
 std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed>& instances) {
   const UpdatePolicy& policy = job.current.spec.update;
   if (job.rollout != Job::Rollout::kInProgress || !job.previous || !job.previous->completed ||
-      policy.on_failure == UpdatePolicy::OnFailure::kContinue) {
+      policy.on_failure == UpdatePolicy::OnFailure::kContinue ||
+      !job.current.spec.schedule.empty()) {
     return std::nullopt;
   }
   std::set<int64_t> slots;

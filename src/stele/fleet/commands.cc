@@ -4,8 +4,9 @@ namespace stele::fleet {
 
 std::vector<cli::Command> Commands() {
   std::vector<cli::Command> commands;
-  for (auto* group : {JobCommands, PsCommands, LogsCommands, HostCommands, UpdateCommands,
-                      ServiceCommands, RebootLockCommands}) {
+  for (auto* group :
+       {JobCommands, ProjectCommands, PsCommands, LogsCommands, ExecCommands, EventsCommands,
+        VolumeCommands, HostCommands, UpdateCommands, ServiceCommands, RebootLockCommands}) {
     for (cli::Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

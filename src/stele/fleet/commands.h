@@ -9,7 +9,11 @@ namespace stele::fleet {
 
 std::vector<cli::Command> Commands();
 
-std::vector<cli::Command> JobCommands();         // fleet run, apply, scale, restart, rollback, stop
+std::vector<cli::Command> JobCommands();         // fleet run, scale, restart, rollback, stop
+std::vector<cli::Command> ProjectCommands();     // fleet apply, down
+std::vector<cli::Command> ExecCommands();        // fleet exec
+std::vector<cli::Command> EventsCommands();      // fleet events
+std::vector<cli::Command> VolumeCommands();      // fleet volumes ...
 std::vector<cli::Command> PsCommands();          // fleet ps
 std::vector<cli::Command> LogsCommands();        // fleet logs
 std::vector<cli::Command> HostCommands();        // fleet hosts, drain, undrain

@@ -41,6 +41,17 @@ absl::Status NoSuchJob(const std::string& name) {
                                                     "; `stele fleet ps` lists the jobs"));
 }
 
+absl::Status MalformedJob(const std::string& name, absl::string_view problem) {
+  return cli::Failure(cli::kExitError,
+                      Printable(absl::StrCat("cannot read ", JobKey(name), ": ", problem,
+                                             ". Correct it with `stele put`, or stop the job")));
+}
+
+std::string UrlOfAgent(const FleetState& state, const std::string& host) {
+  const auto stored = state.hosts.find(host);
+  return stored == state.hosts.end() || !stored->second.host ? "" : stored->second.host->url;
+}
+
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session) {
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return client.status();
@@ -71,12 +82,7 @@ absl::StatusOr<JobChange> ChangeJob(
     std::optional<Job> before;
     if (entry->value) {
       absl::StatusOr<Job> decoded = DecodeJob(name, *entry->value);
-      if (!decoded.ok()) {
-        return cli::Failure(
-            cli::kExitError,
-            Printable(absl::StrCat("cannot read ", key, ": ", decoded.status().message(),
-                                   ". Correct it with `stele put`, or stop the job")));
-      }
+      if (!decoded.ok()) return MalformedJob(name, decoded.status().message());
       before = *std::move(decoded);
     }
     const absl::StatusOr<Job> after = change(before);

@@ -19,7 +19,10 @@ namespace stele::fleet {
 
 absl::Status BadArguments(absl::string_view message);
 absl::Status NoSuchJob(const std::string& name);
-// To the standard error, with control characters escaped.
+absl::Status MalformedJob(const std::string& name, absl::string_view problem);
+
+// Empty if the host is down, or its agent serves no HTTP.
+std::string UrlOfAgent(const FleetState& state, const std::string& host);
 
 // Warns of malformed records.
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session);

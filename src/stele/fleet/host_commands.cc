@@ -52,8 +52,10 @@ absl::Status RunHosts(cli::Session& session, const Words& arguments) {
       {"HOST", "STATE", "ADDRESS", "INSTANCES", "MEMORY", "CPUS", "LABELS", "MESSAGE"}};
   for (const auto& [name, overview] : HostsOf(*state)) {
     const Host& host = overview.host;
-    Words notes = {name == state->scheduler ? "scheduler" : "", host.problem,
-                   overview.drain != nullptr ? overview.drain->reason : ""};
+    Words notes = {
+        name == state->scheduler ? "scheduler" : "", host.problem,
+        host.network_problem.empty() ? "" : "no container network: " + host.network_problem,
+        overview.drain != nullptr ? overview.drain->reason : ""};
     std::erase(notes, "");
     const std::string labels = absl::StrJoin(host.labels, ",", absl::PairFormatter("="));
     rows.push_back(
@@ -119,6 +121,8 @@ Json HostsJson(const FleetState& state) {
                     {"cpu_millis", host.capacity.cpu_millis},
                     {"reserved_cpu_millis", overview.used.cpu_millis},
                     {"labels", host.labels},
+                    {"subnet", host.subnet},
+                    {"network_problem", host.network_problem},
                     {"problem", host.problem}});
   }
   return list;

@@ -1,113 +1,51 @@
-// The commands that change jobs: run, apply, scale, restart, rollback and stop.
-#include <unistd.h>
-
+// The commands that change one job: run, scale, restart, rollback and stop.
 #include <memory>
-#include <set>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
-#include "src/command/exit_status.h"
-#include "src/fleet/compose/compose.h"
 #include "src/fleet/model/deployment.h"
-#include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/stele/fleet/commands.h"
-#include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/job_report.h"
 #include "src/stele/fleet/run_flags.h"
 
 namespace stele::fleet {
 namespace {
 
-std::string CountText(const Job& job) {
-  std::string text = job.global ? "global" : absl::StrCat("count ", job.count);
-  if (job.temporary && !job.global && job.temporary->until > absl::Now()) {
-    absl::StrAppend(&text, " (", job.temporary->count, " until ",
-                    cli::OutputTime(job.temporary->until), ")");
-  }
-  if (job.duration) absl::StrAppend(&text, ", ends at ", cli::OutputTime(job.ends_at));
-  return text;
-}
-
-// Names only, because values may be secrets.
-Words ChangedFields(const JobSpec& before, const JobSpec& after) {
-  std::set<std::string> fields;
-  const Json old_values = SpecJson(before).flatten();
-  const Json new_values = SpecJson(after).flatten();
-  for (const Json* values : {&old_values, &new_values}) {
-    for (const auto& [path, value] : values->items()) {
-      const Words parts = absl::StrSplit(path, '/');
-      if (parts.size() > 2 && old_values.value(path, Json()) != new_values.value(path, Json())) {
-        fields.insert(parts[1] == "container" ? parts[2] : parts[1]);
-      }
-    }
-  }
-  fields.erase("generation");
-  return {fields.begin(), fields.end()};
-}
-
-void PrintChange(const cli::Session& session, const JobChange& change, bool dry_run) {
-  const Job& job = change.after;
-  const char* result = !change.before ? "created" : *change.before == job ? "unchanged" : "updated";
-  const Words fields =
-      change.before ? ChangedFields(change.before->current.spec, job.current.spec) : Words();
-  if (session.format() == cli::Format::kJson) {
-    const Json json = {{"name", job.name},   {"result", result},
-                       {"dry_run", dry_run}, {"version", job.current.number},
-                       {"count", job.count}, {"global", job.global},
-                       {"changed", fields},  {"spec", SpecJson(job.current.spec)}};
-    return cli::Session::Write(JsonText(json) + "\n");
-  }
-  cli::Session::Write(absl::StrCat(job.name, " ", result, ": version ", job.current.number, ", ",
-                                   CountText(job), fields.empty() ? "" : "; changed ",
-                                   absl::StrJoin(fields, ", "), dry_run ? " (dry run)\n" : "\n"));
-}
-
-Judge RolloutJudge(const Job& written) {
-  return [written](std::map<std::string, JobOverview>& overviews) {
-    return JudgeRollout(written, overviews[written.name], absl::Now());
-  };
-}
-
-absl::Status DeployAll(cli::Session& session, const std::vector<JobRequest>& requests, bool dry_run,
-                       const WaitFlags& wait) {
-  std::vector<Judge> judges;
-  for (const JobRequest& request : requests) {
-    const absl::StatusOr<JobChange> change =
-        ChangeJob(session, request.name, dry_run, [&request](const std::optional<Job>& existing) {
-          return Deploy(existing, request, absl::Now());
-        });
-    if (!change.ok()) return change.status();
-    PrintChange(session, *change, dry_run);
-    judges.push_back(RolloutJudge(change->after));
-  }
-  return dry_run || judges.empty() ? absl::OkStatus() : Await(session, wait, judges);
+absl::Status ChangeAndAwait(
+    cli::Session& session, const std::string& name, const DeployFlags& flags,
+    const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& edit) {
+  const absl::StatusOr<JobChange> change = ChangeJob(session, name, flags.dry_run, edit);
+  if (!change.ok()) return change.status();
+  PrintChange(session, *change, flags.dry_run);
+  if (flags.dry_run) return absl::OkStatus();
+  return AwaitJobs(session, flags.wait, {RolloutJudge(change->after)}, {*change});
 }
 
 absl::Status EditJob(cli::Session& session, const std::string& name, const WaitFlags& wait,
                      const std::function<absl::StatusOr<Job>(const Job&)>& edit) {
-  const absl::StatusOr<JobChange> change =
-      ChangeJob(session, name, false, [&](const std::optional<Job>& job) -> absl::StatusOr<Job> {
-        if (!job) return NoSuchJob(name);
-        return edit(*job);
-      });
-  if (!change.ok()) return change.status();
-  PrintChange(session, *change, false);
-  return Await(session, wait, {RolloutJudge(change->after)});
+  return ChangeAndAwait(session, name, {wait},
+                        [&](const std::optional<Job>& job) -> absl::StatusOr<Job> {
+                          if (!job) return NoSuchJob(name);
+                          return edit(*job);
+                        });
 }
 
-struct DeployFlags {
-  WaitFlags wait;
-  bool dry_run = false;
-
-  void Register(cli::FlagSet& flags) {
-    flags.Add("dry-run", &dry_run, "Show what would change, and change nothing");
-    wait.Register(flags);
+// An agent of release 0.2.0 that is the scheduler would never start the job.
+absl::Status CheckAgentsRead(cli::Session& session, const JobRequest& request) {
+  if (FormatOf(request.spec) == 1) return absl::OkStatus();
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return absl::OkStatus();
+  for (const auto& [name, stored] : state->hosts) {
+    if (!stored.host || stored.host->reads_format >= FormatOf(request.spec)) continue;
+    return cli::Failure(
+        cli::kExitError,
+        absl::StrCat("the agent of ", name, " is too old for this job; upgrade all agents"));
   }
-};
+  return absl::OkStatus();
+}
 
 cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
   auto run = std::make_shared<RunFlags>();
@@ -121,41 +59,10 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
     }
     const absl::StatusOr<JobRequest> request = run->RequestOf(arguments);
     if (!request.ok()) return request.status();
-    return DeployAll(session, {*request}, deploy->dry_run, deploy->wait);
-  };
-}
-
-std::string DefaultComposeFile() {
-  for (const char* name : {"compose.yml", "docker-compose.yaml", "docker-compose.yml"}) {
-    if (access("compose.yaml", F_OK) != 0 && access(name, F_OK) == 0) return name;
-  }
-  return "compose.yaml";
-}
-
-cli::Runner PrepareFleetApply(cli::FlagSet& flags) {
-  auto compose = std::make_shared<ComposeOptions>();
-  auto files = std::make_shared<Words>();
-  auto deploy = std::make_shared<DeployFlags>();
-  flags.AddRepeated("file", files.get(), "Compose file, or - for stdin (default compose.yaml)");
-  flags.Shorthand('f');
-  flags.Add("env-file", &compose->env_file, "Variables for substitution (default .env)");
-  flags.Add("profile", &compose->profiles, "Also deploy the services of this profile");
-  deploy->Register(flags);
-  return [compose, files, deploy](cli::Session& session, const Words& arguments) {
-    if (!arguments.empty() || files->size() > 1) {
-      return BadArguments("give one Compose file with -f; `docker compose config` merges several");
-    }
-    compose->path = files->empty() ? DefaultComposeFile() : files->front();
-    for (char** variable = environ; *variable != nullptr; ++variable) {
-      compose->environment.insert(
-          std::pair<std::string, std::string>(absl::StrSplit(*variable, absl::MaxSplits('=', 1))));
-    }
-    const absl::StatusOr<ComposeFile> file = ReadCompose(*compose);
-    if (!file.ok()) {
-      return cli::Failure(cli::kExitInvalidInput, std::string(file.status().message()));
-    }
-    for (const std::string& warning : file->warnings) cli::Warn(warning);
-    return DeployAll(session, file->jobs, deploy->dry_run, deploy->wait);
+    if (absl::Status known = CheckAgentsRead(session, *request); !known.ok()) return known;
+    return ChangeAndAwait(session, request->name, *deploy, [&](const std::optional<Job>& existing) {
+      return Deploy(existing, existing ? InProjectOf(*existing, *request) : *request, absl::Now());
+    });
   };
 }
 
@@ -199,12 +106,9 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
       const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});
       if (!absent.ok()) return absent.status();
       if (absent->succeeded) return NoSuchJob(name);
-      judges.emplace_back([name](auto& overviews) { return JudgeStop(name, overviews[name]); });
     }
-    for (const std::string& name : arguments) {
-      const auto deleted = CommitFor(session, {{}, {{JobKey(name), std::nullopt}}});
-      if (!deleted.ok()) return deleted.status();
-    }
+    if (absl::Status stopped = StopJobs(session, arguments, false, false, judges); !stopped.ok())
+      return stopped;
     return Await(session, *wait, judges);
   };
 }
@@ -219,15 +123,12 @@ std::vector<cli::Command> JobCommands() {
        "\n"
        "Running an existing job with other flags replaces its instances one by one.\n",
        PrepareFleetRun},
-      {"fleet apply", "", "Runs or updates the services of a Compose file",
-       "  stele fleet apply -f compose.yaml --dry-run\n"
-       "\n"
-       "Each service becomes a job. Jobs that are not in the file are left alone.\n",
-       PrepareFleetApply},
       {"fleet scale", "<job> <count>", "Changes the number of instances",
        "  stele fleet scale web 8 --for 30m\n", PrepareFleetScale},
       {"fleet restart", "<job>", "Replaces all instances one by one, or retries a failed job", "",
-       PrepareFleetEdit([](const Job& job) -> absl::StatusOr<Job> { return Restart(job); })},
+       PrepareFleetEdit([](const Job& job) -> absl::StatusOr<Job> {
+         return job.current.spec.schedule.empty() ? Restart(job) : RunNow(job, absl::Now());
+       })},
       {"fleet rollback", "<job>", "Returns to the previous version", "",
        PrepareFleetEdit([](const Job& job) { return RollBack(job, "rolled back by command"); })},
       {"fleet stop", "<job>...", "Stops the instances and removes the job", "", PrepareFleetStop},

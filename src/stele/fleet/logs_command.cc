@@ -1,8 +1,10 @@
 // stele fleet logs: reads from the agents, with a ticket from the store (model/log_ticket.h).
-#include <httplib.h>
+#include "src/stele/fleet/logs_command.h"
+
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdio>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -10,27 +12,25 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
-#include "src/client/endpoints.h"
-#include "src/client/session.h"
-#include "src/client/tls_files.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/store/client_calls.h"
+#include "src/stele/fleet/agent_client.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 
 namespace stele::fleet {
 namespace {
 
-constexpr int64_t kTicketTtlSeconds = 30;
 constexpr size_t kMaxLogLine = 64 << 10;
 
 struct LogsFlags {
   bool follow = false;
   int64_t tail = -1;
+  bool is_aside = false;  // to the standard error, as text
 };
 
 struct LogSource {
@@ -58,41 +58,22 @@ std::vector<LogSource> LogSourcesOf(const FleetState& state, const std::string& 
   return sources;
 }
 
-// Verifies an agent's certificate like a member's. httplib would accept a common name.
-class AgentVerifier {
- public:
-  // The verifier must outlive `agent`.
-  absl::Status AttachTo(httplib::Client& agent, const std::string& url,
-                        const cli::GlobalFlags& flags) {
-    const absl::StatusOr<client::Endpoint> endpoint = client::ParseEndpoint(url);
-    if (!endpoint.ok()) return endpoint.status();
-    const auto files = client::TlsFiles::Read({.ca_file = flags.cacert,
-                                               .certificate_file = "",
-                                               .key_file = "",
-                                               .skip_verify = flags.insecure_skip_tls_verify});
-    if (!files.ok()) return files.status();
-    files_ = *files;
-    host_ = endpoint->Host();
-    agent.enable_server_certificate_verification(false);
-    SSL_CTX_set_verify(agent.ssl_context(), SSL_VERIFY_PEER, nullptr);
-    SSL_CTX_set_cert_verify_callback(agent.ssl_context(), Verify, this);
-    return absl::OkStatus();
-  }
+// The instance that made the job's last update fail, whose agent keeps its output.
+std::optional<LogSource> FailedSourceOf(const FleetState& state, const Job& job) {
+  if (job.failed_instance.empty() || !state.hosts.contains(job.failed_host)) return std::nullopt;
+  return LogSource{job.name, job.failed_instance, job.failed_host,
+                   UrlOfAgent(state, job.failed_host)};
+}
 
-  const absl::Status& verdict() const { return verdict_; }
-
- private:
-  static int Verify(X509_STORE_CTX* context, void* data) {
-    auto& self = *static_cast<AgentVerifier*>(data);
-    self.verdict_ = self.files_->VerifyServer(X509_STORE_CTX_get0_untrusted(context), self.host_);
-    if (!self.verdict_.ok()) X509_STORE_CTX_set_error(context, X509_V_ERR_CERT_REJECTED);
-    return self.verdict_.ok() ? 1 : 0;
-  }
-
-  std::shared_ptr<const client::TlsFiles> files_;
-  std::string host_;
-  absl::Status verdict_;
-};
+// An instance that is gone, by its name. Any host may have kept its output.
+std::vector<LogSource> FormerSourcesOf(const FleetState& state, const std::string& instance) {
+  std::vector<LogSource> sources;
+  const std::string job = JobOfInstance(instance);
+  if (job == instance || !state.jobs.contains(job)) return sources;
+  for (const auto& [host, stored] : state.hosts)
+    sources.push_back({job, instance, host, UrlOfAgent(state, host)});
+  return sources;
+}
 
 class LogReader {
  public:
@@ -102,26 +83,18 @@ class LogReader {
   // Prints the lines of one instance after the first `lines`, which it raises. NotFound if the
   // instance has no container.
   absl::Status Read(const LogSource& source, const LogsFlags& flags, int64_t& lines) const {
-    if (source.url.empty()) return absl::UnavailableError("its agent has --http-listen off");
-    AgentVerifier verifier;
-    httplib::Client agent(source.url);
-    if (!agent.is_valid()) return absl::UnavailableError("its agent has an unusable URL");
-    if (source.url.starts_with("https:")) {
-      absl::Status attached = verifier.AttachTo(agent, source.url, session_.flags());
-      if (!attached.ok()) return absl::UnavailableError(attached.message());
-    }
-    agent.set_connection_timeout(5);
-    agent.set_read_timeout(flags.follow ? 20 * 24 * 3600 : 60);
-    agent.set_bearer_token_auth(secret_);
+    const auto agent = AgentClient::For(source.url, session_.flags(), secret_);
+    if (!agent.ok()) return agent.status();
+    if (flags.follow) (*agent)->http().set_read_timeout(20L * 24 * 3600);
     int code = 0;
     int64_t seen = 0;
     std::string pending;
     const auto take_line = [&](size_t size, size_t separator) {
-      if (++seen > lines) Print(source, pending.substr(0, size));
+      if (++seen > lines) Print(source, flags, pending.substr(0, size));
       lines = std::max(lines, seen);
       pending.erase(0, size + separator);
     };
-    const httplib::Result result = agent.Get(
+    const httplib::Result result = (*agent)->http().Get(
         absl::StrCat("/v1/logs?job=", source.job, "&instance=", source.instance,
                      "&tail=", flags.tail, "&follow=", flags.follow),
         [&code](const httplib::Response& response) { return (code = response.status) != 0; },
@@ -134,20 +107,19 @@ class LogReader {
           return pending.size() <= kMaxLogLine;
         });
     if (code == 200 && !pending.empty()) take_line(pending.size(), 0);
-    if (!result) {
-      const std::string cause = verifier.verdict().ok() ? httplib::to_string(result.error())
-                                                        : std::string(verifier.verdict().message());
-      return absl::UnavailableError(
-          absl::StrCat("cannot read from ", source.url, " (", cause, ")"));
-    }
+    if (!result) return (*agent)->Failure(result.error());
     if (code == 200) return absl::OkStatus();
     pending.resize(std::min(pending.size(), pending.find('\n')));
     return code == 404 ? absl::NotFoundError(pending) : absl::UnavailableError(pending);
   }
 
  private:
-  void Print(const LogSource& source, std::string line) const {
+  void Print(const LogSource& source, const LogsFlags& flags, std::string line) const {
     if (line.ends_with('\r')) line.pop_back();
+    if (flags.is_aside) {
+      std::fprintf(stderr, "%s | %s\n", source.instance.c_str(), Printable(line).c_str());
+      return;
+    }
     if (session_.format() == cli::Format::kJson) {
       const Json json = {{"instance", source.instance}, {"host", source.host}, {"line", line}};
       return cli::Session::Write(JsonText(json) + "\n");
@@ -236,29 +208,37 @@ absl::Status FollowLogs(const LogReader& reader, const client::Session& ticket, 
   }
 }
 
+absl::StatusOr<Ticket> TakeLogTicket(cli::Session& session, const std::string& job) {
+  return TakeTicket(session, job, LogTicketKey, "", "reading these logs");
+}
+
+absl::Status PrintFormerLog(cli::Session& session, const FleetState& state,
+                            const std::string& instance) {
+  const std::vector<LogSource> sources = FormerSourcesOf(state, instance);
+  if (sources.empty()) return NoSuchJob(instance);
+  const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, sources.front().job);
+  if (!ticket.ok()) return ticket.status();
+  for (const LogSource& source : sources) {
+    int64_t lines = 0;
+    if (LogReader(session, ticket->secret).Read(source, {}, lines).ok()) return absl::OkStatus();
+  }
+  return cli::Failure(cli::kExitError,
+                      absl::StrCat("no host that is up has the output of ", Quoted(instance),
+                                   "; it is kept only of the latest instances that failed"));
+}
+
 absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const Words& arguments) {
   if (arguments.size() != 1) return BadArguments("give the name of one job or instance");
   const std::string& name = arguments[0];
   absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
   const std::vector<LogSource> sources = LogSourcesOf(*state, name);
-  if (sources.empty() && !state->jobs.contains(name)) return NoSuchJob(name);
+  if (sources.empty() && !state->jobs.contains(name)) return PrintFormerLog(session, *state, name);
   const std::string job = sources.empty() ? name : sources.front().job;
-  const std::string secret = NewTicketSecret();
-  if (secret.empty()) return cli::Failure(cli::kExitError, "the system has no random numbers");
-  const auto ticket = client::Session::Create(**session.client(), {kTicketTtlSeconds});
-  if (!ticket.ok()) return cli::CallFailure(session, ticket.status());
-  const auto written =
-      (*ticket)->client().Put(LogTicketKey(job, secret), "", (*ticket)->lease_id());
-  if (absl::IsPermissionDenied(written.status())) {
-    return cli::Failure(cli::kExitError,
-                        absl::StrCat("permission denied: reading these logs needs permission to "
-                                     "write the prefix ",
-                                     kLogTicketsPrefix, job, "/"));
-  }
-  if (!written.ok()) return cli::CallFailure(session, written.status());
-  const LogReader reader(session, secret);
-  if (flags.follow) return FollowLogs(reader, **ticket, *std::move(state), name, flags);
+  const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, job);
+  if (!ticket.ok()) return ticket.status();
+  const LogReader reader(session, ticket->secret);
+  if (flags.follow) return FollowLogs(reader, *ticket->lease, *std::move(state), name, flags);
   if (sources.empty()) cli::Warn(name + " has no instance on a host that is up");
   return PrintLogs(reader, sources, flags);
 }
@@ -274,6 +254,26 @@ cli::Runner PrepareLogs(cli::FlagSet& set) {
 }
 
 }  // namespace
+
+void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job& written) {
+  constexpr int64_t kShownLines = 20;
+  const auto stored = state.jobs.find(written.name);
+  if (stored == state.jobs.end() || !stored->second.job) return;
+  const Job& job = *stored->second.job;
+  std::optional<LogSource> failed;
+  if (job.failed_instance != written.failed_instance) failed = FailedSourceOf(state, job);
+  for (const LogSource& source : LogSourcesOf(state, job.name)) {
+    const InstanceStatus& status = *state.instances.at({source.instance, source.host}).status;
+    if (!failed && status.failures > 0 && !status.stable) failed = source;
+  }
+  if (!failed) return;
+  const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, job.name);
+  int64_t lines = 0;
+  if (ticket.ok())
+    LogReader(session, ticket->secret)
+        .Read(*failed, {false, kShownLines, true}, lines)
+        .IgnoreError();
+}
 
 std::vector<cli::Command> LogsCommands() {
   return {{"fleet logs", "<job or instance>", "Prints the output of instances",

@@ -1,6 +1,7 @@
 #include "src/stele/fleet/overview.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/records.h"
@@ -36,6 +37,11 @@ int64_t WantedOf(const Job& job, Cluster& cluster, absl::Time now) {
                                [&](const HostLoad& load) { return !Mismatch(load, demand); });
 }
 
+bool IsCurrent(const Job& job, const Assignment& assignment) {
+  return job.current.spec.schedule.empty() ? assignment.container == job.current.spec.container
+                                           : assignment.run_at == job.run_at;
+}
+
 bool IsOnLiveHost(const InstanceOverview& instance) { return !instance.address.empty(); }
 
 bool IsHopeless(const InstanceOverview& instance) {
@@ -48,7 +54,33 @@ bool IsHopeless(const InstanceOverview& instance) {
           instance.assignment->container.health == HealthCheck());
 }
 
+bool IsHeldUp(const JobOverview& overview) {
+  return overview.job == nullptr || overview.job->rollout == Job::Rollout::kPaused ||
+         overview.awaits_in_vain || overview.unplaced.count + overview.unmoved.count > 0 ||
+         std::ranges::any_of(overview.instances, [&](const InstanceOverview& each) {
+           return IsHopeless(each) &&
+                  each.assignment->container == overview.job->current.spec.container;
+         });
+}
+
+void MarkWaitsInVain(std::map<std::string, JobOverview>& overviews) {
+  for (bool has_news = true; std::exchange(has_news, false);) {
+    for (auto& [name, overview] : overviews) {
+      if (!overview.awaited || overview.awaits_in_vain) continue;
+      const auto other = overviews.find(overview.awaited->job);
+      overview.awaits_in_vain = other == overviews.end() || IsHeldUp(other->second);
+      has_news = has_news || overview.awaits_in_vain;
+    }
+  }
+}
+
 }  // namespace
+
+std::string AwaitedText(const Dependency& dependency) {
+  return absl::StrCat("waits until ", dependency.job,
+                      dependency.condition == Dependency::Condition::kHealthy ? " is " : " has ",
+                      NameOf(dependency.condition));
+}
 
 std::map<std::string, JobOverview> OverviewOf(const FleetState& state, absl::Time now) {
   Plan plan = Schedule(state, {now});
@@ -63,17 +95,19 @@ std::map<std::string, JobOverview> OverviewOf(const FleetState& state, absl::Tim
     if (overview.job != nullptr) overview.wanted = WantedOf(*overview.job, cluster, now);
     overview.unplaced = plan.unplaced[name];
     overview.unmoved = plan.unmoved[name];
+    if (plan.awaited.contains(name)) overview.awaited = plan.awaited[name];
     for (const Placed& placed : instances) {
       overview.instances.push_back(Describe(placed));
       const bool is_ready = placed.Is(InstanceStatus::State::kReady) || placed.IsStable();
       if (!is_ready || placed.assignment->stop) continue;
       ++overview.ready;
-      overview.up_to_date += overview.job != nullptr &&
-                             placed.assignment->container == overview.job->current.spec.container;
+      overview.up_to_date +=
+          overview.job != nullptr && IsCurrent(*overview.job, *placed.assignment);
     }
     std::ranges::stable_sort(overview.instances, {},
                              [](const InstanceOverview& each) { return each.assignment->slot; });
   }
+  MarkWaitsInVain(overviews);
   return overviews;
 }
 
@@ -95,13 +129,18 @@ Verdict JudgeRollout(const Job& written, const JobOverview& overview, absl::Time
                                         "run `stele fleet rollback ", name, "`")};
   }
   if (now >= job.ends_at) return {Kind::kDone, name + ": its duration is over"};
+  if (overview.awaited) {
+    return {overview.awaits_in_vain ? Kind::kBlocked : Kind::kWaiting,
+            name + ": " + AwaitedText(*overview.awaited)};
+  }
+  if (!job.current.spec.schedule.empty()) return {Kind::kDone, name + ": runs on its schedule"};
   std::string text = absl::StrCat(name, ": ", overview.up_to_date, " of ", overview.wanted,
                                   " ready at version ", job.current.number);
   std::string news;
   int64_t present = 0;
   for (const InstanceOverview& instance : overview.instances) {
     present += IsOnLiveHost(instance) || instance.assignment->finished;
-    if (instance.assignment->container != job.current.spec.container) continue;
+    if (!IsCurrent(job, *instance.assignment)) continue;
     const std::string& id = instance.assignment->id;
     if (IsHopeless(instance)) {
       return {Kind::kFailed,
@@ -139,11 +178,15 @@ Verdict JudgeDrain(const std::string& host, const std::map<std::string, JobOverv
   int64_t left = 0;
   int64_t movable = 0;
   std::string obstacle;
+  std::string waiting;
   for (const auto& [name, overview] : overviews) {
     const auto here = std::ranges::count_if(overview.instances, [&](const InstanceOverview& each) {
       return each.assignment->host == host && IsOnLiveHost(each) && !each.assignment->finished;
     });
     left += here;
+    if (overview.unplaced.host == host)
+      absl::StrAppend(&waiting, "; ", name,
+                      " is stopped, and waits for this host, which has its data");
     if (here == 0 || overview.unmoved.count == 0) {
       movable += here;
     } else {
@@ -151,7 +194,7 @@ Verdict JudgeDrain(const std::string& host, const std::map<std::string, JobOverv
                               "), and only --force stops it");
     }
   }
-  if (left == 0) return {Verdict::Kind::kDone, host + ": drained"};
+  if (left == 0) return {Verdict::Kind::kDone, host + ": drained" + waiting};
   return {movable == 0 ? Verdict::Kind::kBlocked : Verdict::Kind::kWaiting,
           absl::StrCat(host, ": ", left, " to move", obstacle)};
 }

@@ -27,11 +27,16 @@ struct JobOverview {
   int64_t up_to_date = 0;  // of those that are ready
   Shortfall unplaced = {};
   Shortfall unmoved = {};
+  std::optional<Dependency> awaited = {};
+  bool awaits_in_vain = false;  // that job is missing, has failed, or is held up itself
   std::vector<InstanceOverview> instances = {};  // by slot
 };
 
 // It points into `state`. The reasons come from the scheduler's own function.
 std::map<std::string, JobOverview> OverviewOf(const FleetState& state, absl::Time now);
+
+// Such as `waits until db is healthy`.
+std::string AwaitedText(const Dependency& dependency);
 
 // Where a command that waits for a job stands.
 struct Verdict {

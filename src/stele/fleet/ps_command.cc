@@ -1,5 +1,6 @@
 // stele fleet ps.
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/command/listing.h"
 #include "src/fleet/model/records.h"
@@ -14,6 +15,7 @@ namespace {
 std::string JobState(const JobOverview& overview, absl::Time now) {
   if (overview.job == nullptr) return overview.is_malformed ? "malformed" : "stopping";
   if (now >= overview.job->ends_at) return "ended";
+  if (!overview.job->current.spec.schedule.empty()) return "scheduled";
   const Job::Rollout rollout = overview.job->rollout;
   if (rollout == Job::Rollout::kPaused || rollout == Job::Rollout::kRolledBack) {
     return NameOf(rollout);
@@ -28,8 +30,11 @@ std::string JobState(const JobOverview& overview, absl::Time now) {
 }
 
 std::string FirstAddress(const InstanceOverview& instance) {
-  if (instance.status.ports.empty() || instance.address.empty()) return "";
+  const std::string& own = instance.assignment->address;
+  if (instance.address.empty()) return "";
+  if (instance.status.ports.empty()) return own;
   const Port& port = instance.status.ports.front();
+  if (port.host == 0 && !own.empty()) return HostAndPort(own, port.container);
   return HostAndPort(port.address.empty() ? instance.address : port.address, port.host);
 }
 
@@ -46,6 +51,7 @@ Json InstanceJson(const InstanceOverview& instance) {
           {"version", assignment.version},
           {"state", instance.state},
           {"address", FirstAddress(instance)},
+          {"network_address", assignment.address},
           {"ports", ports},
           {"restarts", instance.status.restarts},
           {"message", instance.status.message}};
@@ -63,6 +69,12 @@ Json JobJson(const std::string& name, const JobOverview& overview, absl::Time no
                {"wanted", overview.wanted},
                {"ready", overview.ready},
                {"ends_at", job.duration ? ToJson(job.ends_at) : Json()},
+               {"project", job.current.spec.container.project},
+               {"service", job.current.spec.container.service},
+               {"digests", job.current.images},
+               {"next_run", job.next_run != absl::InfiniteFuture() ? ToJson(job.next_run) : Json()},
+               {"awaits", overview.awaited ? overview.awaited->job : ""},
+               {"failed_instance", job.failed_instance},
                {"message", job.reason},
                {"unplaced", shortfall(overview.unplaced)},
                {"unmoved", shortfall(overview.unmoved)},
@@ -76,18 +88,24 @@ Json JobJson(const std::string& name, const JobOverview& overview, absl::Time no
 Words JobRow(const std::string& name, const JobOverview& overview, absl::Time now) {
   if (overview.job == nullptr) return {name, JobState(overview, now)};
   const Job& job = *overview.job;
-  std::string message = job.reason;
+  Words notes = {job.reason};
+  if (!job.failed_instance.empty())
+    notes.push_back("see `stele fleet logs " + job.failed_instance + "`");
   if (job.temporary && now < job.temporary->until) {
-    absl::StrAppend(&message, message.empty() ? "" : "; ", "back to ", job.count, " at ",
-                    cli::OutputTime(job.temporary->until));
+    notes.push_back(
+        absl::StrCat("back to ", job.count, " at ", cli::OutputTime(job.temporary->until)));
   }
+  if (job.next_run != absl::InfiniteFuture())
+    notes.push_back("next run at " + cli::OutputTime(job.next_run));
+  if (overview.awaited) notes.push_back(AwaitedText(*overview.awaited));
+  std::erase(notes, "");
   return {name,
           JobState(overview, now),
           absl::StrCat(overview.ready, "/", overview.wanted),
           absl::StrCat(job.current.number),
           job.current.spec.container.image,
           job.duration ? cli::OutputTime(job.ends_at) : "-",
-          message};
+          absl::StrJoin(notes, "; ")};
 }
 
 void AddInstanceRows(const std::string& name, const JobOverview& overview,

@@ -73,6 +73,12 @@ void RunFlags::Register(cli::FlagSet& flags) {
   flags.Add("read-only", &container.read_only, "Make the container's root read-only");
   flags.AddRepeated("volume", &mounts_, "NAME:/TARGET[:ro] or /HOST/PATH:/TARGET[:ro]");
   flags.Shorthand('v');
+  flags.Add(
+      "disposable", &container.disposable,
+      "Let an instance start with empty volumes on another host, and drop its image's volumes");
+  flags.Add("network", &networks_, "Join this container network, such as shop_default");
+  flags.Add("schedule", &request_.spec.schedule,
+            "Run at the times of this cron expression, such as @daily");
   flags.Add("privileged", &container.privileged, "Run privileged, where the agent allows it");
   flags.Add("host-network", &container.host_network,
             "Use the host's network, where the agent allows it");
@@ -137,6 +143,11 @@ absl::StatusOr<JobRequest> RunFlags::RequestOf(const Words& arguments) const {
                                                           {"no", Condition::kNever},
                                                           {"never", Condition::kNever}},
                                                          "always, on-failure or no");
+  for (const std::string& network : networks_)
+    container.networks.push_back({network, {request.name}});
+  if (!request.spec.schedule.empty() && container.restart.condition == Condition::kAlways) {
+    container.restart.condition = Condition::kNever;
+  }
   if (!values.status().ok()) return values.status();
   if (absl::Status valid = Validate(request); !valid.ok()) return BadArguments(valid.message());
   return request;

@@ -33,6 +33,7 @@ class RunFlags {
   Words environment_;
   Words mounts_;
   Words constraints_;
+  Words networks_;
 };
 
 // The value of --for; none if it is empty.

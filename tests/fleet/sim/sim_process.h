@@ -30,11 +30,14 @@ class SimProcess final : public Store,
                                        std::function<void(Changes)> on_changes) override;
 
   void List(std::function<void(absl::StatusOr<std::vector<Container>>)> done) override;
-  void Pull(const ContainerSpec& spec, Done done) override;
+  void Pull(const Assignment& assignment, std::function<void(absl::StatusOr<Image>)> done) override;
   void Run(const Assignment& assignment,
            std::function<void(absl::StatusOr<Container>)> done) override;
   void Stop(const std::string& instance, absl::Duration grace, Done done) override;
-  void Remove(const std::string& instance, absl::Duration grace, Done done) override;
+  void Remove(const std::string& instance, absl::Duration grace, bool keeps_output,
+              Done done) override;
+  void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) override;
+  void RemoveVolume(const std::string& name, Done done) override;
   void Check(const ContainerSpec& spec, const Container& container, Done done) override;
 
   Tick Now() override { return {time_.wall() + host_.wall_skew, host_.uptime()}; }

@@ -1,0 +1,20 @@
+// The files that are sent with a job: secrets, configs, and what is at a relative path.
+#pragma once
+
+#include <filesystem>
+
+#include "src/fleet/compose/project.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet::compose {
+
+// The key ID of a secret that is still to be encrypted (see SealFiles).
+inline constexpr char kUnsealed[] = "unsealed";
+
+// A file, or all files below a directory. Nothing if there is no such path.
+std::vector<File> ReadFilesAt(const std::filesystem::path& path, const Setting& where);
+
+// Reads a service's `secrets` and `configs`.
+void ReadSecretsAndConfigs(Section& service, const Project& project, ContainerSpec& spec);
+
+}  // namespace stele::fleet::compose

@@ -1,0 +1,330 @@
+#include "src/fleet/compose/installation.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/fleet/compose/file_keys.h"
+#include "src/fleet/model/data.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/model/validation.h"
+
+namespace stele::fleet {
+namespace {
+
+const Job* JobNamed(const FleetState& state, const std::string& name) {
+  const auto stored = state.jobs.find(name);
+  return stored == state.jobs.end() || !stored->second.job ? nullptr : &*stored->second.job;
+}
+
+const ContainerSpec& ContainerOf(const Job& job) { return job.current.spec.container; }
+
+bool IsNamedVolume(const Mount& mount) {
+  return mount.type == Mount::Type::kVolume && !IsAnonymous(mount) && !mount.external;
+}
+
+std::string PortName(const Port& port) { return absl::StrCat(port.host, "/", port.protocol); }
+
+class Installer {
+ public:
+  Installer(const ComposeFile& file, const FleetState& state)
+      : file_(file), state_(state), result_{file.jobs} {}
+
+  absl::StatusOr<Installation> Run() && {
+    NameJobs();
+    for (JobRequest& job : result_.jobs) {
+      for (Mount& mount : job.spec.container.mounts) NameMount(job.name, mount);
+      DropForbiddenLogging(job);
+    }
+    if (absl::Status status = SharePorts(); !status.ok()) return status;
+    if (absl::Status status = CheckDomains(); !status.ok()) return status;
+    WarnOfMissingNetwork();
+    return std::move(result_);
+  }
+
+ private:
+  void NameJobs() {
+    for (const std::string& job : JobsOfProject(state_, file_.project)) {
+      const std::string& service = ContainerOf(*JobNamed(state_, job)).service;
+      names_.emplace(service, job);
+      if (!file_.services.contains(service)) result_.orphans.push_back(job);
+    }
+    for (const JobRequest& job : result_.jobs) {
+      if (!names_.contains(job.name)) names_[job.name] = NewName(job.name);
+    }
+    const auto rename = [this](std::string& name) {
+      if (names_.contains(name)) name = names_[name];
+    };
+    for (JobRequest& job : result_.jobs) {
+      rename(job.name);
+      std::ranges::for_each(job.spec.placement.beside, rename);
+      std::ranges::for_each(job.spec.placement.not_beside, rename);
+      for (Dependency& dependency : job.spec.after) rename(dependency.job);
+    }
+  }
+
+  std::string NewName(const std::string& service) {
+    const Job* holder = JobNamed(state_, service);
+    if (holder == nullptr) return service;
+    const std::string& other = ContainerOf(*holder).project;
+    if (other.empty()) {
+      Warn(absl::StrCat("job ", service, " had no project, and joins ", file_.project,
+                        " with its volumes"));
+      return service;
+    }
+    std::string name = absl::StrCat(file_.project, "-", service);
+    if (name.size() > kMaxJobName || state_.jobs.contains(name) || file_.services.contains(name)) {
+      name = absl::StrCat(name.substr(0, kMaxJobName - 9), "-",
+                          ShortHash(file_.project + "." + service));
+    }
+    Warn(absl::StrCat("project ", other, " has the job ", service, ", so this service runs as ",
+                      name, ", with data of its own; if both are one application, use -p ", other));
+    return name;
+  }
+
+  void NameMount(const std::string& job, Mount& mount) {
+    if (IsNamedVolume(mount)) {
+      if (!volumes_.contains(mount.source)) volumes_[mount.source] = VolumeName(mount);
+      mount.volume = volumes_[mount.source];
+    }
+    // The place of the project's directory is no reason to replace an instance.
+    const Job* before = JobNamed(state_, job);
+    if (before == nullptr || FilesAt(ContainerOf(*before), mount.target) == nullptr) return;
+    const JobRequest& request = *std::ranges::find(result_.jobs, job, &JobRequest::name);
+    for (const Mount& old : ContainerOf(*before).mounts) {
+      if (old.target == mount.target && old.volume == mount.volume &&
+          FilesAt(request.spec.container, mount.target) != nullptr) {
+        mount.source = old.source;
+      }
+    }
+  }
+
+  // The name that the volume already has, or else the first that it may take.
+  std::string VolumeName(const Mount& mount) {
+    const bool has_own_name = mount.volume != ProjectVolumeName(file_.project, mount.source);
+    const auto is_kept = [&](const std::string& name) {
+      return name == mount.volume || name.starts_with("stele.");
+    };
+    for (const auto& [service, job] : names_) {
+      const Job* before = JobNamed(state_, job);
+      if (before == nullptr) continue;
+      for (const Mount& old : ContainerOf(*before).mounts) {
+        const std::string name = VolumeNameOf(job, old);
+        if (IsNamedVolume(old) && old.source == mount.source && is_kept(name)) return name;
+      }
+    }
+    StringMap projects;  // by the name of a volume
+    for (const auto& [name, stored] : state_.volumes) {
+      const Volume& volume = stored.volume;
+      if (volume.project == file_.project && volume.source == mount.source && is_kept(volume.name))
+        return volume.name;
+      if (projects[volume.name].empty()) projects[volume.name] = volume.project;
+    }
+    if (projects.contains(mount.volume)) return mount.volume;
+    Words free;
+    for (const JobRequest& job : result_.jobs) {
+      const ContainerSpec& spec = job.spec.container;
+      if (job.name != spec.service ||
+          std::ranges::count(spec.mounts, mount.source, &Mount::source) == 0)
+        continue;
+      std::string name = VolumeNameOf(job.name, {Mount::Type::kVolume, mount.source, ""});
+      if (!projects.contains(name)) {
+        free.push_back(name);
+      } else if (projects[name].empty()) {
+        Warn(absl::StrCat("volume ", name, " had no project, and joins ", file_.project));
+        return name;
+      }
+    }
+    const bool has_driver = !mount.driver.empty() || !mount.driver_options.empty();
+    return has_own_name || has_driver || free.empty() ? mount.volume : free.front();
+  }
+
+  // A log driver does not change what a container does, so it never keeps one from running.
+  void DropForbiddenLogging(JobRequest& job) {
+    EngineOptions& options = job.spec.container.options;
+    const ContainerSpec logging = {
+        .image = "",
+        .options = {.log_driver = options.log_driver, .log_options = options.log_options}};
+    if (MissingAllowance({}, logging).empty() ||
+        std::ranges::any_of(state_.hosts, [](const auto& each) {
+          return each.second.host && each.second.host->allows.privileged;
+        })) {
+      return;
+    }
+    Warn(absl::StrCat("`logging` of ", job.name,
+                      " is ignored: it needs an agent with --allow-privileged"));
+    options.log_driver.clear();
+    options.log_options.clear();
+  }
+
+  bool IsInFile(const std::string& job) const {
+    return std::ranges::count(result_.jobs, job, &JobRequest::name) > 0;
+  }
+
+  // Every host answers on a port for one job at most. Jobs that have it in common each publish it
+  // only where they run.
+  absl::Status SharePorts() {
+    StringMap entrances;  // the job of each
+    std::map<std::string, int> publishers;
+    for (const auto& [name, stored] : state_.jobs) {
+      if (!stored.job || IsInFile(name)) continue;
+      const ContainerSpec& spec = ContainerOf(*stored.job);
+      for (const Port& port : spec.ports) {
+        if (!spec.networks.empty() && IsEntrance(port)) entrances[PortName(port)] = name;
+      }
+      for (const std::string& port : FixedPorts(spec, !spec.networks.empty())) ++publishers[port];
+    }
+    for (const JobRequest& job : result_.jobs) {
+      const Words ports = FixedPorts(job.spec.container);
+      for (const std::string& port : std::set(ports.begin(), ports.end())) ++publishers[port];
+    }
+    for (JobRequest& job : result_.jobs) {
+      for (Port& port : job.spec.container.ports) {
+        if (!IsEntrance(port) || job.spec.container.networks.empty()) continue;
+        const std::string name = PortName(port);
+        if (entrances.contains(name) && job.spec.placement.constraints.empty()) {
+          return absl::FailedPreconditionError(absl::StrCat(
+              job.name, ": every host already answers on port ", name, " for ", entrances[name],
+              "; choose another port, route by x-stele.domains, or stop that job"));
+        }
+        if (!entrances.contains(name) && (publishers[name] == 1 || HadEntrance(job.name, port)))
+          continue;
+        port.local = true;
+        Warn(absl::StrCat("another job publishes port ", name, " too, so ", job.name,
+                          " answers on it only where it runs"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  bool HadEntrance(const std::string& job, const Port& port) const {
+    const Job* before = JobNamed(state_, job);
+    return before != nullptr && !ContainerOf(*before).networks.empty() &&
+           std::ranges::count(ContainerOf(*before).ports, port) > 0;
+  }
+
+  absl::Status CheckDomains() const {
+    StringMap holders;
+    for (const auto& [name, stored] : state_.jobs) {
+      if (!stored.job || IsInFile(name)) continue;
+      for (const Domain& domain : stored.job->current.spec.domains) holders[domain.name] = name;
+    }
+    for (const JobRequest& job : result_.jobs) {
+      for (const Domain& domain : job.spec.domains) {
+        const std::string& holder = holders.emplace(domain.name, job.name).first->second;
+        if (holder == job.name) continue;
+        return absl::FailedPreconditionError(absl::StrCat(job.name, ": the domain ", domain.name,
+                                                          " leads to ", holder,
+                                                          "; remove it there first"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  void WarnOfMissingNetwork() {
+    Words services;
+    bool has_domains = false;
+    for (const JobRequest& job : file_.jobs) {
+      if (!job.spec.container.networks.empty()) services.push_back(job.name);
+      has_domains = has_domains || !job.spec.domains.empty();
+    }
+    Words problems;
+    for (const auto& [name, stored] : state_.hosts) {
+      if (!stored.host || stored.host->network_problem.empty()) continue;
+      problems.push_back(absl::StrCat(name, ": ", stored.host->network_problem));
+    }
+    if (services.empty() || problems.empty()) return;
+    if (problems.size() < state_.hosts.size()) {
+      Warn(absl::StrCat(problems.size(),
+                        " of the hosts have no container network, and get none of these services (",
+                        problems.front(), ")"));
+    } else if (services.size() > 1 || has_domains) {
+      Warn(absl::StrCat(
+          absl::StrJoin(services, ", "),
+          " can be reached only at published ports, and only where they run, because no "
+          "host has a container network (",
+          problems.front(), ")"));
+    }
+  }
+
+  void Warn(std::string message) { result_.warnings.push_back(std::move(message)); }
+
+  const ComposeFile& file_;
+  const FleetState& state_;
+  Installation result_;
+  StringMap names_;    // of jobs, by service
+  StringMap volumes_;  // by their names in the file
+};
+
+}  // namespace
+
+absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& state) {
+  return Installer(file, state).Run();
+}
+
+absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const FleetState& state,
+                                            const std::string& cause) {
+  Installation plain = {file.jobs};
+  StringMap users;
+  for (JobRequest& job : plain.jobs) {
+    ContainerSpec& spec = job.spec.container;
+    spec.project = spec.service = spec.options.log_driver = "";
+    spec.options.log_options.clear();
+    spec.networks.clear();
+    spec.has_templates = false;
+    job.spec.after.clear();
+    for (Port& port : spec.ports) port.local = port.unpublished = false;
+    bool shares_volume = false;
+    for (Mount& mount : spec.mounts) {
+      mount.shared = false;
+      if (!IsNamedVolume(mount)) continue;
+      mount.volume.clear();
+      shares_volume =
+          shares_volume || users.emplace(mount.source, job.name).first->second != job.name;
+    }
+    const Job* before = JobNamed(state, job.name);
+    if (shares_volume || FormatOf(job.spec) > 1 ||
+        (before != nullptr && !ContainerOf(*before).project.empty())) {
+      return absl::FailedPreconditionError(absl::StrCat(job.name, " cannot be deployed: ", cause));
+    }
+  }
+  plain.warnings.push_back(
+      absl::StrCat("the services get no project, no network and no order, and reach each other "
+                   "only at published ports: ",
+                   cause));
+  return plain;
+}
+
+Words JobsOfProject(const FleetState& state, const std::string& project) {
+  Words jobs;
+  for (const auto& [name, stored] : state.jobs) {
+    if (stored.job && ContainerOf(*stored.job).project == project) jobs.push_back(name);
+  }
+  return jobs;
+}
+
+absl::Status SealFiles(JobRequest& job, const std::optional<SecretKey>& key) {
+  for (FileSet& set : job.spec.container.files) {
+    for (File& file : set.files) {
+      if (!key && file.key_id.empty()) continue;
+      if (!key) {
+        return absl::FailedPreconditionError(absl::StrCat(
+            job.name,
+            " has secrets, which need a key. Make one with `openssl rand -hex 32 > FILE`, and give "
+            "--secret-key FILE to this command and to the agents"));
+      }
+      std::string bytes;
+      absl::Base64Unescape(file.data, &bytes);
+      const absl::StatusOr<std::string> sealed = key->Encrypt(bytes, job.name);
+      if (!sealed.ok()) return sealed.status();
+      file.data = absl::Base64Escape(*sealed);
+      file.key_id = key->id();
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,34 @@
+// Fits the jobs of a Compose project into a fleet that has other jobs: their names, volumes and
+// ports. Pure.
+#pragma once
+
+#include <optional>
+
+#include "absl/status/statusor.h"
+#include "src/fleet/compose/compose.h"
+#include "src/fleet/model/secret_key.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+
+struct Installation {
+  std::vector<JobRequest> jobs;  // in the order of the file
+  Words orphans = {};            // the project's jobs whose service is no longer in the file
+  Words warnings = {};
+};
+
+// A job has the name of its service, and its volumes are `stele.JOB.NAME`, as long as no other
+// project has those names. Otherwise they have the project's name in them. Either stays once given.
+absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& state);
+
+// The jobs without a project and a network, in format 1. `cause` says why, and what to do about it.
+absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const FleetState& state,
+                                            const std::string& cause);
+
+// The jobs of the project.
+Words JobsOfProject(const FleetState& state, const std::string& project);
+
+// With a key, all files are encrypted. Without one, a job with secrets is refused.
+absl::Status SealFiles(JobRequest& job, const std::optional<SecretKey>& key);
+
+}  // namespace stele::fleet

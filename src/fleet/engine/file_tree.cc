@@ -1,0 +1,122 @@
+#include "src/fleet/engine/file_tree.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet {
+namespace {
+
+constexpr int kOpenDirectory = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+constexpr mode_t kDirectoryMode = 0755;
+constexpr off_t kMaxReadBytes = 1 << 20;
+
+absl::Status CannotWrite(const std::string& path) {
+  const std::string reason = std::generic_category().message(errno);
+  return absl::UnknownError(absl::StrCat("cannot write ", path, ": ", reason));
+}
+
+// An agent that is not root cannot give files away, and keeps them.
+bool SetOwnerAndMode(int descriptor, const File& like, mode_t mode) {
+  const bool is_owned =
+      fchown(descriptor, static_cast<uid_t>(like.uid), static_cast<gid_t>(like.gid)) == 0;
+  return (is_owned || geteuid() != 0) && fchmod(descriptor, mode) == 0;
+}
+
+}  // namespace
+
+FileTree::Descriptor FileTree::Own(int descriptor) {
+  if (descriptor < 0) return nullptr;
+  return {new int(descriptor), [](const int* owned) {
+            const int error = errno;
+            close(*owned);
+            delete owned;
+            errno = error;
+          }};
+}
+
+absl::StatusOr<FileTree> FileTree::Open(const std::filesystem::path& directory) {
+  if (mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST) return CannotWrite(directory);
+  Descriptor top = Own(open(directory.c_str(), kOpenDirectory));
+  struct stat about = {};
+  if (top == nullptr || fstat(*top, &about) != 0) return CannotWrite(directory);
+  if (about.st_uid != geteuid()) {
+    return absl::PermissionDeniedError(directory.string() + " belongs to another user");
+  }
+  return FileTree(std::move(top));
+}
+
+FileTree::Descriptor FileTree::Enter(const std::filesystem::path& path,
+                                     const File* creates_like) const {
+  Descriptor directory = top_;
+  for (const std::filesystem::path& name : path) {
+    errno = EINVAL;
+    if (name == ".." || name == "/") return nullptr;
+    const bool is_new =
+        creates_like != nullptr && mkdirat(*directory, name.c_str(), kDirectoryMode) == 0;
+    directory = Own(openat(*directory, name.c_str(), kOpenDirectory));
+    if (directory == nullptr) return nullptr;
+    if (is_new && !SetOwnerAndMode(*directory, *creates_like, kDirectoryMode)) return nullptr;
+  }
+  return directory;
+}
+
+bool FileTree::Has(const std::string& path) const {
+  const std::filesystem::path whole = path;
+  const Descriptor parent = Enter(whole.parent_path(), nullptr);
+  struct stat about = {};
+  if (parent == nullptr) return errno != ENOENT;
+  return fstatat(*parent, whole.filename().c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 ||
+         errno != ENOENT;
+}
+
+std::optional<std::string> FileTree::Read(const std::string& path) const {
+  const std::filesystem::path whole = path;
+  const Descriptor parent = Enter(whole.parent_path(), nullptr);
+  if (parent == nullptr) return std::nullopt;
+  // Opening a device could have effects of its own, so its type is checked through a path first.
+  const Descriptor handle =
+      Own(openat(*parent, whole.filename().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  struct stat about = {};
+  if (handle == nullptr || fstat(*handle, &about) != 0 || !S_ISREG(about.st_mode) ||
+      about.st_size > kMaxReadBytes) {
+    return std::nullopt;
+  }
+  const Descriptor file =
+      Own(open(absl::StrCat("/proc/self/fd/", *handle).c_str(), O_RDONLY | O_CLOEXEC));
+  std::string content(static_cast<size_t>(about.st_size), '\0');
+  if (file == nullptr || read(*file, content.data(), content.size()) != about.st_size)
+    return std::nullopt;
+  return content;
+}
+
+absl::Status FileTree::Write(const std::string& path, const std::string& content,
+                             const File& like) const {
+  const std::filesystem::path whole = path;
+  const Descriptor parent = Enter(whole.parent_path(), &like);
+  if (parent == nullptr) return CannotWrite(path);
+  constexpr char kDraft[] = "~draft";
+  unlinkat(*top_, kDraft, 0);
+  const Descriptor file = Own(openat(*top_, kDraft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (file == nullptr) return CannotWrite(path);
+  errno = ENOSPC;  // for a short write
+  if (write(*file, content.data(), content.size()) != std::ssize(content) ||
+      !SetOwnerAndMode(*file, like, static_cast<mode_t>(like.mode) & 0777U) || fsync(*file) != 0 ||
+      renameat(*top_, kDraft, *parent, whole.filename().c_str()) != 0 || fsync(*parent) != 0) {
+    return CannotWrite(path);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FileTree::MakeDirectory(const std::string& path) const {
+  const File root;
+  return Enter(path, &root) != nullptr ? absl::OkStatus() : CannotWrite(path);
+}
+
+}  // namespace stele::fleet

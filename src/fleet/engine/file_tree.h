@@ -1,0 +1,40 @@
+// A private directory whose content containers may change. No operation follows a symbolic link
+// below it, so a container cannot lead the agent to a file of the host.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+// Paths are relative, and have no `..`.
+class FileTree {
+ public:
+  // Creates the directory, but not its parents. Only this user may enter it.
+  static absl::StatusOr<FileTree> Open(const std::filesystem::path& directory);
+
+  bool Has(const std::string& path) const;
+  // None unless it is a regular file of at most 1 MiB.
+  std::optional<std::string> Read(const std::string& path) const;
+  // These create the parents. `like` gives the mode and the owner.
+  absl::Status Write(const std::string& path, const std::string& content, const File& like) const;
+  absl::Status MakeDirectory(const std::string& path) const;
+
+ private:
+  using Descriptor = std::shared_ptr<const int>;  // null after a failure, with errno set
+
+  explicit FileTree(Descriptor top) : top_(std::move(top)) {}
+
+  static Descriptor Own(int descriptor);
+  Descriptor Enter(const std::filesystem::path& path, const File* creates_like) const;
+
+  Descriptor top_;
+};
+
+}  // namespace stele::fleet

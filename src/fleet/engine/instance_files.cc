@@ -1,0 +1,181 @@
+#include "src/fleet/engine/instance_files.h"
+
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "src/fleet/engine/file_tree.h"
+#include "src/fleet/model/data.h"
+#include "src/fleet/model/json_record.h"
+#include "src/fleet/model/secret_key.h"
+
+namespace stele::fleet {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr char kSentSuffix[] = "~sent";
+constexpr size_t kKeptOutputs = 50;
+constexpr File kPrivateFile = {.path = {}, .data = {}, .mode = 0600};
+
+bool HasSecret(const FileSet& set) {
+  return std::ranges::any_of(set.files, [](const File& file) { return !file.key_id.empty(); });
+}
+
+std::string Below(const std::string& top, const File& file) {
+  return file.path.empty() ? top : absl::StrCat(top, "/", file.path);
+}
+
+}  // namespace
+
+InstanceFiles::InstanceFiles(fs::path state_directory, std::string secret_key_file)
+    : state_(std::move(state_directory)), secret_key_file_(std::move(secret_key_file)) {}
+
+absl::StatusOr<fs::path> InstanceFiles::MemoryDirectory() const {
+  for (const char* top : {"/run", "/dev/shm"}) {
+    struct statfs about = {};
+    if (statfs(top, &about) != 0 || about.f_type != TMPFS_MAGIC) continue;
+    const fs::path path = fs::path(top) / ("stele-secrets-" + ShortHash(state_.string()));
+    if (FileTree::Open(path).ok()) return path;
+  }
+  return absl::FailedPreconditionError("secrets need a writable tmpfs at /run or /dev/shm");
+}
+
+absl::StatusOr<std::string> InstanceFiles::ContentOf(const File& file,
+                                                     const Assignment& assignment) const {
+  std::string bytes;
+  if (!absl::Base64Unescape(file.data, &bytes)) {
+    return absl::InvalidArgumentError("the data of a file is not Base64");
+  }
+  if (file.key_id.empty()) return bytes;
+  if (secret_key_file_.empty())
+    return absl::FailedPreconditionError("the agent lacks --secret-key");
+  const absl::StatusOr<SecretKey> key = SecretKey::Read(secret_key_file_);
+  if (!key.ok()) return key.status();
+  return key->Decrypt(bytes, assignment.job);
+}
+
+// The set appears whole or not at all, and is then never written again.
+absl::Status InstanceFiles::WriteSet(const FileSet& set, const Assignment& assignment,
+                                     const fs::path& path) const {
+  std::error_code error;
+  if (fs::exists(path, error)) return absl::OkStatus();
+  absl::Status status = FileTree::Open(path.parent_path().parent_path()).status();
+  const absl::StatusOr<FileTree> tree = FileTree::Open(path.parent_path());
+  status.Update(tree.status());
+  if (!status.ok()) return status;
+  const std::string draft = "draft";
+  fs::remove_all(path.parent_path() / draft, error);
+  if (set.files.empty()) status = tree->MakeDirectory(draft);
+  for (const File& file : set.files) {
+    const absl::StatusOr<std::string> content = ContentOf(file, assignment);
+    status.Update(content.ok() ? tree->Write(Below(draft, file), *content, file)
+                               : content.status());
+  }
+  if (status.ok()) fs::rename(path.parent_path() / draft, path, error);
+  return status.ok() && error ? absl::UnknownError(error.message()) : status;
+}
+
+// A file that the container has changed or deleted is left so: it may be a database.
+absl::Status InstanceFiles::Seed(const FileSet* set, const Assignment& assignment,
+                                 const std::string& name) const {
+  const std::scoped_lock lock(mutex_);
+  const absl::StatusOr<FileTree> tree = FileTree::Open(state_ / "data");
+  if (!tree.ok()) return tree.status();
+  if (set == nullptr || set->files.empty()) {
+    return tree->Has(name) ? absl::OkStatus() : tree->MakeDirectory(name);
+  }
+  StringMap sent;
+  FromJson(Json::parse(tree->Read(name + kSentSuffix).value_or("{}"), nullptr, false), sent);
+  const StringMap before = sent;
+  for (const File& file : set->files) {
+    const absl::StatusOr<std::string> content = ContentOf(file, assignment);
+    if (!content.ok()) return content.status();
+    const std::string path = Below(name, file);
+    const std::optional<std::string> present = tree->Read(path);
+    const bool is_untouched = sent.contains(file.path)
+                                  ? present && Sha256Hex(*present) == sent[file.path]
+                                  : !tree->Has(path);
+    if (is_untouched && present != *content) {
+      if (absl::Status written = tree->Write(path, *content, file); !written.ok()) return written;
+    }
+    if (is_untouched || present == *content) sent[file.path] = Sha256Hex(*content);
+  }
+  if (sent == before) return absl::OkStatus();
+  return tree->Write(name + kSentSuffix, JsonText(ToJson(sent)), kPrivateFile);
+}
+
+absl::StatusOr<StringMap> InstanceFiles::Prepare(const Assignment& assignment) const {
+  const ContainerSpec& spec = assignment.container;
+  StringMap paths;
+  for (const Mount& mount : spec.mounts) {
+    if (mount.type != Mount::Type::kBind || mount.volume.empty()) continue;
+    absl::Status seeded = Seed(FilesAt(spec, mount.target), assignment, mount.volume);
+    if (!seeded.ok()) return seeded;
+    paths[mount.target] = state_ / "data" / mount.volume;
+  }
+  for (size_t i = 0; i < spec.files.size(); ++i) {
+    const FileSet& set = spec.files[i];
+    if (paths.contains(set.target)) continue;
+    const absl::StatusOr<fs::path> top = HasSecret(set) ? MemoryDirectory() : state_ / "files";
+    if (!top.ok()) return top.status();
+    paths[set.target] = *top / assignment.id / absl::StrCat(i);
+    if (absl::Status written = WriteSet(set, assignment, paths[set.target]); !written.ok()) {
+      return written;
+    }
+  }
+  return paths;
+}
+
+void InstanceFiles::Remove(const std::string& instance) const {
+  if (instance.empty() || instance.find_first_of("./") != std::string::npos) return;
+  std::error_code ignored;
+  fs::remove_all(state_ / "files" / instance, ignored);
+  if (secret_key_file_.empty()) return;
+  if (const auto memory = MemoryDirectory(); memory.ok())
+    fs::remove_all(*memory / instance, ignored);
+}
+
+Words InstanceFiles::StandIns() const {
+  Words names;
+  std::error_code ignored;
+  for (const fs::directory_entry& entry : fs::directory_iterator(state_ / "data", ignored)) {
+    const std::string name = entry.path().filename();
+    if (name.find('~') == std::string::npos) names.push_back(name);
+  }
+  return names;
+}
+
+absl::Status InstanceFiles::RemoveStandIn(const std::string& name) const {
+  const std::scoped_lock lock(mutex_);
+  if (std::ranges::count(StandIns(), name) == 0) return absl::OkStatus();
+  std::error_code error;
+  fs::remove(state_ / "data" / (name + kSentSuffix), error);
+  if (!error) fs::remove_all(state_ / "data" / name, error);
+  return error ? absl::UnknownError(error.message()) : absl::OkStatus();
+}
+
+void InstanceFiles::SaveOutput(const std::string& instance, const std::string& output) const {
+  const std::scoped_lock lock(mutex_);
+  const absl::StatusOr<FileTree> tree = FileTree::Open(state_ / "output");
+  if (!tree.ok() || !tree->Write(instance, output, kPrivateFile).ok()) return;
+  std::error_code ignored;
+  std::vector<std::pair<fs::file_time_type, fs::path>> saved;
+  for (const fs::directory_entry& entry : fs::directory_iterator(state_ / "output", ignored)) {
+    saved.emplace_back(entry.last_write_time(ignored), entry.path());
+  }
+  std::ranges::sort(saved, std::greater<>());
+  for (size_t i = kKeptOutputs; i < saved.size(); ++i) fs::remove(saved[i].second, ignored);
+}
+
+std::optional<std::string> InstanceFiles::SavedOutput(const std::string& instance) const {
+  const absl::StatusOr<FileTree> tree = FileTree::Open(state_ / "output");
+  return tree.ok() ? tree->Read(instance) : std::nullopt;
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,52 @@
+// Calls to an agent's HTTP server, with a ticket from the store (model/log_ticket.h).
+#pragma once
+
+#include <httplib.h>
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/client/session.h"
+#include "src/client/tls_files.h"
+#include "src/command/session.h"
+
+namespace stele::fleet {
+
+// It is valid while it exists.
+struct Ticket {
+  std::string secret;
+  std::unique_ptr<client::Session> lease;
+};
+
+// `key_of` is LogTicketKey or ExecTicketKey, and `purpose` is for the error.
+absl::StatusOr<Ticket> TakeTicket(cli::Session& session, const std::string& job,
+                                  std::string (*key_of)(const std::string&, const std::string&),
+                                  const std::string& value, const std::string& purpose);
+
+class AgentClient {
+ public:
+  // Errors are Unavailable.
+  static absl::StatusOr<std::unique_ptr<AgentClient>> For(const std::string& url,
+                                                          const cli::GlobalFlags& flags,
+                                                          const std::string& secret);
+
+  explicit AgentClient(const std::string& url) : url_(url), http_(url) {}
+
+  httplib::Client& http() { return http_; }
+  // For a call that had no answer.
+  absl::Status Failure(httplib::Error error) const;
+
+ private:
+  // Verifies an agent's certificate like a member's. httplib would accept a common name.
+  absl::Status UseTls(const cli::GlobalFlags& flags);
+  static int Verify(X509_STORE_CTX* context, void* data);
+
+  const std::string url_;
+  std::shared_ptr<const client::TlsFiles> files_;
+  std::string host_;
+  absl::Status verdict_;
+  httplib::Client http_;
+};
+
+}  // namespace stele::fleet

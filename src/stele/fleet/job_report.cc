@@ -1,0 +1,111 @@
+#include "src/stele/fleet/job_report.h"
+
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "src/fleet/model/json_record.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/stele/fleet/logs_command.h"
+
+namespace stele::fleet {
+namespace {
+
+std::string CountText(const Job& job) {
+  std::string text = job.global ? "global" : absl::StrCat("count ", job.count);
+  if (job.temporary && !job.global && job.temporary->until > absl::Now()) {
+    absl::StrAppend(&text, " (", job.temporary->count, " until ",
+                    cli::OutputTime(job.temporary->until), ")");
+  }
+  if (!job.current.spec.schedule.empty())
+    absl::StrAppend(&text, ", at ", job.current.spec.schedule);
+  if (job.duration) absl::StrAppend(&text, ", ends at ", cli::OutputTime(job.ends_at));
+  return text;
+}
+
+// Names only, because values may be secrets.
+Words ChangedFields(const JobSpec& before, const JobSpec& after) {
+  std::set<std::string> fields;
+  const Json old_values = SpecJson(before).flatten();
+  const Json new_values = SpecJson(after).flatten();
+  for (const Json* values : {&old_values, &new_values}) {
+    for (const auto& [path, value] : values->items()) {
+      const Words parts = absl::StrSplit(path, '/');
+      if (parts.size() > 2 && old_values.value(path, Json()) != new_values.value(path, Json())) {
+        fields.insert(parts[1] == "container" ? parts[2] : parts[1]);
+      }
+    }
+  }
+  fields.erase("generation");
+  return {fields.begin(), fields.end()};
+}
+
+// Without the content of files, which may be secret.
+Json ListedSpec(JobSpec spec) {
+  for (FileSet& set : spec.container.files) {
+    for (File& file : set.files) file.data.clear();
+  }
+  return SpecJson(spec);
+}
+
+}  // namespace
+
+void DeployFlags::Register(cli::FlagSet& flags) {
+  flags.Add("dry-run", &dry_run, "Show what would change, and change nothing");
+  wait.Register(flags);
+}
+
+void PrintChange(const cli::Session& session, const JobChange& change, bool dry_run) {
+  const Job& job = change.after;
+  const char* result = !change.before ? "created" : *change.before == job ? "unchanged" : "updated";
+  const Words fields =
+      change.before ? ChangedFields(change.before->current.spec, job.current.spec) : Words();
+  if (session.format() == cli::Format::kJson) {
+    const Json json = {{"name", job.name},   {"result", result},
+                       {"dry_run", dry_run}, {"version", job.current.number},
+                       {"count", job.count}, {"global", job.global},
+                       {"changed", fields},  {"spec", ListedSpec(job.current.spec)}};
+    return cli::Session::Write(JsonText(json) + "\n");
+  }
+  cli::Session::Write(absl::StrCat(job.name, " ", result, ": version ", job.current.number, ", ",
+                                   CountText(job), fields.empty() ? "" : "; changed ",
+                                   absl::StrJoin(fields, ", "), dry_run ? " (dry run)\n" : "\n"));
+}
+
+Judge RolloutJudge(const Job& written) {
+  return [written](std::map<std::string, JobOverview>& overviews) {
+    return JudgeRollout(written, overviews[written.name], absl::Now());
+  };
+}
+
+absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
+                       const std::vector<Judge>& judges, const std::vector<JobChange>& changes) {
+  absl::Status awaited = Await(session, flags, judges);
+  if (awaited.ok()) return awaited;
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return awaited;
+  for (const JobChange& change : changes) PrintFailedOutput(session, *state, change.after);
+  return awaited;
+}
+
+absl::Status StopJobs(cli::Session& session, const Words& jobs, bool dry_run, bool prints,
+                      std::vector<Judge>& judges) {
+  for (const std::string& name : jobs) {
+    if (!dry_run) {
+      const auto deleted = CommitFor(session, {{}, {{JobKey(name), std::nullopt}}});
+      if (!deleted.ok()) return deleted.status();
+    }
+    judges.emplace_back([name](auto& overviews) { return JudgeStop(name, overviews[name]); });
+    if (!prints) continue;
+    const Json json = {{"name", name}, {"result", "stopped"}, {"dry_run", dry_run}};
+    cli::Session::Write(session.format() == cli::Format::kJson
+                            ? JsonText(json) + "\n"
+                            : name + (dry_run ? " stopped (dry run)\n" : " stopped\n"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,29 @@
+// What the commands that change jobs share: their flags, their output, and waiting for the result.
+#pragma once
+
+#include <vector>
+
+#include "src/stele/fleet/fleet_access.h"
+
+namespace stele::fleet {
+
+struct DeployFlags {
+  WaitFlags wait;
+  bool dry_run = false;
+
+  void Register(cli::FlagSet& flags);
+};
+
+void PrintChange(const cli::Session& session, const JobChange& change, bool dry_run);
+
+Judge RolloutJudge(const Job& written);
+
+// Like Await. After a failure it prints the last output of the instances that failed.
+absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
+                       const std::vector<Judge>& judges, const std::vector<JobChange>& changes);
+
+// Deletes the jobs, and adds a judge for each.
+absl::Status StopJobs(cli::Session& session, const Words& jobs, bool dry_run, bool prints,
+                      std::vector<Judge>& judges);
+
+}  // namespace stele::fleet

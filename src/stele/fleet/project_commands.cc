@@ -1,0 +1,285 @@
+// The commands for Compose projects: apply and down.
+#include <unistd.h>
+
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "src/fleet/compose/installation.h"
+#include "src/fleet/model/deployment.h"
+#include "src/fleet/model/json_record.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/model/validation.h"
+#include "src/fleet/store/client_calls.h"
+#include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/job_report.h"
+
+namespace stele::fleet {
+namespace {
+
+class ProjectFlags {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.AddRepeated("file", &files_,
+                      "Compose file, or - for stdin; later ones override (default compose.yaml)");
+    flags.Shorthand('f');
+    flags.Add("project-name", &options_.project,
+              "Name of the project (default: its `name`, or its directory's)");
+    flags.Shorthand('p');
+    flags.Add("env-file", &options_.env_file, "Variables for substitution (default .env)");
+    flags.Add("profile", &options_.profiles, "Also deploy the services of this profile");
+  }
+
+  ComposeOptions Options() const {
+    ComposeOptions options = options_;
+    options.path = files_.empty() ? DefaultFile() : files_.front();
+    if (!files_.empty()) options.later_paths.assign(files_.begin() + 1, files_.end());
+    for (char** variable = environ; *variable != nullptr; ++variable) {
+      options.environment.insert(
+          std::pair<std::string, std::string>(absl::StrSplit(*variable, absl::MaxSplits('=', 1))));
+    }
+    return options;
+  }
+
+  // Such a file usually has settings for development.
+  void WarnOfOverride() const {
+    if (!files_.empty()) return;
+    for (const char* name : {"compose.override.yaml", "compose.override.yml",
+                             "docker-compose.override.yaml", "docker-compose.override.yml"}) {
+      if (access(name, F_OK) != 0) continue;
+      cli::Warn(
+          absl::StrCat(name, " is not read; to use it, give -f ", DefaultFile(), " -f ", name));
+    }
+  }
+
+ private:
+  static std::string DefaultFile() {
+    for (const char* name : {"compose.yml", "docker-compose.yaml", "docker-compose.yml"}) {
+      if (access("compose.yaml", F_OK) != 0 && access(name, F_OK) == 0) return name;
+    }
+    return "compose.yaml";
+  }
+
+  Words files_;
+  ComposeOptions options_;
+};
+
+absl::Status InvalidInput(const absl::Status& status) {
+  return cli::Failure(cli::kExitInvalidInput, std::string(status.message()));
+}
+
+// What one attempt to apply a file has read.
+struct Reading {
+  FleetState state;
+  std::string limitation;  // why the jobs must be in format 1; empty if they need not
+};
+
+absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& file) {
+  const absl::StatusOr<client::Client*> client = session.client();
+  if (!client.ok()) return client.status();
+  Reading reading;
+  absl::StatusOr<Changes> snapshot = ReadSnapshot(**client, kRoot);
+  if (absl::IsPermissionDenied(snapshot.status())) {
+    reading.limitation = absl::StrCat("that needs permission to read ", kRoot);
+    snapshot = Changes();
+    for (const JobRequest& job : file.jobs) {
+      absl::StatusOr<Entry> entry = ReadEntry(**client, JobKey(job.name));
+      if (!entry.ok()) return cli::CallFailure(session, entry.status());
+      snapshot->entries.push_back(*std::move(entry));
+    }
+  }
+  if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
+  reading.state.Apply(*snapshot);
+  for (const auto& [name, stored] : reading.state.hosts) {
+    if (!stored.host || stored.host->reads_format >= kRecordFormat) continue;
+    const std::string cause =
+        absl::StrCat("the agent of ", name, " is too old; upgrade all agents");
+    if (JobsOfProject(reading.state, file.project).empty())
+      reading.limitation = cause;
+    else
+      cli::Warn(cause);
+    break;
+  }
+  return reading;
+}
+
+class ApplyCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    project_.Register(flags);
+    flags.Add("prune", &prunes_, "Stop the project's jobs whose service is no longer in the file");
+    flags.Add("secret-key", &key_file_,
+              "File with the key that encrypts secrets (or STELE_SECRET_KEY)");
+    deploy_.Register(flags);
+  }
+
+  absl::Status Run(cli::Session& session, const Words& arguments) {
+    if (!arguments.empty()) return BadArguments("give Compose files with -f");
+    const ComposeOptions options = project_.Options();
+    const absl::StatusOr<ComposeFile> file = ReadCompose(options);
+    if (!file.ok()) return InvalidInput(file.status());
+    project_.WarnOfOverride();
+    for (const std::string& warning : file->warnings) cli::Warn(warning);
+    if (absl::Status read = ReadKey(options.environment); !read.ok()) return read;
+    absl::StatusOr<bool> is_written = false;
+    while (is_written.ok() && !*is_written) is_written = Attempt(session, *file);
+    if (!is_written.ok()) return is_written.status();
+    for (const std::string& warning : installation_.warnings) cli::Warn(warning);
+    std::vector<Judge> judges;
+    for (const JobChange& change : changes_) {
+      PrintChange(session, change, deploy_.dry_run);
+      judges.push_back(RolloutJudge(change.after));
+    }
+    if (absl::Status pruned = Prune(session, judges); !pruned.ok() || deploy_.dry_run)
+      return pruned;
+    return AwaitJobs(session, deploy_.wait, judges, changes_);
+  }
+
+ private:
+  absl::Status ReadKey(const StringMap& environment) {
+    const auto variable = environment.find("STELE_SECRET_KEY");
+    if (key_file_.empty() && variable != environment.end()) key_file_ = variable->second;
+    if (key_file_.empty()) return absl::OkStatus();
+    absl::StatusOr<SecretKey> key = SecretKey::Read(key_file_);
+    if (!key.ok()) return BadArguments(key.status().message());
+    key_ = *std::move(key);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<JobChange> ChangeOf(JobRequest request, const FleetState& state) {
+    if (const absl::Status sealed = SealFiles(request, key_); !sealed.ok()) {
+      if (!deploy_.dry_run) return InvalidInput(sealed);
+      installation_.warnings.emplace_back(sealed.message());
+    }
+    const auto stored = state.jobs.find(request.name);
+    if (stored != state.jobs.end() && !stored->second.job) {
+      return MalformedJob(request.name, state.malformed.at(JobKey(request.name)));
+    }
+    JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
+    change.after = Deploy(change.before, request, absl::Now());
+    if (const absl::Status valid = Validate(change.after); !valid.ok())
+      return BadArguments(valid.message());
+    return change;
+  }
+
+  // False if somebody else changed one of the jobs meanwhile. The scheduler sees a service and its
+  // new dependencies together, unless the project is too large for one transaction.
+  absl::StatusOr<bool> Attempt(cli::Session& session, const ComposeFile& file) {
+    const absl::StatusOr<Reading> reading = ReadFleetFor(session, file);
+    if (!reading.ok()) return reading.status();
+    const FleetState& state = reading->state;
+    absl::StatusOr<Installation> installation =
+        reading->limitation.empty() ? Install(file, state)
+                                    : InstallPlainly(file, state, reading->limitation);
+    if (!installation.ok())
+      return cli::Failure(cli::kExitError, Printable(std::string(installation.status().message())));
+    installation_ = *std::move(installation);
+    changes_.clear();
+    for (const JobRequest& request : installation_.jobs) {
+      absl::StatusOr<JobChange> change = ChangeOf(request, state);
+      if (!change.ok()) return change.status();
+      changes_.push_back(*std::move(change));
+    }
+    if (deploy_.dry_run) return true;
+    for (const Transaction& transaction : TransactionsFor(state)) {
+      const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
+      if (!outcome.ok()) return outcome.status();
+      if (!outcome->succeeded) return false;
+    }
+    return true;
+  }
+
+  std::vector<Transaction> TransactionsFor(const FleetState& state) const {
+    std::map<std::string, const JobChange*> unwritten;
+    for (const JobChange& change : changes_) unwritten[change.after.name] = &change;
+    std::vector<Transaction> chain;
+    const std::function<void(const std::string&)> add = [&](const std::string& name) {
+      const auto taken = unwritten.extract(name);
+      if (!taken) return;
+      const JobChange& change = *taken.mapped();
+      for (const Dependency& dependency : change.after.current.spec.after) add(dependency.job);
+      if (change.before == change.after) return;
+      const std::string key = JobKey(name);
+      Transaction write = {
+          {{key, Guard::Field::kModRevision, change.before ? state.jobs.at(name).mod_revision : 0}},
+          {{key, Encode(change.after)}}};
+      if (chain.empty() || !chain.back().HasRoomFor(write)) chain.emplace_back();
+      chain.back().Append(std::move(write));
+    };
+    for (const JobChange& change : changes_) add(change.after.name);
+    return chain;
+  }
+
+  absl::Status Prune(cli::Session& session, std::vector<Judge>& judges) const {
+    const Words& orphans = installation_.orphans;
+    if (orphans.empty()) return absl::OkStatus();
+    if (prunes_) return StopJobs(session, orphans, deploy_.dry_run, /*prints=*/true, judges);
+    cli::Warn(absl::StrCat("the project also has ", absl::StrJoin(orphans, ", "),
+                           ", which the file does not; --prune stops such jobs"));
+    return absl::OkStatus();
+  }
+
+  ProjectFlags project_;
+  DeployFlags deploy_;
+  bool prunes_ = false;
+  std::string key_file_;
+  std::optional<SecretKey> key_;
+  Installation installation_;
+  std::vector<JobChange> changes_;
+};
+
+cli::Runner PrepareFleetApply(cli::FlagSet& flags) {
+  auto command = std::make_shared<ApplyCommand>();
+  command->Register(flags);
+  return [command](cli::Session& session, const Words& arguments) {
+    return command->Run(session, arguments);
+  };
+}
+
+cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
+  auto project = std::make_shared<ProjectFlags>();
+  auto deploy = std::make_shared<DeployFlags>();
+  project->Register(flags);
+  deploy->Register(flags);
+  return [project, deploy](cli::Session& session, const Words& arguments) {
+    if (!arguments.empty()) return BadArguments("give the project with -p, or its file with -f");
+    const absl::StatusOr<std::string> name = ReadProjectName(project->Options());
+    if (!name.ok()) return InvalidInput(name.status());
+    const absl::StatusOr<FleetState> state = LoadFleet(session);
+    if (!state.ok()) return state.status();
+    const Words jobs = JobsOfProject(*state, *name);
+    if (jobs.empty()) {
+      return cli::Failure(
+          cli::kExitError,
+          absl::StrCat("project ", *name,
+                       " has no jobs; `stele fleet ps -w json` shows each job's project"));
+    }
+    std::vector<Judge> judges;
+    absl::Status stopped = StopJobs(session, jobs, deploy->dry_run, /*prints=*/true, judges);
+    return !stopped.ok() || deploy->dry_run ? stopped : Await(session, deploy->wait, judges);
+  };
+}
+
+}  // namespace
+
+std::vector<cli::Command> ProjectCommands() {
+  return {
+      {"fleet apply", "", "Runs or updates the services of a Compose file",
+       "  stele fleet apply -f compose.yaml --dry-run\n"
+       "\n"
+       "Each service becomes a job. Jobs that are not in the file are left alone without "
+       "--prune.\n",
+       PrepareFleetApply},
+      {"fleet down", "", "Stops all jobs of a Compose project",
+       "  stele fleet down -p shop\n"
+       "\n"
+       "The volumes stay, and the next apply finds them again.\n",
+       PrepareFleetDown},
+  };
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,298 @@
+// stele fleet volumes.
+#include <algorithm>
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
+#include "src/command/listing.h"
+#include "src/fleet/model/data.h"
+#include "src/fleet/model/json_record.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/model/text.h"
+#include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/fleet_access.h"
+
+namespace stele::fleet {
+namespace {
+
+struct VolumeFlags {
+  std::string host;
+  bool is_confirmed = false;
+};
+
+bool Mounts(const std::string& job, const ContainerSpec& spec, const Volume& volume) {
+  const std::string owner = OwnerOf(job, spec) + "/";
+  const auto is_owner = [&owner](const std::string& user) { return user.starts_with(owner); };
+  return (!volume.target.empty() && std::ranges::any_of(volume.users, is_owner)) ||
+         std::ranges::any_of(DataOf(job, spec),
+                             [&](const DataUse& use) { return use.volume.name == volume.name; });
+}
+
+Words JobsWith(const FleetState& state, const Volume& volume) {
+  Words jobs;
+  for (const auto& [name, stored] : state.jobs) {
+    if (stored.job && Mounts(name, stored.job->current.spec.container, volume))
+      jobs.push_back(name);
+  }
+  return jobs;
+}
+
+// Empty if none has it.
+std::string InstanceWith(const FleetState& state, const Volume& volume) {
+  for (const auto& [name, instance] : state.instances) {
+    if (name.second != volume.host || !instance.assignment) continue;
+    if (Mounts(instance.assignment->job, instance.assignment->container, volume)) return name.first;
+  }
+  return "";
+}
+
+std::string StateOf(const FleetState& state, const Volume& volume) {
+  if (volume.remove) return "removing";
+  if (volume.released) return "released";
+  if (!state.hosts.contains(volume.host)) return "host-down";
+  return InstanceWith(state, volume).empty() ? "unused" : "in-use";
+}
+
+absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
+  if (!arguments.empty())
+    return BadArguments("the commands are volumes, volumes rm, volumes release and volumes use");
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return state.status();
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
+  std::vector<Words> rows = {{"VOLUME", "HOST", "STATE", "PROJECT", "JOBS", "FOR", "MESSAGE"}};
+  Json list = Json::array();
+  for (const auto& [name, stored] : state->volumes) {
+    const Volume& volume = stored.volume;
+    const Words jobs = JobsWith(*state, volume);
+    const std::string purpose = volume.source + volume.path + volume.target;
+    rows.push_back({volume.name, volume.host, StateOf(*state, volume), or_dash(volume.project),
+                    or_dash(absl::StrJoin(jobs, ",")), or_dash(purpose), volume.problem});
+    list.push_back({{"name", volume.name},
+                    {"host", volume.host},
+                    {"state", rows.back()[2]},
+                    {"project", volume.project},
+                    {"jobs", jobs},
+                    {"for", purpose},
+                    {"message", volume.problem}});
+  }
+  return cli::PrintListing(session, rows, {{"volumes", list}});
+}
+
+absl::StatusOr<std::vector<StoredVolume>> CopiesNamed(const FleetState& state, const Words& names) {
+  if (names.empty())
+    return BadArguments("give the name of a volume; `stele fleet volumes` lists them");
+  std::vector<StoredVolume> copies;
+  for (const std::string& name : std::set(names.begin(), names.end())) {
+    const size_t before = copies.size();
+    for (const auto& [key, stored] : state.volumes) {
+      if (key.first == name) copies.push_back(stored);
+    }
+    if (copies.size() > before) continue;
+    return cli::Failure(cli::kExitError, absl::StrCat("there is no volume ", Quoted(name),
+                                                      "; `stele fleet volumes` lists them"));
+  }
+  return copies;
+}
+
+// The one copy of each name that is meant.
+absl::StatusOr<std::vector<StoredVolume>> ChosenCopies(const FleetState& state, const Words& names,
+                                                       const std::string& host) {
+  std::vector<StoredVolume> chosen;
+  if (names.empty()) return CopiesNamed(state, names);
+  for (const std::string& name : std::set(names.begin(), names.end())) {
+    absl::StatusOr<std::vector<StoredVolume>> copies = CopiesNamed(state, {name});
+    if (!copies.ok()) return copies;
+    Words hosts;
+    for (const StoredVolume& copy : *copies) hosts.push_back(copy.volume.host);
+    std::erase_if(*copies, [&](const StoredVolume& copy) {
+      return !host.empty() && copy.volume.host != host;
+    });
+    if (copies->size() != 1) {
+      return cli::Failure(cli::kExitError,
+                          Printable(absl::StrCat(name, " is on ", absl::StrJoin(hosts, ", "),
+                                                 "; choose one with --host")));
+    }
+    chosen.push_back(copies->front());
+  }
+  return chosen;
+}
+
+// No volume: deletes the record.
+void AddChange(const StoredVolume& before, const std::optional<Volume>& after,
+               Transaction& transaction) {
+  const std::string key = VolumeKey(before.volume.host, before.volume.name);
+  transaction.Append({{{key, Guard::Field::kModRevision, before.mod_revision}},
+                      {{key, after ? std::optional(Encode(*after)) : std::nullopt}}});
+}
+
+absl::Status CommitVolumes(cli::Session& session, const Transaction& transaction) {
+  const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
+  if (!outcome.ok() || outcome->succeeded) return outcome.status();
+  return cli::Failure(cli::kExitError,
+                      "the volume has just changed; look at it again, and repeat the command");
+}
+
+void Say(const Volume& volume, const std::string& text) {
+  cli::Session::Write(Printable(absl::StrCat(volume.name, " on ", volume.host, " ", text)) + "\n");
+}
+
+absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
+                        const Words& names) {
+  const auto copies = ChosenCopies(state, names, flags.host);
+  if (!copies.ok()) return copies.status();
+  Transaction transaction;
+  for (const StoredVolume& copy : *copies) {
+    Volume released = copy.volume;
+    released.released = true;
+    AddChange(copy, released, transaction);
+  }
+  if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
+  for (const StoredVolume& copy : *copies) {
+    Say(copy.volume,
+        "is released: its jobs may start empty on another host. The data stays, and `stele fleet "
+        "volumes use` returns to it");
+  }
+  return absl::OkStatus();
+}
+
+// The slots of the other copies go to the chosen one, unless each copy has slots of its own.
+absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
+                    const Words& names) {
+  if (flags.host.empty() || names.size() != 1)
+    return BadArguments("give one volume, and its host with --host");
+  const auto copies = CopiesNamed(state, names);
+  if (!copies.ok()) return copies.status();
+  const auto known = state.volumes.find({names[0], flags.host});
+  if (known == state.volumes.end() && !flags.is_confirmed) {
+    return cli::Failure(cli::kExitError,
+                        Printable(absl::StrCat("no copy of ", names[0], " is known on ", flags.host,
+                                               "; if you have copied the data there, add --yes")));
+  }
+  StoredVolume chosen =
+      known != state.volumes.end() ? known->second : StoredVolume{copies->front().volume};
+  if (known == state.volumes.end()) {
+    if (!state.hosts.contains(flags.host))
+      return BadArguments("there is no host " + Quoted(flags.host));
+    chosen.volume.host = flags.host;
+    chosen.volume.users.clear();
+  }
+  Volume used = chosen.volume;
+  used.released = used.remove = false;
+  const auto in_force = std::ranges::count_if(*copies, [&](const StoredVolume& copy) {
+    return !copy.volume.released && !copy.volume.users.empty() && copy.volume.host != flags.host;
+  });
+  Transaction transaction;
+  for (const StoredVolume& copy : *copies) {
+    Volume other = copy.volume;
+    const bool has_same_slot =
+        std::ranges::find_first_of(other.users, chosen.volume.users) != other.users.end();
+    if (other.host == flags.host || other.released) continue;
+    if (!has_same_slot && !other.users.empty() && (in_force > 1 || !chosen.volume.users.empty()))
+      continue;
+    for (const std::string& user : other.users) {
+      if (std::ranges::count(used.users, user) == 0) used.users.push_back(user);
+    }
+    other.released = true;
+    AddChange(copy, other, transaction);
+  }
+  AddChange(chosen, used, transaction);
+  absl::Status written = CommitVolumes(session, transaction);
+  if (written.ok()) Say(used, "is the copy to use; its jobs move there");
+  return written;
+}
+
+absl::Status AwaitRemoval(cli::Session& session, const Volume& volume) {
+  const client::TimeLimit limit(absl::Minutes(10));
+  for (; !limit.IsOver(); absl::SleepFor(absl::Milliseconds(200))) {
+    const absl::StatusOr<FleetState> state = LoadFleet(session);
+    if (!state.ok()) return state.status();
+    const auto stored = state->volumes.find({volume.name, volume.host});
+    if (stored == state->volumes.end()) {
+      Say(volume, "is removed");
+      return absl::OkStatus();
+    }
+    if (!state->hosts.contains(volume.host)) break;
+    if (stored->second.volume.remove) continue;
+    return cli::Failure(cli::kExitError,
+                        Printable(absl::StrCat(volume.host, " cannot remove ", volume.name, ": ",
+                                               stored->second.volume.problem)));
+  }
+  return cli::Failure(cli::kExitError,
+                      Printable(absl::StrCat(volume.host, " has not removed ", volume.name,
+                                             " yet, and will when it can")));
+}
+
+absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
+                       const Words& names) {
+  const auto copies = ChosenCopies(state, names, flags.host);
+  if (!copies.ok()) return copies.status();
+  Transaction transaction;
+  std::vector<Volume> deleted;
+  std::vector<Volume> forgotten;
+  for (const StoredVolume& copy : *copies) {
+    Volume volume = copy.volume;
+    const Words jobs = volume.released ? Words() : JobsWith(state, volume);
+    const bool is_up = state.hosts.contains(volume.host);
+    const std::string user = !jobs.empty() ? jobs.front()
+                             : is_up       ? InstanceWith(state, volume)
+                                           : "";
+    if (!user.empty()) {
+      return cli::Failure(cli::kExitError, Printable(absl::StrCat(user, " has ", volume.name,
+                                                                  "; stop its job first")));
+    }
+    const bool is_ours =
+        volume.path.empty() && (volume.name.starts_with("stele") || !volume.target.empty());
+    (is_ours && is_up ? deleted : forgotten).push_back(volume);
+    volume.remove = true;
+    volume.problem.clear();
+    AddChange(copy, is_ours && is_up ? std::optional(volume) : std::nullopt, transaction);
+  }
+  if (!flags.is_confirmed) {
+    return cli::Failure(cli::kExitError,
+                        Printable(absl::StrCat("this deletes ", absl::StrJoin(names, ", "),
+                                               " for good; add --yes")));
+  }
+  absl::Status status = CommitVolumes(session, transaction);
+  if (!status.ok()) return status;
+  for (const Volume& volume : forgotten) {
+    Say(volume,
+        "is forgotten. Its files stay, because the host is down or the fleet did not make them");
+  }
+  for (const Volume& volume : deleted) status.Update(AwaitRemoval(session, volume));
+  return status;
+}
+
+std::function<cli::Runner(cli::FlagSet&)> PrepareVolumeChange(
+    absl::Status (*run)(const VolumeFlags&, cli::Session&, const FleetState&, const Words&),
+    const char* yes_help) {
+  return [run, yes_help](cli::FlagSet& set) -> cli::Runner {
+    auto flags = std::make_shared<VolumeFlags>();
+    set.Add("host", &flags->host, "The host of the copy that is meant");
+    if (yes_help != nullptr) set.Add("yes", &flags->is_confirmed, yes_help);
+    return [run, flags](cli::Session& session, const Words& arguments) {
+      const absl::StatusOr<FleetState> state = LoadFleet(session);
+      return state.ok() ? run(*flags, session, *state, arguments) : state.status();
+    };
+  };
+}
+
+}  // namespace
+
+std::vector<cli::Command> VolumeCommands() {
+  return {
+      {"fleet volumes", "", "Lists the volumes and their hosts", "",
+       [](cli::FlagSet&) -> cli::Runner { return RunVolumes; }},
+      {"fleet volumes rm", "<volume>...", "Deletes volumes that no job has", "",
+       PrepareVolumeChange(RunRemove, "Delete the data")},
+      {"fleet volumes release", "<volume>...", "Lets a volume's jobs start empty on another host",
+       "", PrepareVolumeChange(RunRelease, nullptr)},
+      {"fleet volumes use", "<volume> --host <host>", "Moves a volume's jobs to the copy on a host",
+       "It copies no data.\n",
+       PrepareVolumeChange(RunUse, "The data has been copied to the host by hand")},
+  };
+}
+
+}  // namespace stele::fleet
