@@ -47,6 +47,7 @@ bootstrap_with_references() {
 bootstrap_engine() {
   install_listed packages-fleet.txt
   [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_engine
+  [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_example
   [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_rauc
 }
 

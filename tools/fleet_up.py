@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 
+import example_images
 from fleet_lab import IMAGE, Lab, die_with_parent, run, wait_until
 
 ZONES = ["a", "a", "b"]
@@ -28,8 +29,11 @@ def start_store(lab: Lab, port: int) -> "subprocess.Popen[bytes]":
 
 def serve(lab: Lab, port: int, once: bool) -> None:
     stele = [str(lab.programs / "stele"), f"--endpoints=127.0.0.1:{port}", "fleet"]
+    images = lab.directory / "example.tar"
+    example_images.write_archive(images)
     for zone in ZONES:
         host = lab.add_host([f"--label=zone={zone}"])
+        host.cli("load", "--input", str(images))
         print(f"{host.name} is at {host.address}", flush=True)
     wait_until(f"all agents have registered; see the logs in {lab.directory}",
                lambda: run([*stele, "hosts"]).count(" up ") == len(ZONES))
@@ -40,7 +44,8 @@ def serve(lab: Lab, port: int, once: bool) -> None:
     print(f"""
 The fleet is up at 127.0.0.1:{port} (logs in {lab.directory}). Try, in another terminal:
 
-  {' '.join(stele)} run web --image {IMAGE} --count 5 --port 8000
+  {' '.join(stele)} apply -f examples/shop/compose.yaml
+  curl http://{lab.hosts[0].address}:8080
   {' '.join(stele)} ps
 
 To see a host die: sudo kill -KILL {lab.hosts[-1].namespaces.pid}

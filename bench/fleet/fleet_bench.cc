@@ -78,7 +78,10 @@ class BenchHost final : public Store, public Engine, public Machine {
     for (const auto& [id, container] : containers_) all.push_back(container);
     Answer(done, all);
   }
-  void Pull(const ContainerSpec& /*spec*/, Done done) override { Answer(done, absl::OkStatus()); }
+  void Pull(const Assignment& /*assignment*/,
+            std::function<void(absl::StatusOr<Image>)> done) override {
+    Answer(done, Image());
+  }
   void Run(const Assignment& assignment,
            std::function<void(absl::StatusOr<Container>)> done) override {
     Answer(done, containers_[assignment.id] = {assignment.id,
@@ -87,10 +90,17 @@ class BenchHost final : public Store, public Engine, public Machine {
                                                {{8000, 30'000 + std::ssize(containers_)}}});
   }
   void Stop(const std::string& instance, absl::Duration grace, Done done) override {
-    Remove(instance, grace, done);
+    Remove(instance, grace, false, done);
   }
-  void Remove(const std::string& instance, absl::Duration /*grace*/, Done done) override {
+  void Remove(const std::string& instance, absl::Duration /*grace*/, bool /*keeps_output*/,
+              Done done) override {
     containers_.erase(instance);
+    Answer(done, absl::OkStatus());
+  }
+  void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) override {
+    Answer(done, Words());
+  }
+  void RemoveVolume(const std::string& /*name*/, Done done) override {
     Answer(done, absl::OkStatus());
   }
   void Check(const ContainerSpec& /*spec*/, const Container& /*container*/, Done done) override {

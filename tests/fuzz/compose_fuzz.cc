@@ -35,7 +35,9 @@ absl::StatusOr<ComposeFile> ReadFromMemory(std::string_view input, bool for_wind
 
 void Run(std::string_view input) {
   // It would read files of this machine; env_file_fuzz.cc has their parser.
-  if (input.find("env_file") != std::string_view::npos) return;
+  for (const char* key : {"file", "include"}) {
+    if (input.find(key) != std::string_view::npos) return;
+  }
   const absl::StatusOr<ComposeFile> file = ReadFromMemory(input, /*for_windows=*/false);
   if (!file.ok()) return CheckPrintable(absl::StrSplit(file.status().message(), '\n'));
   CheckPrintable(file->warnings);

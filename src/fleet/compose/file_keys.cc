@@ -68,7 +68,7 @@ std::vector<File> ReadDefinition(const Setting& definition) {
   if (const std::optional<std::string> file = keys["file"].Text()) {
     const fs::path path = keys["file"].PathTo(*file);
     std::error_code error;
-    if (!fs::exists(path, error)) keys["file"].Error(Quoted(path) + " does not exist");
+    if (!fs::exists(path, error)) keys["file"].Error(Quoted(path.string()) + " does not exist");
     return ReadFilesAt(path, keys["file"]);
   }
   if (content) return {{"", absl::Base64Escape(*content)}};
@@ -114,7 +114,7 @@ std::vector<File> ReadFilesAt(const fs::path& path, const Setting& where) {
   size_t left = kMaxFileBytes;
   const auto add = [&](const fs::path& file, const std::string& name) {
     const absl::Status added = AddFile(file, name, left, files);
-    if (!added.ok()) where.Error(absl::StrCat(Quoted(file), " ", added.message()));
+    if (!added.ok()) where.Error(absl::StrCat(Quoted(file.string()), " ", added.message()));
     return added.ok();
   };
   std::error_code error;
@@ -125,15 +125,16 @@ std::vector<File> ReadFilesAt(const fs::path& path, const Setting& where) {
                                              error);
        !error && next != fs::recursive_directory_iterator(); next.increment(error)) {
     if (++entries > kMaxEntries) {
-      where.Error(absl::StrCat(
-          Quoted(path), " has more than the 300 files that are sent with a job; ", kOtherWays));
+      where.Error(absl::StrCat(Quoted(path.string()),
+                               " has more than the 300 files that are sent with a job; ",
+                               kOtherWays));
       return {};
     }
     std::error_code ignored;
     if (next->is_directory(ignored)) continue;
     if (!add(next->path(), next->path().lexically_relative(path))) return {};
   }
-  if (error) where.Error(absl::StrCat(Quoted(path), " cannot be read: ", error.message()));
+  if (error) where.Error(absl::StrCat(Quoted(path.string()), " cannot be read: ", error.message()));
   std::ranges::sort(files, {}, &File::path);
   return files;
 }

@@ -1,5 +1,5 @@
 add_executable(stele-agent
-  agent_flags.cc host_facts.cc http_api.cc local_machine.cc log.cc main.cc threaded_engine.cc)
+  agent_flags.cc exec_api.cc host_facts.cc http_api.cc local_machine.cc log.cc main.cc threaded_engine.cc)
 target_link_libraries(stele-agent PRIVATE stele_command stele_fleet_dns stele_fleet_engine
                       stele_fleet_runtime stele_fleet_updater stele_http)
 add_dependencies(stele-agent stele-fence)

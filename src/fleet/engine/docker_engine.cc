@@ -150,7 +150,7 @@ absl::Status DockerEngine::Remove(const std::string& instance, absl::Duration gr
   if (absl::IsUnavailable(stopped)) return stopped;
   if (keeps_output) {
     constexpr int64_t kKeptLines = 200;
-    constexpr size_t kKeptBytes = 64 << 10;
+    static constexpr size_t kKeptBytes = 64 << 10;
     std::string output;
     const auto keep_end = [&output](std::string_view data) {
       output.append(data);

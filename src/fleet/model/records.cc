@@ -92,6 +92,30 @@ void Fields(Visitor& field, EngineOptions& options) {
   field("stdin_open", options.stdin_open);
 }
 
+// For the two records whose numbers may be negative.
+template <typename Record>
+std::string FromJsonWithSigns(const Json& json, Record& record) {
+  if (!json.is_object()) return ": must be an object";
+  std::string problem;
+  auto read = [&]<typename Field>(const char* name, Field& field) {
+    const auto found = json.find(name);
+    if (!problem.empty() || found == json.end() || found->is_null()) return;
+    if constexpr (std::is_same_v<Field, int64_t>) {
+      if (found->type() == Json::value_t::number_integer)
+        return void(field = found->get<int64_t>());
+    }
+    problem = FromJson(*found, field);
+    if (!problem.empty()) problem = std::string(".") + name + problem;
+  };
+  Fields(read, record);
+  return problem;
+}
+
+std::string FromJson(const Json& json, Ulimit& limit) { return FromJsonWithSigns(json, limit); }
+std::string FromJson(const Json& json, EngineOptions& options) {
+  return FromJsonWithSigns(json, options);
+}
+
 template <typename Visitor>
 void Fields(Visitor& field, Mount& mount) {
   field("type", mount.type);

@@ -210,8 +210,10 @@ void DataMap::Notice(const JobData& data, const Assignment& assignment,
   if (image_volumes.empty() || data.container.disposable) return;
   const StringMap known = ImageVolumesOf(data, assignment.slot, assignment.host);
   const ContainerSpec& spec = data.job.current.spec.container;
+  const std::optional<Hold> hold = HoldOf(data, assignment.slot);
+  const bool is_astray = hold && !hold->hosts.contains(assignment.host);
   for (const auto& [target, name] : image_volumes) {
-    if (known.contains(target)) continue;
+    if (known.contains(target) || (name.empty() && is_astray)) continue;
     const int64_t slot = data.job.global ? 0 : assignment.slot;
     Put(data,
         {.host = "",

@@ -36,9 +36,9 @@ class EventsCommand {
   absl::Status Run(const cli::Session& session, const client::Caller& caller, const Words& jobs) {
     jobs_ = jobs;
     is_json_ = session.format() == cli::Format::kJson;
-    const absl::StatusOr<absl::Time> since =
-        text::ParseTime(since_, absl::Now(), text::LocalZone());
-    if (!since.ok()) return cli::BlameFlag("--since", since.status());
+    const std::optional<absl::Time> since = text::ParseTime(since_, absl::Now(), text::LocalZone());
+    if (!since)
+      return BadArguments("--since: " + Quoted(since_) + " is not a time such as 10m or 14:00");
     const absl::StatusOr<int64_t> revision = PrintPast(caller, *since);
     if (!absl::IsUnimplemented(revision.status())) {
       return revision.ok() && follows_ ? Follow(caller, *revision + 1) : revision.status();

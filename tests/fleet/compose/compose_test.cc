@@ -3,16 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
 #include <random>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
+#include "tests/fleet/compose/compose_case.h"
 
 namespace stele::fleet {
 namespace {
@@ -20,8 +17,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-constexpr char kWeb[] = "services:\n  web:\n    image: nginx\n";
 
 constexpr char kEveryKey[] = R"(x-base: &base
   image: registry.example/app:${TAG:-1}
@@ -72,54 +67,13 @@ volumes:
   data:
 )";
 
-class ComposeTest : public ::testing::Test {
- protected:
-  void SetUp() override {
-    std::string pattern = ::testing::TempDir() + "stele-compose-XXXXXX";
-    ASSERT_NE(mkdtemp(pattern.data()), nullptr);
-    directory_ = pattern;
-    options_.path = directory_ + "/c.yaml";
-  }
-  void TearDown() override { std::filesystem::remove_all(directory_); }
-
-  void Save(const std::string& name, const std::string& text) const {
-    std::ofstream(directory_ + "/" + name, std::ios::binary) << text;
-  }
-
-  absl::StatusOr<ComposeFile> Read(const std::string& text) const {
-    Save("c.yaml", text);
-    return ReadCompose(options_);
-  }
-
-  ComposeFile Accepted(const std::string& text) const {
-    const absl::StatusOr<ComposeFile> file = Read(text);
-    EXPECT_TRUE(file.ok()) << file.status();
-    return file.value_or(ComposeFile{{JobRequest()}, {}});
-  }
-
-  // The container of a service with an image and `keys`.
-  ContainerSpec Container(const std::string& keys) const {
-    return Accepted(absl::StrCat(kWeb, "    ", keys, "\n")).jobs[0].spec.container;
-  }
-
-  Words Errors(const std::string& text) const {
-    return absl::StrSplit(
-        absl::StrReplaceAll(Read(text).status().message(), {{directory_ + "/", ""}}), '\n');
-  }
-
-  Words JobNames(const std::string& text) const {
-    Words names;
-    for (const JobRequest& job : Accepted(text).jobs) names.push_back(job.name);
-    return names;
-  }
-
-  std::string directory_;
-  ComposeOptions options_;
-};
-
 TEST_F(ComposeTest, AnImageAloneGivesTheDefaults) {
   const ComposeFile file = Accepted(kWeb);
-  EXPECT_THAT(file.jobs, ElementsAre(JobRequest{"web", {{"nginx"}}}));
+  EXPECT_THAT(file.jobs, ElementsAre(JobRequest{"web",
+                                                {{.image = "nginx",
+                                                  .project = "p",
+                                                  .service = "web",
+                                                  .networks = {{"p_default", {"web"}}}}}}));
   EXPECT_THAT(file.warnings, IsEmpty());
 }
 
@@ -139,9 +93,9 @@ TEST_F(ComposeTest, ReadsEveryKey) {
                 {22, 22},
                 {7000, 9000, "udp", "127.0.0.1"},
                 {7001, 9001, "udp", "127.0.0.1"},
-                {443, 8443, "tcp", "::1"}},
+                {443, 8443, "tcp", "::1", true}},
       .mounts = {{Mount::Type::kBind, "/etc/ssl", "/ssl", true},
-                 {Mount::Type::kVolume, "data", "/data"},
+                 {Mount::Type::kVolume, "data", "/data", false, "stele-p.data"},
                  {Mount::Type::kTmpfs, "", "/cache"},
                  {Mount::Type::kTmpfs, "", "/run"}},
       .limits = {64 << 20, 500},
@@ -162,7 +116,9 @@ TEST_F(ComposeTest, ReadsEveryKey) {
       .cap_add = {"NET_ADMIN"},
       .privileged = true,
       .host_network = true,
-      .exclusive = true};
+      .exclusive = true,
+      .project = "p",
+      .service = "web"};
   EXPECT_EQ(job.spec.container, expected);
   EXPECT_EQ(job.spec.placement,
             (Placement{{{"label.zone", "a", true}}, "label.rack", {"cache"}, {"db"}, 2}));
@@ -183,7 +139,8 @@ TEST_F(ComposeTest, ReadsTheAlternativeForms) {
   EXPECT_THAT(Container("healthcheck: {test: [CMD, a, b]}").health.command, ElementsAre("a", "b"));
   EXPECT_TRUE(Container("healthcheck: {test: [NONE]}").health.disabled);
   EXPECT_TRUE(Container("healthcheck: {test: x, disable: true}").health.disabled);
-  EXPECT_THAT(Container("expose: [80]").ports, ElementsAre(Port{80}));
+  EXPECT_THAT(Container("expose: [80]").ports,
+              ElementsAre(Port{.container = 80, .unpublished = true}));
   EXPECT_THAT(Container("expose: [80]\n    ports: [81]").ports, ElementsAre(Port{81}));
   EXPECT_EQ(Container("ports: [80]\n    x-stele: {health_http: /up}").health.http_path, "/up");
   EXPECT_EQ(Accepted(absl::StrCat(kWeb, "    scale: 0")).jobs[0].count, 0);
@@ -266,12 +223,12 @@ TEST_F(ComposeTest, DocumentsAddServices) {
 
 TEST_F(ComposeTest, ProfilesSelectServices) {
   const std::string text = absl::StrCat(kWeb, "  a: {image: a, profiles: [one]}\n",
-                                        "  b: {image: b, profiles: [two], pid: host}\n");
+                                        "  b: {image: b, profiles: [two], isolation: x}\n");
   EXPECT_THAT(JobNames(text), ElementsAre("web"));
   options_.environment = {{"COMPOSE_PROFILES", "one,other"}};
   EXPECT_THAT(JobNames(text), ElementsAre("web", "a"));
   options_.profiles = {"*"};
-  EXPECT_THAT(Errors(text), ElementsAre(HasSubstr("services.b.pid: not supported")));
+  EXPECT_THAT(Errors(text), ElementsAre(HasSubstr("services.b.isolation: not supported")));
 }
 
 TEST_F(ComposeTest, HarmlessKeysGiveWarnings) {
@@ -301,7 +258,7 @@ TEST_F(ComposeTest, ReportsAllErrorsWithTheirLines) {
   web:
     image: a
     enviroment: {A: b}
-    secrets: [s]
+    volumes_from: [s]
     ports:
       - 80
       - eighty
@@ -309,14 +266,14 @@ TEST_F(ComposeTest, ReportsAllErrorsWithTheirLines) {
       replica: 2
   db:
     build: .
-include: [other.yaml]
+models: [other]
 )"),
       ElementsAre("c.yaml:4: services.web.enviroment: unknown key; did you mean environment?",
-                  HasSubstr("c.yaml:5: services.web.secrets: not supported"),
+                  HasSubstr("c.yaml:5: services.web.volumes_from: not supported"),
                   HasSubstr("c.yaml:8: services.web.ports: \"eighty\" is not a port"),
                   HasSubstr("c.yaml:10: services.web.deploy.replica: unknown key; did you"),
                   HasSubstr("c.yaml:11: services.db: needs `image`"),
-                  HasSubstr("c.yaml:13: include: not supported")));
+                  HasSubstr("c.yaml:13: models: not supported")));
 }
 
 TEST_F(ComposeTest, RefusesWhatWouldRunDifferently) {
@@ -329,19 +286,27 @@ TEST_F(ComposeTest, RefusesWhatWouldRunDifferently) {
       {"    user: a\x04\n    pid: host", "control character in line 4"},
       {"    user: caf\xe9", "must be UTF-8"},
       {"    labels: {a:\xc2\xa0x}", "the key has a no-break space"},
-      {"    user: !reset a", "tags are not supported"},
+      {"    user: !other a", "tags are not supported"},
       {"    user: ${WHO:?say who}", "c.yaml:4: variable \"WHO\" is required: say who"},
       {"    environment:\n      - A: b", "must be NAME=VALUE"},
       {"    environment: {A: [b]}", "environment.A: must be one value"},
       {"    command: [a, null]", "empty or null"},
       {"    env_file: none.env", "cannot be read"},
-      {"    volumes: [./src:/src]", "absolute path"},
-      {"    volumes: [/data]", "anonymous"},
       {"    volumes: [{type: volume, source: /etc, target: /a}]", "a name for type volume"},
-      {"    volumes: [v:/v]\n  db: {image: a, volumes: [v:/v]}", "cannot share a volume"},
-      {"    volumes: [v:/v]\nvolumes: {v: {external: true}}", "volumes.v.external: not supported"},
-      {"    tmpfs: /run:size=1m", "option \"size=1m\""},
-      {"    network_mode: none", "use one of: host"},
+      {"    volumes: [v:/v:fast]", "option \"fast\" is not supported"},
+      {"    tmpfs: /run:bind", "option \"bind\" is not supported"},
+      {"    network_mode: service:vpn", "share no namespace"},
+      {"    pid: container:x", "share no namespace"},
+      {"    secrets: [s]", "\"s\" is not defined"},
+      {"    secrets: [s]\nsecrets: {s: {external: true}}", "give its value with `file`"},
+      {"    secrets: [s]\nsecrets: {s: {file: none}}", "does not exist"},
+      {"    secrets: [s]\nsecrets: {s: {environment: NONE}}", "is not set"},
+      {"    extends: web", "in a circle"},
+      {"    extends: none", "no service \"none\""},
+      {"include: [c.yaml]", "in a circle"},
+      {"    security_opt: [seccomp=./a.json]", "profile is not sent"},
+      {"    x-stele: {schedule: daily}", "five fields"},
+      {"    x-stele: {domains: [\"a b\"]}", "must be a host name"},
       {"    expose: [\"80:80\"]", "only container ports"},
       {"    healthcheck: {test: [curl, x]}", "[CMD, PROGRAM"},
       {"    stop_grace_period: 10", "with a unit"},

@@ -1,16 +1,15 @@
 """What a job can ask for, with real containers on one host, and who may do what."""
 
 import hashlib
-import http.server
 import json
 import re
 import shlex
 import shutil
 import subprocess
-import threading
 import time
 
 from lab_case import ROOT, STORE, LabCase, fleet_lab, get, main, resolve, serves
+from registry import Registry
 
 wait_until = fleet_lab.wait_until
 
@@ -29,41 +28,6 @@ services:
     command: sh -c 'until wget -qO- http://api:8080; do sleep 1; done'
     restart: "no"
 """
-
-
-def start_registry(layer):
-    """Serves one image under every name, with `layer` as its file system."""
-    files = {}
-
-    def describe(kind, content):
-        digest = "sha256:" + hashlib.sha256(content).hexdigest()
-        files[digest] = content
-        return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": digest,
-                "size": len(content)}
-
-    layers = [describe("layer.v1.tar", layer)]
-    config = {"architecture": "amd64", "os": "linux", "config": {"Cmd": ["/bin/hello"]},
-              "rootfs": {"type": "layers", "diff_ids": [layers[0]["digest"]]}}
-    files["latest"] = json.dumps({
-        "schemaVersion": 2, "layers": layers,
-        "config": describe("config.v1+json", json.dumps(config).encode())}).encode()
-    files[""] = b"{}"
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            content = files.get(self.path.rsplit("/", 1)[1])
-            self.send_response(404 if content is None else 200)
-            self.send_header("Content-Type", "application/vnd.oci.image.manifest.v1+json")
-            self.send_header("Content-Length", str(len(content or b"")))
-            self.end_headers()
-            self.wfile.write(content or b"")
-
-        def log_message(self, *_):
-            pass
-
-    server = http.server.ThreadingHTTPServer((fleet_lab.CALLER_ADDRESS, 5000), Handler)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    return server
 
 
 class JobsTest(LabCase):
@@ -139,9 +103,7 @@ class JobsTest(LabCase):
                          f"{instance['id']} | good day from {instance['id']} on host1\n" * 2)
 
     def test_an_image_is_pulled(self):
-        registry = start_registry(self.lab.image.read_bytes())
-        self.addCleanup(registry.server_close)
-        self.addCleanup(registry.shutdown)
+        self.enterContext(Registry(self.lab.image.read_bytes()))
         image = f"--image={fleet_lab.CALLER_ADDRESS}:5000/hello"
         self.stele("fleet", "run", "absent", image + ":2", "--detach")
         self.stele("fleet", "run", "pulled", image, "--port=8000", "--health-http=/")
@@ -199,9 +161,11 @@ class RolesTest(LabCase):
         for words in (["fleet", "ps"], ["fleet", "hosts"], ["service", "list"]):
             self.stele(*words, user=reader)
             self.assertIn("permission denied", self.stele(*words, user=nobody, code=1).stderr)
-        for words in (["scale", "web", "2"], ["stop", "web"], ["logs", "web"], ["drain", "host1"]):
+        for words in (["scale", "web", "2"], ["stop", "web"], ["logs", "web"], ["drain", "host1"],
+                      ["exec", "web", "true"]):
             self.assertIn("permission denied",
                           self.stele("fleet", *words, user=reader, code=1).stderr)
+        self.assertIn("exec-tickets/web/", self.stele("fleet", "exec", "web", "true", code=1).stderr)
         self.stele("put", "/stele/fleet/hosts/host1/instances/x", "{}", code=1)
 
         root = ["--user=root:secret"]

@@ -19,14 +19,16 @@ class TourTest(unittest.TestCase):
         self.addCleanup(fleet.send_signal, signal.SIGTERM)
         self.assertTrue(any("Ctrl-C" in line for line in fleet.stdout))
         done = subprocess.run(
-            ["bash", "-e", "-c", tour], env={"PATH": f"{LabCase.programs}:/usr/bin:/bin"},
+            ["bash", "-e", "-c", tour], cwd=ROOT,
+            env={"PATH": f"{LabCase.programs}:/usr/bin:/bin"},
             capture_output=True, text=True, timeout=4 * fleet_lab.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"web +running +2/2")
-        self.assertEqual(len(re.findall(r"^\d+ \d+ 8080 web-", done.stdout, re.M)), 2, done.stdout)
-        self.assertRegex(done.stdout, r"(?m)^client-1-\w+ \| hello from web-")
-        self.assertRegex(done.stdout, r"(?m)^web-\d-\w+ \| hi from web-")
-        self.assertIn("web: stopped", done.stderr)
+        self.assertRegex(done.stdout, r"app +running +2/2")
+        self.assertRegex(done.stdout, r"migrate +finished")
+        self.assertEqual(re.findall(r"(?m)^(\w+) from app-\d-\w+: order (\d)", done.stdout),
+                         [("hello", "1"), ("hi", "2")])
+        self.assertRegex(done.stdout, r"(?m)^proxy-1-\w+ \| .*GET / ")
+        self.assertRegex(done.stdout, r"stele.db.data +host\d +unused")
 
 
 if __name__ == "__main__":

@@ -3,5 +3,5 @@ stele_library(stele_fleet_sim
   SOURCES random_history.cc sim_host.cc sim_process.cc sim_store.cc world.cc
   LIBS stele_fleet_agent)
 stele_optimize(1 stele_fleet_sim)
-stele_test(stele_fleet_sim_test SOURCES histories_test.cc scenarios_test.cc LIBS stele_fleet_sim
-           TIMEOUT 600 LONG_CASES FleetHistories.Long)
+stele_test(stele_fleet_sim_test SOURCES histories_test.cc project_scenarios_test.cc scenarios_test.cc
+           LIBS stele_fleet_sim TIMEOUT 600 LONG_CASES FleetHistories.Long)

@@ -47,6 +47,10 @@ TEST(FleetHistories, AMissingFenceIsFound) {
   EXPECT_THAT(FirstViolation(PlantedBug::kNoFence), testing::HasSubstr("exclusive"));
 }
 
+TEST(FleetHistories, AStartOnAnEmptyVolumeIsFound) {
+  EXPECT_THAT(FirstViolation(PlantedBug::kNoVolumeRecords), testing::HasSubstr("empty volume"));
+}
+
 TEST(FleetHistories, UnguardedTransactionsAreFound) {
   EXPECT_NE(FirstViolation(PlantedBug::kNoGuards), "");
 }

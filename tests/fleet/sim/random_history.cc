@@ -20,6 +20,7 @@ class History {
  public:
   History(uint64_t seed, PlantedBug bug) : world_(seed), time_(world_.time) {
     world_.store.ignores_guards = bug == PlantedBug::kNoGuards;
+    world_.store.forgets_volumes = bug == PlantedBug::kNoVolumeRecords;
     for (int64_t count = 2 + time_.Below(5); count > 0; --count) {
       SimHost& host = world_.AddHost({{"zone", time_.Chance(50) ? "a" : "b"}});
       host.wall_skew = time_.Millis(-500, 500);
@@ -62,7 +63,12 @@ class History {
       container.image = "batch";
       container.restart.condition = RestartPolicy::Condition::kOnFailure;
     }
-    if (time_.Chance(10)) container.mounts = {{Mount::Type::kVolume, "data", "/data"}};
+    if (time_.Chance(10)) container.image = absl::StrCat("db", time_.Below(2));
+    if (time_.Chance(15)) container.mounts = {{Mount::Type::kVolume, "data", "/data"}};
+    if (number >= 3 && time_.Chance(15)) {
+      container.mounts = {{Mount::Type::kVolume, "both", "/data", false, "stele-p.both", true}};
+    }
+    if (time_.Chance(50)) container.networks = {{"p_default", {request.name}}};
     container.ready_timeout = absl::Seconds(10);
     if (time_.Chance(15)) placement.constraints = {{"label.zone", "a", time_.Chance(50)}};
     if (time_.Chance(15)) placement.spread_by = "label.zone";
@@ -71,7 +77,8 @@ class History {
     if (time_.Chance(10)) placement.max_per_host = 1 + time_.Below(2);
     request.spec.update = {time_.Below(3), static_cast<UpdatePolicy::Order>(time_.Below(3)),
                            static_cast<UpdatePolicy::OnFailure>(time_.Below(3))};
-    request.global = !container.exclusive && time_.Chance(12);
+    const bool has_data = !container.mounts.empty() || container.image.starts_with("db");
+    request.global = !container.exclusive && !has_data && time_.Chance(12);
     if (!request.global) request.count = 1 + time_.Below(container.exclusive ? 2 : 6);
     if (time_.Chance(15)) request.duration = time_.Millis(1000, 90'000);
     return request;
@@ -109,7 +116,7 @@ class History {
     const auto revive = [this, index] {
       if (world_.agents[index] == nullptr) world_.StartAgent(index);
     };
-    switch (time_.Below(9)) {
+    switch (time_.Below(10)) {
       case 0:
         return during("kill the agent of",
                       [=, this](bool on) { on ? world_.KillAgent(index) : revive(); });
@@ -131,6 +138,8 @@ class History {
         return during("cut off all, like", [this](bool on) {
           for (SimHost& each : world_.hosts) each.is_cut_off = on;
         });
+      case 8:
+        return during("fill the disk of", [&host](bool on) { host.is_full = on; });
       default:
         time_.Trace("fault", "containers end on " + host.host.name);
         for (const auto& [id, container] : std::map(host.containers)) {

@@ -7,7 +7,7 @@
 
 namespace stele::fleet::sim {
 
-enum class PlantedBug { kNone, kNoFence, kNoGuards };
+enum class PlantedBug { kNone, kNoFence, kNoGuards, kNoVolumeRecords };
 
 struct HistoryResult {
   std::string violation;  // empty if there is none

@@ -1,8 +1,27 @@
 #include "tests/fleet/sim/sim_host.h"
 
 #include "src/fleet/fence/protocol.h"
+#include "src/fleet/model/data.h"
 
 namespace stele::fleet::sim {
+
+Words VolumesOf(const Assignment& assignment) {
+  Words names;
+  for (const Mount& mount : assignment.container.mounts)
+    names.push_back(VolumeNameOf(assignment.job, mount));
+  if (!assignment.container.image.starts_with("db")) return names;
+  for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap()))
+    names.push_back(name);
+  return names;
+}
+
+absl::StatusOr<Image> SimHost::Pull(const Assignment& assignment) const {
+  const std::string& tag = assignment.container.image;
+  if (tag == "missing") return absl::NotFoundError("cannot pull missing");
+  const bool takes_tag = assignment.image.empty() && digests.contains(tag);
+  return Image{takes_tag ? digests.at(tag) : assignment.image,
+               tag.starts_with("db") ? Words{"/db"} : Words()};
+}
 
 absl::Duration SimHost::Delay(int64_t low_ms, int64_t high_ms) {
   return is_slow && time.Chance(20) ? time.Millis(1000, 25'000) : time.Millis(low_ms, high_ms);
@@ -12,8 +31,11 @@ void SimHost::Create(const Assignment& assignment) {
   const ContainerSpec& spec = assignment.container;
   Container seen = {.instance = assignment.id,
                     .ports = spec.ports,
+                    .address = assignment.address,
                     .reserved = Reserved(spec),
-                    .fixed_ports = FixedPorts(spec)};
+                    .fixed_ports = FixedPorts(assignment)};
+  if (spec.image.starts_with("db"))
+    seen.image_volumes = assignment.image_volumes.value_or(StringMap());
   for (Port& port : seen.ports) port.host = port.host != 0 ? port.host : 30'000 + starts;
   containers.try_emplace(assignment.id, SimContainer{assignment, seen});
 }
@@ -22,6 +44,7 @@ absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
   if (!containers.contains(instance)) return absl::UnknownError("no such container");
   SimContainer& container = containers.at(instance);
   if (container.IsRunning()) return container.seen;
+  if (is_full) return absl::UnknownError("no space left on device");
   const ContainerSpec& spec = container.assignment.container;
   container.seen.state = Container::State::kRunning;
   container.run = ++starts;
@@ -37,6 +60,7 @@ absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
   if (spec.image == "crashes") ExitLater(container, time.Millis(10, 700), 1);
   if (spec.image == "batch") ExitLater(container, absl::Seconds(3), 0);
   on_start(*this, container);
+  for (const std::string& name : VolumesOf(container.assignment)) volumes.insert(name);
   return container.seen;
 }
 

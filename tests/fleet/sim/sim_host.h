@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,8 @@
 namespace stele::fleet::sim {
 
 // Images behave as their names say: `crashes` exits with 1 after a moment, `batch` exits with 0
-// after three seconds, `deaf` never passes a check, and `missing` cannot be pulled.
+// after three seconds, `deaf` never passes a check, `missing` cannot be pulled, and one that
+// starts with `db` has a VOLUME.
 struct SimContainer {
   Assignment assignment;
   Container seen;
@@ -23,6 +25,9 @@ struct SimContainer {
   bool IsRunning() const { return seen.state == Container::State::kRunning; }
 };
 
+// The names of the volumes that the container mounts.
+Words VolumesOf(const Assignment& assignment);
+
 struct SimHost {
   Timeline& time;
   Host host;
@@ -31,9 +36,12 @@ struct SimHost {
   bool is_cut_off = false;
   bool is_engine_up = true;
   bool is_slow = false;       // some of its calls are delayed for many seconds
+  bool is_full = false;       // every start fails
   bool has_no_fence = false;  // a planted bug
   std::map<std::string, SimContainer> containers = {};
   std::map<std::string, Uptime> deadlines = {};
+  std::set<std::string> volumes = {};
+  StringMap digests = {};  // by tag, for the images that have one
   std::vector<Assignment> saved = {};
   int64_t starts = 0;
   std::function<void(const SimHost&, const SimContainer&)> on_start = nullptr;
@@ -42,6 +50,7 @@ struct SimHost {
   Uptime uptime() const { return time.now() - booted_at; }
   absl::Duration Delay(int64_t low_ms, int64_t high_ms);
 
+  absl::StatusOr<Image> Pull(const Assignment& assignment) const;
   void Create(const Assignment& assignment);
   absl::StatusOr<Container> Start(const std::string& instance);
   void Exit(const std::string& instance, int64_t code);

@@ -146,11 +146,25 @@ void SimProcess::List(std::function<void(absl::StatusOr<std::vector<Container>>)
       std::move(done));
 }
 
-void SimProcess::Pull(const ContainerSpec& spec, Done done) {
-  absl::Status result =
-      spec.image == "missing" ? absl::NotFoundError("cannot pull missing") : absl::OkStatus();
-  CallEngine<absl::Status>(
-      host_.Delay(5, 300), [result]() mutable { return std::move(result); }, std::move(done));
+void SimProcess::Pull(const Assignment& assignment,
+                      std::function<void(absl::StatusOr<Image>)> done) {
+  CallEngine<absl::StatusOr<Image>>(
+      host_.Delay(5, 300), [&host = host_, assignment] { return host.Pull(assignment); },
+      std::move(done));
+}
+
+void SimProcess::ListVolumes(std::function<void(absl::StatusOr<Words>)> done) {
+  CallEngine<absl::StatusOr<Words>>(
+      host_.Delay(5, 50),
+      [&host = host_] { return Words(host.volumes.begin(), host.volumes.end()); }, std::move(done));
+}
+
+void SimProcess::RemoveVolume(const std::string& name, Done done) {
+  const auto remove = [&host = host_, name] {
+    host.volumes.erase(name);
+    return absl::OkStatus();
+  };
+  CallEngine<absl::Status>(host_.Delay(5, 50), remove, std::move(done));
 }
 
 void SimProcess::Run(const Assignment& assignment,
@@ -175,7 +189,8 @@ void SimProcess::Stop(const std::string& instance, absl::Duration grace, Done do
   CallEngine<absl::Status>(std::min(grace, host_.Delay(20, 800)), stop, std::move(done));
 }
 
-void SimProcess::Remove(const std::string& instance, absl::Duration grace, Done done) {
+void SimProcess::Remove(const std::string& instance, absl::Duration grace, bool /*keeps_output*/,
+                        Done done) {
   const auto remove = [&host = host_, instance] {
     host.Exit(instance, 143);
     host.containers.erase(instance);

@@ -59,6 +59,7 @@ absl::StatusOr<Outcome> SimStore::Commit(const Transaction& transaction) {
 void SimStore::Apply(const std::vector<Write>& writes) {
   Changes changes = {.revision = revision_ + 1};
   for (const Write& write : writes) {
+    if (forgets_volumes && write.key.find("/volumes/") != std::string::npos) continue;
     if (write.value) {
       Entry& entry = entries_[write.key];
       entry = {write.key, write.value, changes.revision, entry.version + 1, write.lease};
@@ -71,6 +72,7 @@ void SimStore::Apply(const std::vector<Write>& writes) {
   ++revision_;
   state_.Apply(changes);
   CheckReservations();
+  CheckAddresses();
   std::erase_if(listeners_, [&changes](const auto& listener) { return !listener(changes); });
 }
 
@@ -84,11 +86,30 @@ void SimStore::CheckReservations() {
       const ContainerSpec& spec = instance.assignment->container;
       free.memory_bytes -= Reserved(spec).memory_bytes;
       free.cpu_millis -= Reserved(spec).cpu_millis;
-      for (const std::string& port : FixedPorts(spec)) {
+      for (const std::string& port : FixedPorts(*instance.assignment)) {
         if (!ports.insert(port).second) time_.Violate("a port is assigned twice on " + name);
       }
     }
     if (free.memory_bytes < 0 || free.cpu_millis < 0) time_.Violate(name + " is assigned too much");
+  }
+}
+
+void SimStore::CheckAddresses() {
+  std::set<std::string> addresses;
+  std::set<std::string> with_address;
+  for (const auto& [name, instance] : state_.instances) {
+    if (!instance.assignment || instance.assignment->address.empty()) continue;
+    with_address.insert(name.first);
+    const std::string& address = instance.assignment->address;
+    if (!addresses.insert(address).second) time_.Violate(address + " is given twice");
+    if (!state_.network_jobs.contains(instance.assignment->job)) {
+      time_.Violate(name.first + " has an address, and its job has none");
+    }
+  }
+  if (with_address != state_.endpoints) time_.Violate("the endpoints differ from the assignments");
+  std::set<int64_t> numbers;
+  for (const auto& [name, job] : state_.network_jobs) {
+    if (!numbers.insert(job.number).second) time_.Violate("a virtual address is given twice");
   }
 }
 

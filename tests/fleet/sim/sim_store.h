@@ -29,7 +29,8 @@ class SimStore {
 
   const FleetState& state() const { return state_; }
 
-  bool ignores_guards = false;  // a planted bug
+  bool ignores_guards = false;   // a planted bug
+  bool forgets_volumes = false;  // another
 
  private:
   struct Lease {
@@ -40,6 +41,7 @@ class SimStore {
   void Extend(int64_t id, Lease& lease);
   void Apply(const std::vector<Write>& writes);
   void CheckReservations();
+  void CheckAddresses();
 
   Timeline& time_;
   bool is_up_ = true;

@@ -23,8 +23,8 @@ bool WouldFit(const FleetState& state, const SimHost& host, const std::string& j
     used.memory_bytes += Reserved(other.container).memory_bytes;
     used.cpu_millis += Reserved(other.container).cpu_millis;
     siblings += other.job == job;
-    for (const std::string& port : FixedPorts(spec.container)) {
-      if (std::ranges::count(FixedPorts(other.container), port) > 0) return false;
+    for (const std::string& port : FixedPorts(spec.container, !spec.container.networks.empty())) {
+      if (std::ranges::count(FixedPorts(other), port) > 0) return false;
     }
   }
   for (const Constraint& rule : spec.placement.constraints) {
@@ -43,10 +43,13 @@ SimHost& World::AddHost(const StringMap& labels, const Allowances& allows) {
                               .address = absl::StrCat("10.0.0.", index + 1),
                               .labels = labels,
                               .capacity = {1024 * kMiB, 4000},
-                              .allows = allows}});
+                              .allows = allows,
+                              .reads_format = 2,
+                              .subnet = absl::StrCat("10.99.", index, ".0/24")}});
   hosts.back().booted_at = time.now() - time.Millis(1000, 1'000'000);
   hosts.back().on_start = [this](const SimHost& host, const SimContainer& container) {
     CheckStart(host, container);
+    CheckData(host, container.assignment);
   };
   agents.emplace_back();
   StartAgent(index);
@@ -144,6 +147,10 @@ void World::CheckStart(const SimHost& host, const SimContainer& started) {
       free.memory_bytes -= other->seen.reserved.memory_bytes;
       free.cpu_millis -= other->seen.reserved.cpu_millis;
     }
+    if (other != &started && !assignment.address.empty() &&
+        other->assignment.address == assignment.address) {
+      time.Violate(absl::StrCat(assignment.address, " is given twice"));
+    }
     if (other != &started && assignment.container.exclusive &&
         other->assignment.container.exclusive && other->assignment.job == assignment.job &&
         other->assignment.slot == assignment.slot) {
@@ -154,6 +161,24 @@ void World::CheckStart(const SimHost& host, const SimContainer& started) {
   }
   if (free.memory_bytes < 0 || free.cpu_millis < 0) {
     time.Violate(absl::StrCat(assignment.id, " overcommits ", host.host.name));
+  }
+}
+
+void World::CheckData(const SimHost& host, const Assignment& assignment) {
+  const ContainerSpec& spec = assignment.container;
+  const Words volumes = VolumesOf(assignment);
+  if (spec.disposable) return;
+  if (spec.image.starts_with("db") && volumes.size() == spec.mounts.size()) {
+    time.Violate(assignment.id + " starts on an empty volume that has no name");
+  }
+  for (size_t i = 0; i < volumes.size(); ++i) {
+    const bool is_shared = i < spec.mounts.size() && spec.mounts[i].shared;
+    const std::string user =
+        is_shared ? volumes[i] : absl::StrCat(volumes[i], " of slot ", assignment.slot);
+    const std::string& home = homes_.emplace(user, host.host.name).first->second;
+    if (home == host.host.name) continue;
+    time.Violate(absl::StrCat(assignment.id, " starts on an empty volume on ", host.host.name,
+                              ", but ", user, " is on ", home));
   }
 }
 
@@ -209,6 +234,21 @@ std::string World::DivergenceOf(const Job& job) const {
     return "";
   }
   const std::vector<int64_t> running = RunningByHost(job.name);
+  // Which host it may take is then for CheckData to judge, so it must fit on all.
+  const bool has_data = !spec.container.mounts.empty() ||
+                        std::ranges::any_of(store.state().volumes, [&job](const auto& each) {
+                          return each.first.first.find(job.name) != std::string::npos;
+                        });
+  if (has_data) {
+    const bool is_shared = !spec.container.mounts.empty() && spec.container.mounts[0].shared;
+    const bool fits_anywhere = std::ranges::all_of(hosts, [&](const SimHost& host) {
+      return !store.state().drains.contains(host.host.name) &&
+             WouldFit(store.state(), host, job.name, spec);
+    });
+    return present < wanted && fits_anywhere && !is_shared && !job.global
+               ? "an instance with data is missing"
+               : "";
+  }
   for (size_t i = 0; i < hosts.size() && present < wanted; ++i) {
     if (store.state().drains.contains(hosts[i].host.name)) continue;
     if (WouldFit(store.state(), hosts[i], job.name, spec) && !(job.global && running[i] > 0)) {

@@ -44,6 +44,9 @@ class World {
   // What differs between the jobs, the records and the containers; empty if nothing does.
   std::string Divergence() const;
 
+  // After a command that lets jobs leave their data.
+  void ForgetHomes() { homes_.clear(); }
+
   Timeline time;
   SimStore store;
   std::deque<SimHost> hosts;
@@ -51,7 +54,11 @@ class World {
 
  private:
   void CheckStart(const SimHost& host, const SimContainer& started);
+  void CheckData(const SimHost& host, const Assignment& assignment);
   std::string DivergenceOf(const Job& job) const;
+
+  // The host of each volume: by its name if it is shared, and otherwise for each slot.
+  StringMap homes_;
 };
 
 }  // namespace stele::fleet::sim

@@ -1,2 +1,4 @@
-stele_test(stele_fleet_unit_test SOURCES engine_test.cc records_test.cc text_test.cc
+stele_test(stele_fleet_unit_test
+           SOURCES cron_test.cc engine_test.cc files_test.cc instance_steps_test.cc placement_test.cc
+                   records_test.cc text_test.cc
            LIBS stele_fleet_engine)

@@ -1,7 +1,11 @@
 #include <gtest/gtest.h>
 
+#include "absl/strings/escaping.h"
 #include "src/fleet/agent/health.h"
+#include "src/fleet/engine/container_options.h"
 #include "src/fleet/engine/docker_json.h"
+#include "src/fleet/engine/image_store.h"
+#include "src/fleet/engine/registry_auth.h"
 
 namespace stele::fleet {
 namespace {
@@ -13,7 +17,7 @@ TEST(FleetEngine, TheFenceRunsWhatTheImageWouldHaveRun) {
     assignment.container.exclusive = true;
     assignment.container.entrypoint = std::move(entrypoint);
     assignment.container.command = std::move(arguments);
-    const Json body = CreateBody(assignment, {.fence_directory = "/f"}, image);
+    const Json body = CreateBody(assignment, {.fence_directory = "/f"}, {image});
     EXPECT_EQ(JsonText(body["Entrypoint"]), R"(["/.stele/stele-fence","/.stele/a-1-1.deadline"])");
     EXPECT_EQ(JsonText(body["HostConfig"]["Binds"]), R"(["/f:/.stele:ro,z"])");
     return body["Cmd"].get<Words>();
@@ -22,6 +26,87 @@ TEST(FleetEngine, TheFenceRunsWhatTheImageWouldHaveRun) {
   EXPECT_EQ(command({}, {"own"}), (Words{"entry", "own"}));
   EXPECT_EQ(command(Words{"other"}, {}), (Words{"other"}));
   EXPECT_EQ(command(Words(), {"own"}), (Words{"own"}));
+}
+
+TEST(FleetEngine, TheImagesHealthCheckAppliesUnlessTheJobHasItsOwn) {
+  const Json image = Json::parse(
+      R"({"Config":{"Healthcheck":{"Test":["CMD-SHELL","up"],"Interval":5000000000,"Retries":7}}})");
+  const auto check = [&](const HealthCheck& own) {
+    const Assignment assignment = {"h1", "a-1-1", "a", 1, 1, {.image = "a", .health = own}};
+    return ContainerOf(CreateBody(assignment, {}, {image}))->health;
+  };
+  EXPECT_EQ(check({.retries = 1}),
+            (HealthCheck{
+                .command = {"/bin/sh", "-c", "up"}, .interval = absl::Seconds(5), .retries = 1}));
+  EXPECT_EQ(check({.command = {"own"}}), std::nullopt);
+  EXPECT_EQ(check({.disabled = true}), std::nullopt);
+}
+
+TEST(FleetEngine, AnImagesVolumeIsMountedOnlyWhereNothingElseIs) {
+  Assignment assignment = {"h1", "a-1-1", "a", 1, 1, {"a"}};
+  assignment.container.mounts = {{Mount::Type::kVolume, "named", "/named"},
+                                 {Mount::Type::kVolume, ".", "/own"}};
+  assignment.image_volumes = {{"/db", "v1"}, {"/named", "v2"}, {"/old", "v3"}, {"/own", "v4"}};
+  const Json image = Json::parse(R"({"Config":{"Volumes":{"/db/":{},"/named":{}}}})");
+  EXPECT_EQ(CreateBody(assignment, {}, {image})["HostConfig"]["Binds"].get<Words>(),
+            (Words{"stele.a.named:/named", "v1:/db", "v4:/own"}));
+}
+
+TEST(FleetEngine, LogsAreBoundedWithoutChangingTheEnginesDriver) {
+  const auto logging = [](const EngineOptions& options, const char* driver) {
+    Json host;
+    AddLogging(options, driver, 100, host);
+    return JsonText(host["LogConfig"]);
+  };
+  EXPECT_EQ(logging({}, "json-file"),
+            R"({"Config":{"max-file":"2","max-size":"50"},"Type":"json-file"})");
+  EXPECT_EQ(logging({}, ""), R"({"Config":{"max-size":"100"},"Type":""})");
+  EXPECT_EQ(logging({}, "journald"), "null");
+  EXPECT_EQ(logging({.log_options = {{"max-size", "1g"}}}, ""),
+            R"({"Config":{"max-size":"1g"},"Type":""})");
+}
+
+TEST(FleetEngine, OnlySwarmsTemplatesAreFilled) {
+  Assignment assignment = {"h1", "a-2-x", "a", 2, 1, {"a"}};
+  assignment.container.environment = {
+      {"A", "n{{.Task.Slot}}@{{ .Node.Hostname }} {{.Other}} {{{.Task.Slot}}} }}"}};
+  EXPECT_EQ(WithTemplatesFilled(assignment), assignment);
+  assignment.container.has_templates = true;
+  EXPECT_EQ(WithTemplatesFilled(assignment).container.environment.at("A"),
+            "n2@h1 {{.Other}} {2} }}");
+}
+
+TEST(FleetEngine, ALoginGoesOnlyToItsOwnRegistry) {
+  const std::string file = R"({"auths":{"https://index.docker.io/v1/":{"auth":"aHViOnA6dw=="},
+      "example.com":{"auth":"YWxsOnA="},"example.com/team":{"username":"team","password":"p"},"helped.example":{}}})";
+  const auto user = [&](const std::string& image) {
+    const absl::StatusOr<std::string> header = RegistryAuthOf(file, image);
+    std::string json;
+    if (!header.ok() || header->empty() || !absl::WebSafeBase64Unescape(*header, &json)) {
+      return std::string(header.status().message());
+    }
+    return TextAt(Json::parse(json), "/username") + " " + TextAt(Json::parse(json), "/password");
+  };
+  EXPECT_EQ(user("nginx:1"), "hub p:w");
+  EXPECT_EQ(user("example.com/teammate/a"), "all p");
+  EXPECT_EQ(user("example.com/team/a@sha256:ab"), "team p");
+  for (const char* other : {"example.com.evil.example/a", "example.com:5000/a", "localhost/a"})
+    EXPECT_EQ(user(other), "");
+  EXPECT_EQ(user("helped.example/a"),
+            "has no password for helped.example; log in again without a credential helper");
+}
+
+TEST(FleetEngine, UnusedImagesExpireByAgeAndByNumber) {
+  const absl::Time now = absl::UnixEpoch();
+  const auto hours = [&](double age) { return now - absl::Hours(age); };
+  EXPECT_EQ(ExpiredImages({{"used", "a", now},
+                           {"third", "a", hours(3)},
+                           {"first", "a", hours(1)},
+                           {"second", "a", hours(2)},
+                           {"other", "b", hours(9)},
+                           {"old", "c", hours(10)}},
+                          absl::Hours(10), now),
+            (Words{"third", "old"}));
 }
 
 TEST(FleetEngine, FramesMayBeSplitAnywhere) {

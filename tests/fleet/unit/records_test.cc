@@ -7,6 +7,7 @@
 #include <random>
 
 #include "src/fleet/model/deployment.h"
+#include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/scheduler/plan.h"
 #include "src/fleet/store/fleet_state.h"
@@ -20,9 +21,9 @@ using testing::HasSubstr;
 constexpr absl::Time kNoon = absl::FromUnixSeconds(1'798'113'600);  // 2026-12-24T12:00:00Z
 
 // Lines of a key, a space and a value. The file never changes; a new format gets another.
-Changes GoldenRecords() {
+Changes GoldenRecords(const std::string& name = "format1.txt") {
   Changes changes = {true, 1};
-  std::ifstream file(STELE_SOURCE_DIR "/tests/fleet/unit/golden/format1.txt");
+  std::ifstream file(STELE_SOURCE_DIR "/tests/fleet/unit/golden/" + name);
   for (std::string key, value; std::getline(file >> key >> std::ws, value);) {
     changes.entries.push_back({key, value, 1, 1, 0});
   }
@@ -108,6 +109,35 @@ TEST(FleetRecords, Format1KeepsItsDefaults) {
   EXPECT_EQ(state.jobs.at("minimal").job, spelled_out);
 }
 
+// Nothing of a record is lost if it is written again in the same form.
+TEST(FleetRecords, Format2OpensWhole) {
+  const Changes golden = GoldenRecords("format2.txt");
+  FleetState state;
+  ASSERT_EQ(state.Apply(golden), Words());
+  const Instance& instance = state.instances.at({"blog-web-1-b", "h1"});
+  const Words written = {Encode(*state.jobs.at("blog-web").job),
+                         Encode(*state.hosts.at("h1").host),
+                         Encode(*instance.assignment),
+                         Encode(*instance.status),
+                         Encode(state.volumes.at({"stele-blog.data", "h1"}).volume),
+                         Encode(state.network_jobs.at("blog-web")),
+                         Encode(*DecodeEndpoint("blog-web-1-b", *golden.entries.back().value))};
+  ASSERT_EQ(written.size(), golden.entries.size());
+  for (size_t i = 0; i < written.size(); ++i) {
+    EXPECT_EQ(Json::parse(written[i]), Json::parse(*golden.entries[i].value));
+  }
+}
+
+// An agent of release 0.2.0 ignores fields that it does not know, and skips another format.
+TEST(FleetRecords, AJobHasFormat2OnlyIfFormat1WouldRunItWrongly) {
+  const auto format = [](const Job& job) { return Json::parse(Encode(job))["format"]; };
+  Job job = {"web", {1, FullSpec(), true, {{"x86_64", "web@sha256:ab"}}}};
+  EXPECT_EQ(format(job), 1);
+  job.previous = job.current;
+  job.previous->spec.container.mounts[1].volume = "stele-shop.data";
+  EXPECT_EQ(format(job), 2);
+}
+
 TEST(FleetRecords, WhatIsWrittenIsReadBack) {
   FleetState state;
   state.Apply(GoldenRecords());
@@ -130,6 +160,15 @@ TEST(FleetRecords, AnErrorNamesTheField) {
               HasSubstr("volume name"));
   EXPECT_THAT(error(R"({"image":"a","mounts":[{"source":"/srv/../etc","target":"/h"}]})"),
               HasSubstr("mount source"));
+  EXPECT_THAT(
+      error(R"({"image":"a","mounts":[{"source":"/a","target":"/h","volume":"stele-/../.."}]})"),
+      HasSubstr("volume"));
+  EXPECT_THAT(
+      error(
+          R"({"image":"a","mounts":[{"type":"volume","source":"a","target":"/h","volume":"other"}]})"),
+      HasSubstr("unless it is external"));
+  EXPECT_THAT(error(R"({"image":"a","files":[{"target":"/h","files":[{"path":"../x"}]}]})"),
+              HasSubstr("below its target"));
   EXPECT_EQ(error(R"({"image":"a","from_a_later_release":1})"), "");
   EXPECT_THAT(error(std::string(200'000, '[') + std::string(200'000, ']')), HasSubstr("object"));
 }
@@ -138,7 +177,7 @@ TEST(FleetRecords, DamagedRecordsNeverStopTheScheduler) {
   std::mt19937 random(1);
   size_t refused = 0;
   for (int round = 0; round < 1000; ++round) {
-    Changes changes = GoldenRecords();
+    Changes changes = GoldenRecords(round % 2 == 0 ? "format1.txt" : "format2.txt");
     std::string& value = *changes.entries[random() % changes.entries.size()].value;
     const Words pieces = {"",     "-",   "0", "99999999999999999999", "9223372036854775807",
                           "null", "\xff"};

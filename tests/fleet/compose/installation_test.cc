@@ -1,0 +1,158 @@
+#include "src/fleet/compose/installation.h"
+
+#include <gmock/gmock.h>
+
+#include "src/fleet/model/deployment.h"
+#include "src/fleet/model/records.h"
+#include "tests/fleet/compose/compose_case.h"
+
+namespace stele::fleet {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr char kShop[] = R"(services:
+  db: {image: a, volumes: [data:/data]}
+  web: {image: a, depends_on: [db], x-stele: {beside: db}}
+)";
+
+class InstallationTest : public ComposeTest {
+ protected:
+  absl::StatusOr<Installation> Try(const std::string& project, const std::string& text) {
+    options_.project = project;
+    return Install(Accepted(text), state_);
+  }
+
+  // Stores the jobs, and the records that the scheduler would write.
+  Installation Apply(const std::string& project, const std::string& text = kShop) {
+    Installation installation = Try(project, text).value();
+    for (const JobRequest& job : installation.jobs) {
+      state_.jobs[job.name].job = Deploy({}, job, absl::UnixEpoch());
+      for (const Mount& mount : job.spec.container.mounts) {
+        state_.volumes[{mount.volume, "h1"}] = {{"h1", mount.volume, project, mount.source}};
+      }
+    }
+    return installation;
+  }
+
+  static Words NamesIn(const Installation& installation) {
+    Words names;
+    for (const JobRequest& job : installation.jobs) {
+      names.push_back(job.name);
+      for (const Mount& mount : job.spec.container.mounts) names.push_back(mount.volume);
+    }
+    return names;
+  }
+
+  std::string Refusal(const std::string& project, const std::string& text) {
+    return std::string(Try(project, text).status().message());
+  }
+
+  FleetState state_;
+};
+
+TEST_F(InstallationTest, TheFirstProjectHasThePlainNamesAndASecondItsOwn) {
+  const Installation shop = Apply("shop");
+  EXPECT_THAT(NamesIn(shop), ElementsAre("db", "stele.db.data", "web"));
+  EXPECT_THAT(shop.warnings, IsEmpty());
+  const Installation blog = Apply("blog");
+  EXPECT_THAT(NamesIn(blog), ElementsAre("blog-db", "stele-blog.data", "blog-web"));
+  EXPECT_THAT(blog.warnings, testing::Each(HasSubstr("use -p shop")));
+  EXPECT_EQ(blog.jobs[1].spec.after[0].job, "blog-db");
+  EXPECT_EQ(blog.jobs[1].spec.placement.beside, Words{"blog-db"});
+  EXPECT_EQ(Apply("shop").jobs, shop.jobs);
+  EXPECT_EQ(Apply("blog").jobs, blog.jobs);
+}
+
+TEST_F(InstallationTest, AVolumeStaysWithItsProjectWhenTheNamesOfJobsChange) {
+  Apply("shop");
+  Apply("blog");
+  state_.jobs.clear();
+  EXPECT_THAT(NamesIn(Apply("blog")), ElementsAre("db", "stele-blog.data", "web"));
+  EXPECT_THAT(NamesIn(Apply("shop")), ElementsAre("shop-db", "stele.db.data", "shop-web"));
+  state_.jobs.clear();
+  EXPECT_THAT(NamesIn(Apply("third")), ElementsAre("db", "stele-third.data", "web"));
+}
+
+TEST_F(InstallationTest, ARenamedServiceKeepsItsVolume) {
+  Apply("shop");
+  const Installation renamed = Apply(
+      "shop", "services: {sql: {image: a, volumes: [data:/data]}, web: {image: a, profiles: [x]}}");
+  EXPECT_THAT(NamesIn(renamed), ElementsAre("sql", "stele.db.data"));
+  EXPECT_EQ(renamed.orphans, Words{"db"});
+}
+
+TEST_F(InstallationTest, AJobOrVolumeWithoutAProjectJoinsTheFirstThatNamesIt) {
+  const std::string named = absl::StrCat(kShop, "volumes: {data: {name: own}}");
+  state_.jobs["db"].job =
+      Job{"db", {1, {{.image = "a", .mounts = {{Mount::Type::kVolume, "data", "/data"}}}}}};
+  EXPECT_THAT(NamesIn(*Try("shop", named)), ElementsAre("db", "stele.db.data", "web"));
+  state_.jobs.clear();
+  EXPECT_THAT(NamesIn(*Try("shop", named)), ElementsAre("db", "stele-.own", "web"));
+  state_.volumes[{"stele.db.data", "h1"}] = {{"h1", "stele.db.data"}};
+  EXPECT_THAT(NamesIn(*Try("shop", named)), ElementsAre("db", "stele.db.data", "web"));
+}
+
+TEST_F(InstallationTest, ARequestByFlagsKeepsTheProjectsVolume) {
+  Apply("shop");
+  Apply("blog");
+  const JobRequest flags = {"blog-db",
+                            {{.image = "b", .mounts = {{Mount::Type::kVolume, "data", "/new"}}}}};
+  const ContainerSpec spec = InProjectOf(*state_.jobs["blog-db"].job, flags).spec.container;
+  EXPECT_EQ(spec.mounts[0].volume, "stele-blog.data");
+  EXPECT_EQ(spec.mounts[0].target, "/new");
+  EXPECT_EQ(spec.networks[0].network, "blog_default");
+}
+
+TEST_F(InstallationTest, APortOrADomainLeadsToOneJob) {
+  const std::string web = absl::StrCat(kWeb, "    ports: [\"80:80\"]\n");
+  EXPECT_TRUE(IsEntrance(
+      Apply("shop", web + "    x-stele: {domains: a.example}").jobs[0].spec.container.ports[0]));
+  EXPECT_THAT(Refusal("blog", web), HasSubstr("already answers on port 80/tcp for web"));
+  EXPECT_THAT(Refusal("blog", absl::StrCat(kWeb, "    x-stele: {domains: a.example}")),
+              HasSubstr("leads to web"));
+  const Installation pinned =
+      Apply("blog", web + "    deploy: {placement: {constraints: [host==h2]}}");
+  EXPECT_FALSE(IsEntrance(pinned.jobs[0].spec.container.ports[0]));
+  EXPECT_TRUE(IsEntrance(Apply("shop", web).jobs[0].spec.container.ports[0]));
+}
+
+TEST_F(InstallationTest, TheDirectoryOfTheFilesDoesNotChangeTheJobs) {
+  const std::string text = absl::StrCat(kWeb, "    volumes: [./data:/data]\n");
+  const Installation first = Apply("shop", text);
+  Save("elsewhere/c.yaml", text);
+  options_.path = directory_ + "/elsewhere/c.yaml";
+  EXPECT_EQ(Install(*ReadCompose(options_), state_)->jobs, first.jobs);
+}
+
+TEST_F(InstallationTest, AMissingNetworkIsAWarning) {
+  state_.hosts["h1"].host =
+      Host{.name = "h1", .address = "10.0.0.1", .network_problem = "it is off"};
+  EXPECT_THAT(Apply("shop").warnings,
+              ElementsAre(HasSubstr("db, web can be reached only at published ports")));
+}
+
+TEST_F(InstallationTest, OldAgentsGetWhatTheyCanRunAndNothingElse) {
+  const Installation plain = InstallPlainly(Accepted(kShop), state_, "why").value();
+  for (const JobRequest& job : plain.jobs) EXPECT_EQ(FormatOf(job.spec), 1);
+  for (const char* keys :
+       {"    shm_size: 1m", "    volumes: [v:/v]\n  b: {image: a, volumes: [v:/v]}"}) {
+    EXPECT_FALSE(InstallPlainly(Accepted(absl::StrCat(kWeb, keys)), state_, "why").ok()) << keys;
+  }
+  Apply("shop");
+  EXPECT_FALSE(InstallPlainly(Accepted(kShop), state_, "why").ok());
+}
+
+TEST_F(InstallationTest, ASecretIsNeverStoredWithoutAKey) {
+  JobRequest job =
+      Accepted(absl::StrCat(kWeb, "    secrets: [s]\nsecrets: {s: {content: hunter2}}")).jobs[0];
+  const std::string plain = job.spec.container.files[0].files[0].data;
+  EXPECT_THAT(std::string(SealFiles(job, std::nullopt).message()), HasSubstr("--secret-key"));
+  ASSERT_TRUE(SealFiles(job, SecretKey::FromText("key")).ok());
+  EXPECT_THAT(Encode(Deploy({}, job, absl::UnixEpoch())), testing::Not(HasSubstr(plain)));
+}
+
+}  // namespace
+}  // namespace stele::fleet
