@@ -3,21 +3,27 @@
 Each host has its own network, mount and PID namespaces, with podman and stele-agent inside. A
 bridge in one more namespace connects the hosts and the caller. Ending a host's first process ends
 everything on it, as a power failure would. Needs root.
+
+`Lab(programs, engine="docker")` runs Debian's Docker in place of podman, after `tools/unpack_engine
+docker`. `Host.cli` runs the command line of either engine, and `Host.import_image` loads an image.
 """
 
 import ctypes
 import io
+import json
 import os
 import pathlib
 import shutil
 import signal
 import subprocess
+import sysconfig
 import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Sequence
 
 ENGINE_ROOT = pathlib.Path(__file__).resolve().parents[1] / "build/engine/root"
+DOCKER_ROOT = ENGINE_ROOT.parents[1] / "docker/root"
 NETWORK = "10.77.0"
 CALLER_ADDRESS = f"{NETWORK}.254"
 LINK = "stele-lab"
@@ -56,6 +62,13 @@ driver = "overlay"
 graphroot = "{directory}/images"
 runroot = "/run/containers"
 """
+
+# The plugins would write to /opt, or wait for Kubernetes.
+CONTAINERD_CONF = """version = 2
+root = "{directory}/containerd"
+disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
+"""
+CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
 
 # A host's /run and /dev/shm are its own. catatonit then waits as its first process.
 BOOT = """mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm && ip link set lo up &&
@@ -164,13 +177,19 @@ class Host:
         self.address = f"{NETWORK}.{number}"
         self.flags = list(flags)
         self.directory: pathlib.Path = lab.directory / self.name
-        self.socket = self.directory / "podman.sock"
+        self.socket = self.directory / f"{lab.engine}.sock"
         self.directory.mkdir()
-        self.environment: dict[str, str] = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
-                                            "HOME": str(self.directory)}
+        roots = [ENGINE_ROOT, DOCKER_ROOT]
+        self.environment: dict[str, str] = {
+            "PATH": ":".join([*(f"{root}/usr/sbin:{root}/usr/bin" for root in roots),
+                              "/usr/sbin:/usr/bin:/sbin:/bin"]),
+            "LD_LIBRARY_PATH": ":".join(
+                f"{root}/usr/lib/{sysconfig.get_config_var('MULTIARCH')}" for root in roots),
+            "HOME": str(self.directory)}
         for variable, text in [("CONTAINERS_CONF", CONTAINERS_CONF),
                                ("CONTAINERS_REGISTRIES_CONF", REGISTRIES_CONF),
-                               ("CONTAINERS_STORAGE_CONF", STORAGE_CONF)]:
+                               ("CONTAINERS_STORAGE_CONF", STORAGE_CONF),
+                               ("CONTAINERD_CONF", CONTAINERD_CONF)]:
             path = self.directory / variable.lower()
             path.write_text(text.format(directory=self.directory, engine=ENGINE_ROOT))
             self.environment[variable] = str(path)
@@ -187,9 +206,12 @@ class Host:
         # The same MAC address after a reboot, as neighbours expect.
         self.namespaces.ip(f"link set eth0 address 02:00:00:00:00:{self.name[4:]:0>2} up")
         self.namespaces.ip(f"address add {self.address}/24 dev eth0")
-        if self.boots == 1:
-            self.podman("import", "--change=CMD=/bin/hello", str(self.lab.image), IMAGE)
+        if self.lab.engine == "docker":
+            self.start("containerd", [str(DOCKER_ROOT / "usr/bin/containerd"),
+                                      f"--config={self.environment['CONTAINERD_CONF']}"])
         self.start_engine()
+        if self.boots == 1:
+            self.import_image(self.lab.image, IMAGE, "/bin/hello")
         self.start_agent()
 
     def start(self, name: str, words: Sequence[str]) -> Program:
@@ -198,9 +220,29 @@ class Host:
 
     def start_engine(self) -> None:
         self.socket.unlink(missing_ok=True)
-        self.engine = self.start("podman", [str(ENGINE_ROOT / "usr/bin/podman"), "system",
-                                            "service", "--time=0", f"unix://{self.socket}"])
-        wait_until(f"podman listens; see {self.engine.log_path}", self.socket.exists)
+        if self.lab.engine == "docker":
+            words = [str(DOCKER_ROOT / "usr/sbin/dockerd"),
+                     f"--config-file={self.configure_docker()}"]
+        else:
+            words = [str(ENGINE_ROOT / "usr/bin/podman"), "system", "service", "--time=0",
+                     f"unix://{self.socket}"]
+        self.engine = self.start(self.lab.engine, words)
+        wait_until(f"{self.lab.engine} listens; see {self.engine.log_path}", self.socket.exists)
+
+    def configure_docker(self) -> pathlib.Path:
+        limits = {"nofile": 1024, "nproc": 4096}
+        path = self.directory / "daemon.json"
+        path.write_text(json.dumps({
+            "hosts": [f"unix://{self.socket}"], "containerd": CONTAINERD_SOCKET,
+            "data-root": f"{self.directory}/images", "live-restore": True,
+            "deprecated-key-path": f"{self.directory}/key.json",
+            "cgroup-parent": f"/{self.lab.directory.name}",
+            "exec-opts": ["native.cgroupdriver=cgroupfs"],
+            "init-path": str(DOCKER_ROOT / "usr/bin/tini-static"),
+            "insecure-registries": [f"{CALLER_ADDRESS}:5000"],
+            "default-ulimits": {name: {"Name": name, "Soft": limit, "Hard": limit}
+                                for name, limit in limits.items()}}))
+        return path
 
     def start_agent(self) -> None:
         self.agent = self.start("agent", [
@@ -212,6 +254,16 @@ class Host:
     def podman(self, *words: str) -> str:
         return run([*self.namespaces.enter, str(ENGINE_ROOT / "usr/bin/podman"), *words],
                    self.environment)
+
+    def cli(self, *words: str) -> str:
+        if self.lab.engine == "podman":
+            return self.podman(*words)
+        return run([*self.namespaces.enter, str(DOCKER_ROOT / "usr/bin/docker"),
+                    f"--host=unix://{self.socket}", *words], self.environment)
+
+    def import_image(self, archive: pathlib.Path, name: str, program: str) -> None:
+        """Makes an image from a tar file of its root directory."""
+        self.cli("import", f"--change=CMD {json.dumps([program])}", str(archive), name)
 
     def set_connected(self, connected: bool) -> None:
         self.lab.switch.ip(f"link set {self.port} {'master bridge0' if connected else 'nomaster'}")
@@ -230,8 +282,9 @@ class Host:
 class Lab:
     """Call `start`, and `close` in any case. The caller runs the store."""
 
-    def __init__(self, programs: pathlib.Path) -> None:
+    def __init__(self, programs: pathlib.Path, engine: str = "podman") -> None:
         self.programs = programs
+        self.engine = engine
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="stele-lab-"))
         self.image = self.directory / "image.tar"
         self.endpoints = ""

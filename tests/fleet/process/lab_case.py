@@ -86,13 +86,14 @@ class LabCase(unittest.TestCase):
 
     programs = None
     short = False
+    engine = "podman"
     user = []  # the flags with which `stele` logs in
     host_flags = [[], [], []]
     store_program = None  # steled, unless a class names another
 
     @classmethod
     def setUpClass(cls):
-        cls.lab = fleet_lab.Lab(cls.programs)
+        cls.lab = fleet_lab.Lab(cls.programs, cls.engine)
         cls.addClassCleanup(cls.lab.close)
         cls.lab.start()
         cls.lab.endpoints = STORE
@@ -158,6 +159,10 @@ class LabCase(unittest.TestCase):
 
     def containers(self):
         """What identifies each run of each container."""
+        if self.engine == "docker":
+            return sorted(
+                host.cli("inspect", "--format={{.Name}} {{.State.Pid}} {{.State.StartedAt}}", name)
+                for host in self.hosts for name in host.cli("ps", "--quiet").split())
         return sorted(line for host in self.hosts for line in
                       host.podman("ps", "--format={{.Names}} {{.Pid}} {{.StartedAt}}").splitlines())
 
@@ -183,6 +188,7 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--programs", type=pathlib.Path, required=True)
     parser.add_argument("--short", action="store_true")
+    parser.add_argument("--engine", choices=["podman", "docker"], default="podman")
     parser.add_argument("--inside", action="store_true")
     arguments, rest = parser.parse_known_args()
     if os.geteuid() != 0 or subprocess.run(["unshare", "--net", "true"], check=False).returncode:
@@ -191,9 +197,13 @@ def main():
     if not fleet_lab.ENGINE_ROOT.exists():
         print("skipped: podman is missing; ./dev test unpacks it")
         sys.exit(SKIPPED)
+    if arguments.engine == "docker" and not fleet_lab.DOCKER_ROOT.exists():
+        print("skipped: Docker is missing; tools/unpack_engine docker unpacks it")
+        sys.exit(SKIPPED)
     if not arguments.inside:
         os.execvp("unshare", ["unshare", "--net", sys.executable, "-B", *sys.argv, "--inside"])
     fleet_lab.run("ip link set lo up".split())
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     LabCase.programs, LabCase.short = arguments.programs.resolve(), arguments.short
+    LabCase.engine = arguments.engine
     unittest.main(argv=[sys.argv[0], "-v", *rest])
