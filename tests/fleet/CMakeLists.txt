@@ -2,6 +2,7 @@
 add_subdirectory(compose)
 add_subdirectory(sim)
 add_subdirectory(discovery)
+add_subdirectory(network)
 add_subdirectory(reboot)
 add_subdirectory(process)
 add_subdirectory(unit)

@@ -29,8 +29,9 @@ UNITS = {"stele.service": "stele-server.stele.service",
 ENABLED = [*UNITS, "stele-settings.service", "stele-boot-guard.service",
            "stele-mark-good.service", "systemd-networkd.service"]
 # These start or change containers behind the agent's back, or have no use on a read-only system.
+# The agent starts an HAProxy of its own.
 DISABLED = ["podman-auto-update.service", "podman-auto-update.timer", "podman-restart.service",
-            "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service"]
+            "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service", "haproxy.service"]
 GRUB_MODULES = ["biosdisk", "part_msdos", "ext2", "normal", "linux", "loadenv", "test", "echo",
                 "serial", "terminal", "sleep", "reboot", "boot"]
 

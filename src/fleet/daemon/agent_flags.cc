@@ -11,6 +11,7 @@
 #include "src/fleet/daemon/host_facts.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
+#include "src/fleet/network/view.h"
 
 namespace stele::fleet {
 namespace {
@@ -82,6 +83,27 @@ absl::Status ReadHostFlags(const AgentFlags& flags, Host& host) {
   return Validate(host);
 }
 
+absl::Status ReadNetworkFlags(const AgentFlags& flags, network::Wishes& wishes) {
+  wishes.is_off = flags.network_mode == "off";
+  for (const network::Mode mode : {network::Mode::kVxlan, network::Mode::kWireguard}) {
+    if (flags.network_mode == network::ModeName(mode)) wishes.mode = mode;
+  }
+  if (!flags.network_mode.empty() && !wishes.is_off && !wishes.mode) {
+    return BadFlag("network", Quoted(flags.network_mode) + " must be vxlan, wireguard or off");
+  }
+  if (!flags.network_range.empty()) {
+    const absl::StatusOr<Subnet> range = network::ParseRange(flags.network_range);
+    if (!range.ok()) return BadFlag("network-range", range.status().message());
+    wishes.range = *range;
+  }
+  wishes.mtu = flags.network_mtu;
+  constexpr int64_t kLowest = network::kMinMtu + network::kTunnelOverhead;
+  if (wishes.mtu == 0 || (wishes.mtu >= kLowest && wishes.mtu <= network::kMaxMtu))
+    return absl::OkStatus();
+  return BadFlag("network-mtu",
+                 absl::StrCat("it must be from ", kLowest, " to ", network::kMaxMtu));
+}
+
 }  // namespace
 
 void AgentFlags::Register(cli::FlagSet& flags) {
@@ -103,6 +125,12 @@ void AgentFlags::Register(cli::FlagSet& flags) {
             "IP:PORT for logs and Prometheus targets, or off (default ADDRESS:2390)");
   flags.Add("http-cert", &http_cert, "Serve HTTP over TLS with this certificate (PEM)");
   flags.Add("http-key", &http_key, "Key of --http-cert (PEM)");
+  flags.Add("network", &network_mode,
+            "Container network: vxlan, wireguard or off (default: the fleet's, or vxlan)");
+  flags.Add("network-range", &network_range,
+            absl::StrCat("Its addresses (default: the fleet's, or ", network::kDefaultRange, ")"));
+  flags.Add("network-mtu", &network_mtu,
+            "MTU between hosts (default: that of the device with --address)");
   flags.Add("allow-privileged", &allows.privileged,
             "Let jobs be privileged or add capabilities, which makes them root on this host");
   flags.Add("allow-host-network", &allows.host_network, "Let jobs use the host's network");
@@ -120,6 +148,7 @@ absl::StatusOr<AgentSettings> AgentFlags::Resolve() const {
       ReadListenFlag("dns-listen", dns_listen, {host.address, kDnsPort, true}, settings.dns));
   status.Update(
       ReadListenFlag("http-listen", http_listen, {host.address, kHttpPort, true}, settings.http));
+  status.Update(ReadNetworkFlags(*this, settings.network));
   status.Update(containers.Resolve(settings.agent.host));
   status.Update(updates.Check());
   if (!status.ok()) return status;

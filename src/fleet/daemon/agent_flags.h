@@ -8,6 +8,7 @@
 #include "src/command/flags.h"
 #include "src/fleet/agent/agent.h"
 #include "src/fleet/engine/settings.h"
+#include "src/fleet/network/wishes.h"
 #include "src/fleet/update/settings.h"
 
 namespace stele::fleet {
@@ -18,6 +19,15 @@ struct ListenAddress {
   bool is_default = false;  // the agent may do without it, or take another port
 };
 
+// The address under which others reach a server that may listen on all addresses.
+inline std::string Reachable(const ListenAddress& listen, const Host& host) {
+  return listen.address == "0.0.0.0" || listen.address == "::" ? host.address : listen.address;
+}
+
+inline std::string NetworkDirectory(const std::string& state_directory) {
+  return state_directory + "/network";
+}
+
 struct AgentSettings {
   AgentOptions agent;
   std::string engine_socket;
@@ -26,6 +36,7 @@ struct AgentSettings {
   Words dns_upstreams;
   std::string resolv_conf;  // empty if the upstreams are given
   std::optional<ListenAddress> http;
+  network::Wishes network;
 };
 
 struct AgentFlags {
@@ -44,6 +55,9 @@ struct AgentFlags {
   std::string http_listen;
   std::string http_cert;
   std::string http_key;
+  std::string network_mode;
+  std::string network_range;
+  int64_t network_mtu = 0;
   Allowances allows;
   EngineSettings containers;
   update::Settings updates;

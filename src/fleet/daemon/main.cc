@@ -9,6 +9,8 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
 #include "src/command/interrupt.h"
 #include "src/command/session.h"
 #include "src/fleet/agent/agent.h"
@@ -16,9 +18,11 @@
 #include "src/fleet/daemon/http_api.h"
 #include "src/fleet/daemon/local_machine.h"
 #include "src/fleet/daemon/log.h"
+#include "src/fleet/daemon/name_service.h"
 #include "src/fleet/daemon/threaded_engine.h"
-#include "src/fleet/discovery/dns_server.h"
+#include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/network/keeper.h"
 #include "src/fleet/runtime/client_store.h"
 #include "src/fleet/update/updater.h"
 
@@ -32,34 +36,6 @@ constexpr char kUsage[] =
     "Usage:\n  stele-agent [flags]\n\n"
     "Containers keep running when the agent ends. Each flag can also be set in the environment,\n"
     "as STELE_ENDPOINTS and so on.\n\nFlags:\n";
-
-// The address under which others reach a server that may listen on all addresses.
-std::string Reachable(const ListenAddress& listen, const Host& host) {
-  return listen.address == "0.0.0.0" || listen.address == "::" ? host.address : listen.address;
-}
-
-// Returns null without an error if there is to be no server.
-absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& settings,
-                                                    const Catalog& catalog,
-                                                    ContainerDefaults& defaults) {
-  if (!settings.dns) return nullptr;
-  const std::string address = Reachable(*settings.dns, settings.agent.host);
-  auto server = DnsServer::Start(catalog, {HostAndPort(settings.dns->address, settings.dns->port),
-                                           settings.dns_upstreams, settings.resolv_conf, address});
-  if (!server.ok() && !settings.dns->is_default) return server;
-  constexpr char kNoNames[] = "containers will not resolve service names: ";
-  if (!server.ok()) {
-    LogWarning(absl::StrCat(kNoNames, server.status().message()));
-    return nullptr;
-  }
-  if (settings.dns->port != 53 || address.starts_with("127.") || address == "::1") {
-    LogWarning(absl::StrCat(kNoNames, "that needs --dns-listen on port 53, and not on loopback"));
-  } else {
-    defaults.network.dns_server = address;
-    defaults.network.dns_domain = settings.agent.domain;
-  }
-  return server;
-}
 
 absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi& api) {
   if (!settings.http) return absl::OkStatus();
@@ -76,19 +52,53 @@ absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi
   return absl::OkStatus();
 }
 
+// Returns null if this agent cannot have the container network.
+std::unique_ptr<network::Keeper> StartNetwork(const AgentSettings& settings, bool has_dns,
+                                              client::Client& client, const Catalog& catalog,
+                                              const DockerApi& engine, EventLoop& loop,
+                                              Agent& agent) {
+  const Host& host = settings.agent.host;
+  const auto commit = [&client](const Transaction& each) {
+    return CommitTransaction(client, each);
+  };
+  const auto report = [&loop, &agent](const std::string& subnet, const std::string& problem) {
+    loop.Post([&agent, subnet, problem] { agent.SetNetwork(subnet, problem); });
+  };
+  auto keeper = network::Keeper::Start(
+      {settings.network, host.name, host.address, has_dns,
+       NetworkDirectory(settings.state_directory), commit, report, LogInfo, LogWarning},
+      catalog, engine);
+  if (keeper.ok()) {
+    agent.SetNetwork((*keeper)->saved_subnet(), "");
+    return *std::move(keeper);
+  }
+  LogInfo(absl::StrCat("this host has no container network: ", keeper.status().message()));
+  agent.SetNetwork("", std::string(keeper.status().message()));
+  return nullptr;
+}
+
+// After a reboot, the rules must be there before the containers start again.
+void WaitForRules(const network::Keeper& keeper) {
+  const client::TimeLimit limit(absl::Seconds(2));
+  while (!keeper.has_begun() && !limit.IsOver()) absl::SleepFor(absl::Milliseconds(5));
+}
+
 // Returns only if the agent cannot start.
 absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Client& client,
                    const reboot::ConnectMember& connect) {
   const Host& host = settings.agent.host;
   auto machine = LocalMachine::Open(settings.state_directory, host.name);
   if (!machine.ok()) return machine.status();
+  settings.state_directory = (*machine)->fence_directory().parent_path();
   ContainerDefaults defaults = {.host = host.name,
+                                .network = {.host_address = host.address},
                                 .cgroup_parent = flags.cgroup_parent,
                                 .fence_directory = (*machine)->fence_directory(),
-                                .state_directory = (*machine)->fence_directory().parent_path(),
+                                .state_directory = settings.state_directory,
                                 .settings = flags.containers};
   Catalog catalog(settings.agent.domain);
-  const auto dns = StartDns(settings, catalog, defaults);
+  network::Mirror mirror(NetworkDirectory(settings.state_directory), catalog, LogWarning);
+  const auto dns = StartDns(settings, catalog, defaults.network);
   if (!dns.ok()) return dns.status();
   const DockerEngine docker(settings.engine_socket, defaults);
   HttpApi api(client, catalog, docker);
@@ -100,12 +110,20 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   Workers store_calls(16);
   ClientStore store(client, loop, store_calls, absl::Seconds(settings.agent.ttl_seconds) / 5,
                     LogWarning);
-  const auto services = store.Follow(ServicePrefix(settings.agent.domain), [&](const auto& news) {
-    for (const std::string& message : catalog.Apply(news)) LogWarning(message);
-  });
+  const auto services = store.Follow(ServicePrefix(settings.agent.domain),
+                                     [&](const Changes& news) { mirror.OnServices(news); });
+  const auto network_records =
+      store.Follow(kNetworkPrefix, [&](const Changes& news) { mirror.OnNetwork(news); });
   std::optional<Agent> agent;
   ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
   agent.emplace(settings.agent, store, engine, **machine);
+  const std::unique_ptr<network::Keeper> keeper = StartNetwork(
+      settings, !defaults.network.dns_server.empty(), client, catalog, docker.api(), loop, *agent);
+  const auto publish = [&keeper](std::shared_ptr<const network::View> view) {
+    if (keeper) keeper->Update(std::move(view));
+  };
+  mirror.Step(publish);
+  if (keeper && catalog.loaded()) WaitForRules(*keeper);
   std::optional<update::Updater> updater;
   if (flags.updates.IsOn()) {
     updater.emplace(client, update::UpdaterOptions{flags.updates, host, settings.state_directory,
@@ -116,13 +134,16 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
     return true;
   });
   loop.Run([&] {
-    const Uptime next = agent->Step();
+    const Uptime mirror_due = mirror.Step(publish);
+    const Uptime next = std::min(agent->Step(), mirror_due);
+    if (keeper) keeper->set_registered(agent->IsHealthy());
     api.set_healthy(agent->IsHealthy());
     if (updater) updater->set_agent_healthy(agent->IsHealthy());
     return next;
   });
   // The lease is left to run, so that a restart moves nothing. Nothing is lost by not waiting for
   // a pull or a stop that is under way: the next agent takes it up.
+  mirror.Save();
   LogInfo("exiting; the containers keep running");
   _exit(0);
 }
@@ -133,6 +154,7 @@ int Complain(const absl::Status& status, int exit_code) {
 }
 
 int Main(const Words& words) {
+  if (!words.empty() && words.front() == kStandbyArgument) return RunStandby(words);
   AgentFlags own;
   cli::GlobalFlags global;
   cli::FlagSet flags;

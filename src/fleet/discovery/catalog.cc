@@ -12,7 +12,7 @@ namespace stele::fleet {
 Catalog::Catalog(std::string domain)  // NOLINT(performance-unnecessary-value-param)
     : domain_(NameOfPath(PathOfName(domain))) {}
 
-Words Catalog::Apply(const Changes& changes) {
+Words Catalog::Apply(const Changes& changes, Clock::time_point now) {
   const std::string prefix = ServicePrefix(domain_);
   Words problems;
   // Decoded before the lock is taken, so that a large snapshot does not hold up queries.
@@ -31,18 +31,46 @@ Words Catalog::Apply(const Changes& changes) {
     }
   }
   const std::lock_guard lock(mutex_);
+  std::erase_if(departed_, [now](const auto& each) { return each.second.second <= now; });
+  decltype(records_) replaced;
   if (changes.is_snapshot) {
-    records_.clear();
+    replaced.swap(records_);
     loaded_ = true;
   }
   for (auto& [key, record] : updates) {
     if (record) {
       records_.insert_or_assign(std::move(key), *std::move(record));
-    } else {
-      records_.erase(key);
+    } else if (const auto deleted = records_.extract(key)) {
+      NoteDeparture(deleted.mapped(), now);
     }
   }
+  for (const auto& [key, record] : replaced) {
+    if (!records_.contains(key)) NoteDeparture(record, now);
+  }
   return problems;
+}
+
+void Catalog::NoteDeparture(const ServiceRecord& record, Clock::time_point now) {
+  constexpr int64_t kMaxSeconds = 60;
+  if (record.port == 0 || record.path.size() == 1) return;
+  departed_[record.path] = {record, now + std::chrono::seconds(std::min(record.ttl, kMaxSeconds))};
+}
+
+std::optional<ServiceRecord> Catalog::FindDeparted(const Words& path, Clock::time_point now) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = departed_.find(path);
+  if (found == departed_.end() || found->second.second <= now) return std::nullopt;
+  return found->second.first;
+}
+
+std::shared_ptr<const Directory> Catalog::directory() const {
+  const std::lock_guard lock(mutex_);
+  return directory_;
+}
+
+void Catalog::set_directory(std::shared_ptr<const Directory> directory) {
+  const std::lock_guard lock(mutex_);
+  directory_.swap(directory);
 }
 
 bool Catalog::loaded() const {

@@ -4,6 +4,8 @@
 #include <optional>
 #include <set>
 
+#include "absl/strings/str_join.h"
+#include "src/fleet/discovery/directory.h"
 #include "src/fleet/discovery/dns_packet.h"
 #include "src/fleet/model/validation.h"
 
@@ -49,7 +51,8 @@ class Lookup {
         type_(ldns_rr_get_type(&question)),
         max_answers_(max_answers),
         rotation_(query.random),
-        server_address_(query.server_address) {}
+        server_address_(query.server_address),
+        now_(query.now) {}
 
   // The part of `path` below the domain; none if it is outside.
   static std::optional<Words> InDomain(const Catalog& catalog, const Words& path) {
@@ -69,13 +72,52 @@ class Lookup {
       } else {
         AddAddresses(std::move(records), response);
       }
+    } else if (std::optional<ServiceRecord> departed = catalog_.FindDeparted(path, now_)) {
+      departed->ttl = 0;
+      if (type_ != LDNS_RR_TYPE_SRV) AddAddresses({*std::move(departed)}, response);
     } else {
       FillDerivedName(path, response);
     }
     if (response.answers.empty()) response.authority.push_back(StartOfAuthority());
   }
 
+  // Answers a container on the network, unless the name means to it what it means to everybody.
+  bool FillFor(const Directory& directory, const Endpoint& client, const Words& whole_path,
+               Response& response) const {
+    const std::optional<Words> path = InDomain(catalog_, whole_path);
+    const Words addresses = directory.AddressesOf(client, NameOfPath(path.value_or(whole_path)));
+    const std::string service = path && !path->empty() ? path->front() : "";
+    const std::string job = directory.JobNamed(client, service);
+    if (!job.empty() && (addresses.empty() || type_ == LDNS_RR_TYPE_SRV)) {
+      Words in_job = *path;
+      in_job.front() = job;
+      Fill(in_job, response);
+      if (!addresses.empty()) response.code = LDNS_RCODE_NOERROR;
+      return true;
+    }
+    if (addresses.empty()) {
+      // No upstream knows the addresses of containers.
+      if (!directory.Hides(client, service) && !directory.IsForContainers(Reversed(whole_path))) {
+        return false;
+      }
+      response.code = LDNS_RCODE_NXDOMAIN;
+    } else {
+      ServiceRecords records;
+      for (const std::string& address : addresses) records.push_back({{}, address});
+      AddAddresses(std::move(records), response);
+    }
+    response.authoritative = true;
+    if (response.answers.empty() && path) response.authority.push_back(StartOfAuthority());
+    return true;
+  }
+
  private:
+  // The address that a name below in-addr.arpa stands for.
+  static std::string Reversed(const Words& path) {
+    if (path.size() < 2 || path[0] != "arpa" || path[1] != "in-addr") return "";
+    return absl::StrJoin(path.begin() + 2, path.end(), ".");
+  }
+
   // The domain's own name is also that of its name server.
   void FillApex(Response& response) const {
     if (type_ == LDNS_RR_TYPE_SOA || type_ == LDNS_RR_TYPE_ANY) {
@@ -196,6 +238,7 @@ class Lookup {
   const size_t max_answers_;
   const uint64_t rotation_;
   const std::string& server_address_;
+  const Catalog::Clock::time_point now_;
 };
 
 // Stub resolvers do not follow a CNAME, so the server asks for its target. Empty if there is none.
@@ -222,8 +265,8 @@ std::string WithReplyLimit(const std::string& wire) {
 }
 
 // Fills `response`, and returns the query for an upstream if one is needed.
-std::string Resolve(const Catalog& catalog, const Query& query, const ldns_pkt& packet,
-                    Response& response) {
+std::string Resolve(const Catalog& catalog, const Directory* directory, const Query& query,
+                    const ldns_pkt& packet, Response& response) {
   constexpr uint8_t kBadVersion = 1;  // the upper bits of code 16
   const auto fail = [&response](ldns_pkt_rcode code) {
     response.code = code;
@@ -241,18 +284,28 @@ std::string Resolve(const Catalog& catalog, const Query& query, const ldns_pkt& 
       type == LDNS_RR_TYPE_IXFR) {
     return fail(LDNS_RCODE_REFUSED);
   }
-  const std::optional<Words> path = Lookup::InDomain(catalog, PathOfOwner(*question));
+  // Over UDP, one more than can fit, so that the reply is marked as truncated.
+  const size_t max_answers =
+      std::min(kMaxAnswers, ReplyLimit(packet, query.over_tcp) / kMinRecordBytes + 1);
+  const Lookup lookup(catalog, *question, max_answers, query);
+  const Words whole_path = PathOfOwner(*question);
+  const Endpoint* client =
+      directory == nullptr ? nullptr : directory->EndpointAt(query.client_address);
+  if (client != nullptr) {
+    // Without this flag, some resolvers take an empty answer for a referral.
+    response.recursion_available = true;
+    if (lookup.FillFor(*directory, *client, whole_path, response)) return "";
+  }
+  const bool may_forward = query.may_forward && (client == nullptr || ReachesOutside(*client));
+  const std::optional<Words> path = Lookup::InDomain(catalog, whole_path);
   if (!path) {
-    if (!query.may_forward) return fail(LDNS_RCODE_REFUSED);
+    if (!may_forward) return fail(LDNS_RCODE_REFUSED);
     response.code = LDNS_RCODE_SERVFAIL;
     return query.wire;
   }
   if (!catalog.loaded()) return fail(LDNS_RCODE_SERVFAIL);
-  // Over UDP, one more than can fit, so that the reply is marked as truncated.
-  const size_t max_answers =
-      std::min(kMaxAnswers, ReplyLimit(packet, query.over_tcp) / kMinRecordBytes + 1);
-  Lookup(catalog, *question, max_answers, query).Fill(*path, response);
-  return query.may_forward ? QueryForAlias(packet, response) : "";
+  lookup.Fill(*path, response);
+  return may_forward ? QueryForAlias(packet, response) : "";
 }
 
 void CopyRecords(const ldns_rr_list* from, std::vector<Record>& to) {
@@ -287,13 +340,19 @@ std::string Fitted(const Query& query, const std::string& reply) {
 Decision Answer(const Catalog& catalog, const Query& query) {
   // Replying to a reply could start an endless exchange with another server.
   if (query.wire.size() < LDNS_HEADER_SIZE || LDNS_QR_WIRE(BytesOf(query.wire)) != 0) return {};
+  // An answer for a container whose record is late could be another project's. It asks again.
+  const std::shared_ptr<const Directory> directory = catalog.directory();
+  if (directory != nullptr && directory->IsForContainers(query.client_address) &&
+      directory->EndpointAt(query.client_address) == nullptr) {
+    return {};
+  }
   Packet packet = ParsePacket(query.wire);
   if (packet == nullptr) {
     packet.reset(ldns_pkt_new());  // without a question, which gives FORMERR
     ldns_pkt_set_id(packet.get(), LDNS_ID_WIRE(BytesOf(query.wire)));
   }
   Response response = {.recursion_available = query.may_forward};
-  std::string forward = Resolve(catalog, query, *packet, response);
+  std::string forward = Resolve(catalog, directory.get(), query, *packet, response);
   if (!forward.empty() && !query.over_tcp) forward = WithReplyLimit(forward);
   if (!forward.empty()) forward = WithId(forward, static_cast<uint16_t>(query.random >> 48));
   return {EncodeReply(*packet, response, query.over_tcp), forward};

@@ -17,6 +17,8 @@ struct Query {
   uint64_t random = 0;
   // The IP address of the domain's name server, which is this one; empty if it is unknown.
   std::string server_address = {};
+  std::string client_address = {};
+  Catalog::Clock::time_point now = Catalog::Clock::now();
 };
 
 struct Decision {

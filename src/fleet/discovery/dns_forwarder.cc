@@ -23,9 +23,12 @@ void Forwarder::SetUpstreams(std::vector<SocketAddress> upstreams) {
   }
 }
 
-void Forwarder::Ask(std::string query, bool over_tcp, Done done) {
+void Forwarder::Ask(std::string query, bool over_tcp, Done done,
+                    std::vector<SocketAddress> own_upstreams) {
   if (exchanges_.size() == kMaxPendingForwards) return done(std::nullopt);
-  Exchange exchange = {std::move(query), over_tcp, std::move(done), preferred_};
+  const size_t first = own_upstreams.empty() ? preferred_ : 0;
+  Exchange exchange = {std::move(query), over_tcp, std::move(done), first,
+                       std::move(own_upstreams)};
   if (TryNextUpstream(exchange)) exchanges_.push_back(std::move(exchange));
 }
 
@@ -44,11 +47,12 @@ void Forwarder::Process(std::span<const pollfd> waits) {
 }
 
 bool Forwarder::TryNextUpstream(Exchange& exchange) {
-  while (exchange.attempts < upstreams_.size()) {
-    if (exchange.attempts++ > 0) exchange.upstream = (exchange.upstream + 1) % upstreams_.size();
-    const bool is_last = exchange.attempts == upstreams_.size();
+  const auto& upstreams = exchange.own_upstreams.empty() ? upstreams_ : exchange.own_upstreams;
+  while (exchange.attempts < upstreams.size()) {
+    if (exchange.attempts++ > 0) exchange.upstream = (exchange.upstream + 1) % upstreams.size();
+    const bool is_last = exchange.attempts == upstreams.size();
     exchange.deadline = Clock::now() + (is_last ? kLastAttemptTimeout : kAttemptTimeout);
-    exchange.channel = MessageChannel::Connect(upstreams_[exchange.upstream], exchange.over_tcp);
+    exchange.channel = MessageChannel::Connect(upstreams[exchange.upstream], exchange.over_tcp);
     exchange.channel->Send(exchange.query);
     if (!exchange.channel->failed()) return true;
   }
@@ -63,7 +67,7 @@ bool Forwarder::Advance(Exchange& exchange, short ready) {
     const UpstreamReply verdict = JudgeUpstreamReply(exchange.query, *reply);
     if (verdict == UpstreamReply::kUnrelated) continue;
     if (verdict == UpstreamReply::kFailure) return TryNextUpstream(exchange);
-    preferred_ = exchange.upstream;
+    if (exchange.own_upstreams.empty()) preferred_ = exchange.upstream;
     exchange.done(reply);
     return false;
   }

@@ -23,8 +23,9 @@ class Forwarder {
   void SetUpstreams(std::vector<SocketAddress> upstreams);
   bool has_upstreams() const { return !upstreams_.empty(); }
 
-  // Fails at once if too many queries are pending.
-  void Ask(std::string query, bool over_tcp, Done done);
+  // Fails at once if too many queries are pending. If there are `own_upstreams`, it asks only them.
+  void Ask(std::string query, bool over_tcp, Done done,
+           std::vector<SocketAddress> own_upstreams = {});
 
   // Appends what to wait for, and lowers `deadline` to the next timeout.
   void Prepare(std::vector<pollfd>& waits, Clock::time_point& deadline) const;
@@ -37,6 +38,7 @@ class Forwarder {
     bool over_tcp = false;
     Done done;
     size_t upstream = 0;
+    std::vector<SocketAddress> own_upstreams = {};
     size_t attempts = 0;
     // A new socket for each attempt, so that its source port is hard to guess.
     std::optional<MessageChannel> channel = {};

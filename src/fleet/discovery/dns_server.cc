@@ -5,18 +5,19 @@
 #include <sys/random.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
-#include <fstream>
-#include <sstream>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/fleet/discovery/directory.h"
 #include "src/fleet/discovery/dns_answer.h"
 #include "src/fleet/discovery/dns_forwarder.h"
 #include "src/fleet/discovery/dns_socket.h"
 #include "src/fleet/discovery/local_networks.h"
 #include "src/fleet/discovery/reply_budget.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace dns {
@@ -65,6 +66,8 @@ class PollingServer final : public DnsServer {
 
   std::string address() const override { return listeners_.address.ToString(); }
 
+  void StopListening() override { is_listening_ = false; }
+
  private:
   enum FixedWait { kStop, kUdp, kTcp, kFixedWaits };
   // An empty reply means that there is none.
@@ -79,6 +82,7 @@ class PollingServer final : public DnsServer {
         Serve(connections_[i], waits[kFixedWaits + i].revents);
       }
       std::erase_if(connections_, [](const auto& connection) { return IsOver(*connection); });
+      if (!is_listening_) continue;
       if (waits[kUdp].revents != 0) ServeDatagrams();
       if (waits[kTcp].revents != 0) Accept();
     }
@@ -88,8 +92,8 @@ class PollingServer final : public DnsServer {
     const bool accepts = Clock::now() >= accept_after_;
     Clock::time_point deadline = accepts ? Clock::time_point::max() : accept_after_;
     std::vector<pollfd> waits = {{stop_.get(), POLLIN, 0},
-                                 {listeners_.udp.get(), POLLIN, 0},
-                                 {accepts ? listeners_.tcp.get() : -1, POLLIN, 0}};
+                                 {is_listening_ ? listeners_.udp.get() : -1, POLLIN, 0},
+                                 {accepts && is_listening_ ? listeners_.tcp.get() : -1, POLLIN, 0}};
     for (const auto& connection : connections_) {
       waits.push_back({connection->channel.fd(), connection->channel.events(), 0});
       deadline = std::min(deadline, connection->deadline);
@@ -158,10 +162,15 @@ class PollingServer final : public DnsServer {
   void Handle(std::string message, bool over_tcp, const SocketAddress& client, const Reply& reply) {
     const bool is_local = IsLocal(client);
     if (is_local) FollowResolvConf();
-    Query query = {.wire = std::move(message),
-                   .over_tcp = over_tcp,
-                   .may_forward = is_local && forwarder_.has_upstreams(),
-                   .server_address = options_.advertised_address};
+    const std::string text = client.ToString();
+    const std::string address = text.substr(0, text.rfind(':'));
+    std::vector<SocketAddress> own_upstreams = OwnUpstreams(address);
+    Query query = {
+        .wire = std::move(message),
+        .over_tcp = over_tcp,
+        .may_forward = is_local && (forwarder_.has_upstreams() || !own_upstreams.empty()),
+        .server_address = options_.advertised_address,
+        .client_address = address};
     if (getrandom(&query.random, sizeof(query.random), 0) < 0) return reply("");
     const Decision decision = Answer(catalog_, query);
     // Only a datagram can have a forged source, and only a longer reply amplifies it.
@@ -170,18 +179,27 @@ class PollingServer final : public DnsServer {
       return reply(WithoutRecords(query, decision.reply));
     }
     if (decision.forward.empty()) return reply(decision.reply);
-    forwarder_.Ask(decision.forward, over_tcp,
-                   [query, decision, reply](const std::optional<std::string>& upstream) {
-                     reply(upstream ? Relay(query, decision, *upstream) : decision.reply);
-                   });
+    forwarder_.Ask(
+        decision.forward, over_tcp,
+        [query, decision, reply](const std::optional<std::string>& upstream) {
+          reply(upstream ? Relay(query, decision, *upstream) : decision.reply);
+        },
+        std::move(own_upstreams));
+  }
+
+  std::vector<SocketAddress> OwnUpstreams(const std::string& client) const {
+    const std::shared_ptr<const Directory> directory = catalog_.directory();
+    if (directory == nullptr || directory->EndpointAt(client) == nullptr) return {};
+    const Words listed = UpstreamsIn(
+        ContentOf(absl::StrCat(options_.resolver_directory, "/", client, ".upstreams")));
+    if (listed.empty()) return {};
+    return ParseUpstreams(listed, listeners_.address).value_or(std::vector<SocketAddress>());
   }
 
   void FollowResolvConf() {
     if (options_.resolv_conf.empty() || Clock::now() < read_resolv_conf_after_) return;
     read_resolv_conf_after_ = Clock::now() + std::chrono::seconds(1);
-    std::ostringstream text;
-    text << std::ifstream(options_.resolv_conf).rdbuf();
-    Words listed = UpstreamsIn(text.str());
+    Words listed = UpstreamsIn(ContentOf(options_.resolv_conf));
     // A file without servers is being rewritten, or the network is down.
     if (listed.empty() || listed == listed_upstreams_) return;
     auto upstreams = ParseUpstreams(listed, listeners_.address);
@@ -213,6 +231,7 @@ class PollingServer final : public DnsServer {
   Words listed_upstreams_;  // in the resolv.conf
   Clock::time_point read_resolv_conf_after_;
   ReplyBudget budget_;
+  std::atomic<bool> is_listening_ = true;
   std::thread thread_;  // last, because it uses the other members
 };
 
@@ -221,20 +240,26 @@ class PollingServer final : public DnsServer {
 
 absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catalog,
                                                             const DnsOptions& options) {
-  if (const absl::Status valid = ValidateDnsName(catalog.domain()); !valid.ok()) {
-    return absl::InvalidArgumentError(absl::StrCat("domain ", valid.message()));
-  }
   const absl::StatusOr<dns::SocketAddress> address = dns::ParseServerAddress(options.listen);
   if (!address.ok()) return address.status();
   absl::StatusOr<dns::Listeners> listeners = dns::Listen(*address);
   if (!listeners.ok()) return listeners.status();
-  auto upstreams = dns::ParseUpstreams(options.upstreams, listeners->address);
+  return Start(catalog, options, *std::move(listeners));
+}
+
+absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catalog,
+                                                            const DnsOptions& options,
+                                                            dns::Listeners listeners) {
+  if (const absl::Status valid = ValidateDnsName(catalog.domain()); !valid.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("domain ", valid.message()));
+  }
+  auto upstreams = dns::ParseUpstreams(options.upstreams, listeners.address);
   if (!upstreams.ok()) return upstreams.status();
   dns::Forwarder forwarder;
   forwarder.SetUpstreams(*std::move(upstreams));
   dns::Descriptor stop(eventfd(0, EFD_CLOEXEC));
   if (stop.get() < 0) return absl::ResourceExhaustedError("too many open files; raise the limit");
-  return std::make_unique<dns::PollingServer>(catalog, options, *std::move(listeners),
+  return std::make_unique<dns::PollingServer>(catalog, options, std::move(listeners),
                                               std::move(forwarder), std::move(stop));
 }
 

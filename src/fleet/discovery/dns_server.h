@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/fleet/discovery/catalog.h"
+#include "src/fleet/discovery/dns_socket.h"
 #include "src/fleet/model/job.h"
 
 namespace stele::fleet {
@@ -18,6 +19,8 @@ struct DnsOptions {
   std::string resolv_conf = {};
   // The IP address that the domain's NS record leads to.
   std::string advertised_address = {};
+  // A container whose job names upstreams has a file ADDRESS.upstreams here, like a resolv.conf.
+  std::string resolver_directory = {};
 };
 
 class DnsServer {
@@ -25,11 +28,18 @@ class DnsServer {
   // `catalog` must outlive the server, which runs until it is destroyed.
   static absl::StatusOr<std::unique_ptr<DnsServer>> Start(const Catalog& catalog,
                                                           const DnsOptions& options);
+  // With sockets that are open already; `options.listen` is not used.
+  static absl::StatusOr<std::unique_ptr<DnsServer>> Start(const Catalog& catalog,
+                                                          const DnsOptions& options,
+                                                          dns::Listeners listeners);
 
   virtual ~DnsServer() = default;
 
   // IP:PORT, as bound.
   virtual std::string address() const = 0;
+
+  // Leaves further queries to another process that has the same sockets.
+  virtual void StopListening() = 0;
 };
 
 // The valid addresses in the `nameserver` lines of a resolv.conf.

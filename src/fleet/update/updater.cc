@@ -7,8 +7,8 @@
 #include "src/client/boot_time.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/store/client_calls.h"
+#include "src/fleet/system/program.h"
 #include "src/fleet/update/download.h"
-#include "src/fleet/update/program.h"
 #include "src/fleet/update/progress_file.h"
 
 namespace stele::fleet::update {

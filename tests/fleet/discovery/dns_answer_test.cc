@@ -63,6 +63,22 @@ TEST_F(DnsAnswerTest, GivesEachAddressOnceAndRotates) {
               ElementsAre("NOERROR", "c.eu.web.fleet.internal. 60 IN A 10.0.0.2"));
 }
 
+TEST_F(DnsAnswerTest, TheTargetOfAnSrvAnswerResolvesUntilThatAnswerExpires) {
+  const Catalog::Clock::time_point now = Catalog::Clock::now();
+  const auto ask_after = [&](int milliseconds, const std::string& name) {
+    return Describe(Answer(catalog_, {.wire = QueryFor(name),
+                                      .now = now + std::chrono::milliseconds(milliseconds)})
+                        .reply);
+  };
+  catalog_.Apply({.entries = {{ServiceKey(kDefaultDomain, "web", "a"), std::nullopt}}}, now);
+  catalog_.Apply(SnapshotOf({}), now);
+  for (const std::string name : {"a.web.fleet.internal.", "b.web.fleet.internal."}) {
+    EXPECT_THAT(ask_after(1999, name), ElementsAre("NOERROR", name + " 0 IN A 10.0.0.1"));
+    EXPECT_THAT(ask_after(2000, name), ElementsAre("NXDOMAIN", kSoa));
+  }
+  EXPECT_THAT(ask_after(0, "web.fleet.internal"), ElementsAre("NXDOMAIN", kSoa));
+}
+
 TEST_F(DnsAnswerTest, GivesServicesWithTheirAddresses) {
   for (const std::string name : {"web.fleet.internal.", "_http._tcp.web.fleet.internal."}) {
     EXPECT_THAT(Ask(name, LDNS_RR_TYPE_SRV),

@@ -6,14 +6,21 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/fleet/model/job.h"
+#include "src/text/words.h"
 
-namespace stele::fleet::update {
+namespace stele::fleet {
 
 // Returns the standard output. `on_output` gets all of it so far, whenever it grows. An error has
 // the end of the standard error as its message, and the code Unknown if the program itself failed.
 absl::StatusOr<std::string> RunProgram(
-    Words words, absl::Duration timeout,
+    text::Words words, absl::Duration timeout,
     const std::function<void(const std::string&)>& on_output = {});
 
-}  // namespace stele::fleet::update
+// The same, with `input` as the standard input.
+absl::StatusOr<std::string> RunProgramOn(const std::string& input, text::Words words,
+                                         absl::Duration timeout);
+
+// Whether a directory of $PATH has it.
+bool IsInstalled(const std::string& program);
+
+}  // namespace stele::fleet

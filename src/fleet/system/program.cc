@@ -1,4 +1,4 @@
-#include "src/fleet/update/program.h"
+#include "src/fleet/system/program.h"
 
 #include <fcntl.h>
 #include <spawn.h>
@@ -9,15 +9,19 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <system_error>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 
-namespace stele::fleet::update {
+namespace stele::fleet {
 namespace {
+
+using text::Words;
 
 constexpr off_t kMaxOutput = 1 << 20;
 constexpr off_t kMaxErrorOutput = 2000;
@@ -51,7 +55,8 @@ class Capture {
 };
 
 // In a process group of its own, with the default signal settings.
-absl::StatusOr<pid_t> Spawn(Words& words, const Capture& output, const Capture& errors) {
+absl::StatusOr<pid_t> Spawn(Words& words, const Capture* input, const Capture& output,
+                            const Capture& errors) {
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
@@ -66,7 +71,11 @@ absl::StatusOr<pid_t> Spawn(Words& words, const Capture& output, const Capture& 
                            POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  if (input == nullptr) {
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  } else {
+    posix_spawn_file_actions_adddup2(&files, input->file(), STDIN_FILENO);
+  }
   posix_spawn_file_actions_adddup2(&files, output.file(), STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&files, errors.file(), STDERR_FILENO);
   posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
@@ -80,17 +89,16 @@ absl::StatusOr<pid_t> Spawn(Words& words, const Capture& output, const Capture& 
       absl::StrCat("cannot run ", words[0], ": ", std::generic_category().message(error)));
 }
 
-}  // namespace
-
-absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
-                                       const std::function<void(const std::string&)>& on_output) {
+absl::StatusOr<std::string> RunToEnd(Words& words, const Capture* input, absl::Duration timeout,
+                                     const std::function<void(const std::string&)>& on_output) {
   const Capture output;
   const Capture errors;
-  const absl::StatusOr<pid_t> pid = Spawn(words, output, errors);
+  const absl::StatusOr<pid_t> pid = Spawn(words, input, output, errors);
   if (!pid.ok()) return pid.status();
   const client::TimeLimit limit(timeout);
   int ended = 0;
   off_t seen = 0;
+  absl::Duration pause = absl::Milliseconds(1);
   while (waitpid(*pid, &ended, WNOHANG) == 0) {
     const bool is_flooding = output.Size() + errors.Size() > 16 * kMaxOutput;
     if (limit.IsOver() || is_flooding) {
@@ -104,7 +112,8 @@ absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
       seen = output.Size();
       on_output(output.Tail(kMaxOutput));
     }
-    absl::SleepFor(absl::Milliseconds(20));
+    absl::SleepFor(pause);
+    pause = std::min(pause * 1.5, absl::Milliseconds(20));
   }
   if (on_output && output.Size() > seen) on_output(output.Tail(kMaxOutput));
   if (WIFSIGNALED(ended)) {
@@ -117,4 +126,28 @@ absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
       message.empty() ? absl::StrCat(words[0], " exited with code ", WEXITSTATUS(ended)) : message);
 }
 
-}  // namespace stele::fleet::update
+}  // namespace
+
+absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
+                                       const std::function<void(const std::string&)>& on_output) {
+  return RunToEnd(words, nullptr, timeout, on_output);
+}
+
+absl::StatusOr<std::string> RunProgramOn(const std::string& input, Words words,
+                                         absl::Duration timeout) {
+  const Capture file;
+  if (pwrite(file.file(), input.data(), input.size(), 0) != std::ssize(input)) {
+    return absl::ResourceExhaustedError("no memory for the input of " + words[0]);
+  }
+  return RunToEnd(words, &file, timeout, {});
+}
+
+bool IsInstalled(const std::string& program) {
+  const char* path = std::getenv("PATH");
+  const Words directories = absl::StrSplit(path == nullptr ? "" : path, ':');
+  return std::ranges::any_of(directories, [&program](const std::string& directory) {
+    return access(absl::StrCat(directory, "/", program).c_str(), X_OK) == 0;
+  });
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,98 @@
+#include "src/fleet/daemon/name_service.h"
+
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/fleet/daemon/log.h"
+#include "src/fleet/discovery/dns_standby.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/network/mirror.h"
+
+namespace stele::fleet {
+namespace {
+
+enum StandbyArgument { kDirectory = 1, kDomain, kAdvertised, kResolvConfPath, kFirstUpstream };
+
+std::string ResolverDirectory(const std::string& state_directory) {
+  return state_directory + "/resolvers";
+}
+
+absl::StatusOr<dns::Listeners> OpenDnsSockets(const ListenAddress& listen,
+                                              std::optional<dns::Listeners> inherited) {
+  const auto address = dns::ParseServerAddress(HostAndPort(listen.address, listen.port));
+  if (!address.ok()) return address.status();
+  if (inherited && inherited->address.ToString() == address->ToString())
+    return *std::move(inherited);
+  // Sockets at another address may be in the way until the standby has ended.
+  int attempts = inherited ? 50 : 1;
+  inherited.reset();
+  while (true) {
+    absl::StatusOr<dns::Listeners> listeners = dns::Listen(*address);
+    if (listeners.ok() || --attempts == 0) return listeners;
+    absl::SleepFor(absl::Milliseconds(100));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& settings,
+                                                    const Catalog& catalog,
+                                                    NetworkDefaults& defaults) {
+  const std::string& directory = settings.state_directory;
+  std::optional<dns::Listeners> inherited = dns::TakeFromStandby(directory);
+  if (!settings.dns) return nullptr;
+  const std::string address = Reachable(*settings.dns, settings.agent.host);
+  absl::StatusOr<dns::Listeners> listeners = OpenDnsSockets(*settings.dns, std::move(inherited));
+  if (!listeners.ok() && !settings.dns->is_default) return listeners.status();
+  constexpr char kNoNames[] = "containers will not resolve service names: ";
+  if (!listeners.ok()) {
+    LogWarning(absl::StrCat(kNoNames, listeners.status().message()));
+    return nullptr;
+  }
+  const DnsOptions options = {"", settings.dns_upstreams, settings.resolv_conf, address,
+                              ResolverDirectory(directory)};
+  const bool serves_containers =
+      settings.dns->port == 53 && !address.starts_with("127.") && address != "::1";
+  if (serves_containers) {
+    Words arguments = {kStandbyArgument, directory, settings.agent.domain, address,
+                       options.resolv_conf};
+    arguments.insert(arguments.end(), options.upstreams.begin(), options.upstreams.end());
+    if (const absl::Status started = dns::StartStandby(directory, *listeners, arguments);
+        !started.ok()) {
+      LogWarning(absl::StrCat("DNS will end with the agent: ", started.message()));
+    }
+  }
+  auto server = DnsServer::Start(catalog, options, *std::move(listeners));
+  if (!server.ok() && !settings.dns->is_default) return server;
+  if (!server.ok()) {
+    LogWarning(absl::StrCat(kNoNames, server.status().message()));
+    return nullptr;
+  }
+  if (serves_containers) {
+    defaults.dns_server = address;
+    defaults.dns_domain = settings.agent.domain;
+    defaults.resolver_directory = options.resolver_directory;
+  } else {
+    LogWarning(absl::StrCat(kNoNames, "that needs --dns-listen on port 53, and not on loopback"));
+  }
+  return server;
+}
+
+int RunStandby(const Words& arguments) {
+  if (arguments.size() < kFirstUpstream) return EXIT_FAILURE;
+  const std::string& directory = arguments[kDirectory];
+  Catalog catalog(arguments[kDomain]);
+  dns::StandBy(directory, [&](dns::Listeners listeners) {
+    const network::Mirror saved(NetworkDirectory(directory), catalog, LogWarning);
+    const DnsOptions options = {"", Words(arguments.begin() + kFirstUpstream, arguments.end()),
+                                arguments[kResolvConfPath], arguments[kAdvertised],
+                                ResolverDirectory(directory)};
+    return DnsServer::Start(catalog, options, std::move(listeners)).value_or(nullptr);
+  });
+  return EXIT_SUCCESS;
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,120 @@
+#include "src/fleet/discovery/directory.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+
+namespace stele::fleet {
+namespace {
+
+bool IsOn(const Endpoint& client, const Attachment& attachment) {
+  return std::ranges::count(client.networks, attachment.network, &Attachment::network) > 0;
+}
+
+bool SharesNetwork(const Endpoint& client, const std::vector<Attachment>& networks) {
+  return std::ranges::any_of(networks, [&](const Attachment& each) { return IsOn(client, each); });
+}
+
+template <typename Value>
+const Value& ValueAt(const std::map<std::string, Value>& map, const std::string& key) {
+  static const Value absent = {};
+  const auto found = map.find(key);
+  return found == map.end() ? absent : found->second;
+}
+
+}  // namespace
+
+Directory::Directory(Subnet range, std::vector<Service> services, std::vector<Endpoint> endpoints)
+    : range_(range) {
+  for (Service& service : services) {
+    const std::string job = service.job.name;
+    for (const Attachment& attachment : service.job.networks) {
+      for (const std::string& name : attachment.names) {
+        aliases_[absl::AsciiStrToLower(name)].insert(job);
+      }
+    }
+    services_[job] = std::move(service);
+  }
+  for (Endpoint& endpoint : endpoints) {
+    const std::string address = endpoint.address;
+    job_addresses_[endpoint.job].push_back(address);
+    instance_addresses_[endpoint.id] = address;
+    endpoints_[address] = std::move(endpoint);
+  }
+}
+
+bool Directory::IsForContainers(const std::string& address) const {
+  const std::optional<Ipv4> parsed = Ipv4::Parse(address);
+  return parsed && range_.Contains(*parsed) && (parsed->bits & 255) > 1 && !services_.empty();
+}
+
+const Endpoint* Directory::EndpointAt(const std::string& address) const {
+  const auto found = endpoints_.find(address);
+  return found == endpoints_.end() ? nullptr : &found->second;
+}
+
+std::vector<const Directory::Service*> Directory::ServicesNamed(const Endpoint& client,
+                                                                const std::string& name) const {
+  const auto gives_name = [&](const Attachment& attachment) {
+    return IsOn(client, attachment) && std::ranges::any_of(attachment.names, [&](const auto& each) {
+             return absl::EqualsIgnoreCase(each, name);
+           });
+  };
+  std::vector<const Service*> found;
+  for (const std::string& job : ValueAt(aliases_, name)) {
+    const Service& service = services_.at(job);
+    if (std::ranges::any_of(service.job.networks, gives_name)) found.push_back(&service);
+  }
+  const Service& job = ValueAt(services_, name);
+  if (found.empty() && SharesNetwork(client, job.job.networks)) found.push_back(&job);
+  return found;
+}
+
+Words Directory::AddressesOf(const Endpoint& client, const std::string& name) const {
+  Words addresses;
+  for (const Service* service : ServicesNamed(client, name)) addresses.push_back(service->address);
+  if (!addresses.empty()) return addresses;
+  constexpr std::string_view kTasks = "tasks.";
+  if (name.starts_with(kTasks)) {
+    for (const Service* service : ServicesNamed(client, name.substr(kTasks.size()))) {
+      const Words& instances = ValueAt(job_addresses_, service->job.name);
+      addresses.insert(addresses.end(), instances.begin(), instances.end());
+    }
+  } else if (const Endpoint* instance = EndpointAt(ValueAt(instance_addresses_, name))) {
+    addresses.push_back(instance->address);
+  }
+  std::erase_if(addresses, [&](const std::string& address) {
+    return !SharesNetwork(client, endpoints_.at(address).networks);
+  });
+  return addresses;
+}
+
+std::string Directory::JobNamed(const Endpoint& client, const std::string& name) const {
+  const std::vector<const Service*> found = ServicesNamed(client, name);
+  return found.empty() ? "" : found.front()->job.name;
+}
+
+bool Directory::Hides(const Endpoint& client, const std::string& name) const {
+  std::set<std::string> projects;
+  for (const std::string& job : ValueAt(aliases_, name)) {
+    projects.insert(services_.at(job).job.project);
+  }
+  const std::string& own = ValueAt(services_, client.job).job.project;
+  if (!own.empty() && projects.contains(own)) return true;
+  if (!services_.contains(name)) return false;
+  projects.insert(services_.at(name).job.project);
+  const auto is_published = [this](const std::string& address) {
+    return std::ranges::count(endpoints_.at(address).ports, false, &Port::unpublished) > 0;
+  };
+  const Words& instances = ValueAt(job_addresses_, name);
+  return projects.size() > 1 ||
+         (!instances.empty() && std::ranges::none_of(instances, is_published));
+}
+
+bool ReachesOutside(const Endpoint& endpoint) {
+  return std::ranges::count(endpoint.networks, false, &Attachment::internal) > 0;
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,52 @@
+// The names on the container network, and which container may see which. Immutable.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/fleet/model/network.h"
+#include "src/fleet/system/ipv4.h"
+
+namespace stele::fleet {
+
+class Directory {
+ public:
+  struct Service {
+    NetworkJob job;
+    std::string address;  // the virtual one
+  };
+
+  Directory(Subnet range, std::vector<Service> services, std::vector<Endpoint> endpoints);
+
+  // Whether a container on the network could have this address.
+  bool IsForContainers(const std::string& address) const;
+  // Null if there is none.
+  const Endpoint* EndpointAt(const std::string& address) const;
+
+  // The names below are in lower case, without the search domain.
+
+  // For the name of a job, `tasks.NAME` or an instance's ID; empty if `client` has no such name.
+  Words AddressesOf(const Endpoint& client, const std::string& name) const;
+  // The job that `client` means by the name; empty if there is none.
+  std::string JobNamed(const Endpoint& client, const std::string& name) const;
+  // For a name that is none of the client's: whether the catalog's service of that name is another
+  // one than the client means, or one that it cannot reach.
+  bool Hides(const Endpoint& client, const std::string& name) const;
+
+ private:
+  std::vector<const Service*> ServicesNamed(const Endpoint& client, const std::string& name) const;
+
+  const Subnet range_;
+  std::map<std::string, Service> services_;               // by job
+  std::map<std::string, std::set<std::string>> aliases_;  // the jobs that have a name
+  std::map<std::string, Endpoint> endpoints_;             // by address
+  std::map<std::string, Words> job_addresses_;
+  std::map<std::string, std::string> instance_addresses_;
+};
+
+// Whether one of its networks gives access to what is outside the fleet.
+bool ReachesOutside(const Endpoint& endpoint);
+
+}  // namespace stele::fleet

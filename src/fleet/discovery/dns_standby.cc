@@ -1,0 +1,156 @@
+#include "src/fleet/discovery/dns_standby.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <system_error>
+#include <thread>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet::dns {
+namespace {
+
+// The standby's descriptors. The agent holds the other end of the pipe, and never writes.
+enum Inherited { kUdpSocket = 3, kTcpSocket, kAgentPipe, kHandoverSocket, kFirstUnused };
+
+constexpr char kHandoverFile[] = "dns.sock";
+// For the queries that wait for an upstream.
+constexpr std::chrono::seconds kDrainTime(3);
+
+using SocketPair = std::array<int, 2>;
+
+// One byte, and the two sockets.
+struct Handover {
+  Handover() = default;
+  Handover(const Handover&) = delete;
+  Handover& operator=(const Handover&) = delete;
+
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(SocketPair))> control = {};
+  char byte = 0;
+  iovec data = {&byte, 1};
+  msghdr header = {nullptr, 0, &data, 1, control.data(), control.size(), 0};
+};
+
+// `attach` is bind or connect. The path goes through /proc, because it must be short.
+Descriptor HandoverSocket(const std::string& directory, decltype(&connect) attach) {
+  const Descriptor folder(open(directory.c_str(), O_PATH | O_CLOEXEC));
+  sockaddr_un address = {AF_UNIX, {}};
+  absl::StrCat("/proc/self/fd/", folder.get(), "/", kHandoverFile)
+      .copy(address.sun_path, sizeof(address.sun_path) - 1);
+  Descriptor result(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  fchmod(result.get(), 0600);  // the mode of the file that bind creates
+  const bool is_attached =
+      attach(result.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
+  return is_attached ? std::move(result) : Descriptor();
+}
+
+Listeners ListenersOf(const SocketPair& sockets) {
+  Listeners result = {Descriptor(sockets[0]), Descriptor(sockets[1]), {}};
+  result.address.length = sizeof(result.address.storage);
+  getsockname(result.udp.get(), result.address.address(), &result.address.length);
+  return result;
+}
+
+bool PassSockets() {
+  const Descriptor agent(accept(kHandoverSocket, nullptr, nullptr));
+  Handover message;
+  cmsghdr* part = CMSG_FIRSTHDR(&message.header);
+  const SocketPair sockets = {kUdpSocket, kTcpSocket};
+  part->cmsg_level = SOL_SOCKET;
+  part->cmsg_type = SCM_RIGHTS;
+  part->cmsg_len = CMSG_LEN(sizeof(sockets));
+  std::memcpy(CMSG_DATA(part), sockets.data(), sizeof(sockets));
+  return sendmsg(agent.get(), &message.header, MSG_NOSIGNAL) == 1;
+}
+
+// Returns 0 or an errno.
+int SpawnSelf(Words& words, const std::array<int, kFirstUnused - kUdpSocket>& inherited) {
+  std::vector<char*> arguments;
+  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t none;
+  sigemptyset(&none);
+  posix_spawnattr_setsigmask(&attributes, &none);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    posix_spawn_file_actions_addopen(&files, stream, "/dev/null", O_RDWR, 0);
+  }
+  std::vector<Descriptor> copies;  // above the numbers that they get, so that none is overwritten
+  for (const int each : inherited) {
+    const int number = kUdpSocket + static_cast<int>(copies.size());
+    copies.emplace_back(fcntl(each, F_DUPFD_CLOEXEC, kFirstUnused));
+    posix_spawn_file_actions_adddup2(&files, copies.back().get(), number);
+  }
+  posix_spawn_file_actions_addclosefrom_np(&files, kFirstUnused);
+  pid_t pid = 0;
+  const int error =
+      posix_spawn(&pid, "/proc/self/exe", &files, &attributes, arguments.data(), environ);
+  posix_spawn_file_actions_destroy(&files);
+  posix_spawnattr_destroy(&attributes);
+  return error;
+}
+
+}  // namespace
+
+std::optional<Listeners> TakeFromStandby(const std::string& directory) {
+  const Descriptor standby = HandoverSocket(directory, connect);
+  const timeval patience = {5, 0};
+  setsockopt(standby.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+  Handover message;
+  if (recvmsg(standby.get(), &message.header, MSG_CMSG_CLOEXEC) != 1) return std::nullopt;
+  const cmsghdr* part = CMSG_FIRSTHDR(&message.header);
+  SocketPair sockets = {};
+  if (part == nullptr || part->cmsg_len != CMSG_LEN(sizeof(sockets))) return std::nullopt;
+  std::memcpy(sockets.data(), CMSG_DATA(part), sizeof(sockets));
+  return ListenersOf(sockets);
+}
+
+absl::Status StartStandby(const std::string& directory, const Listeners& listeners,
+                          Words arguments) {
+  unlink(absl::StrCat(directory, "/", kHandoverFile).c_str());
+  const Descriptor handover = HandoverSocket(directory, bind);
+  std::array<int, 2> ends = {-1, -1};  // the second stays open until this process ends
+  const bool is_prepared =
+      handover.get() >= 0 && listen(handover.get(), 1) == 0 && pipe2(ends.data(), O_CLOEXEC) == 0;
+  const Descriptor agent(ends[0]);
+  arguments.insert(arguments.begin(), "stele-agent");
+  const int error = is_prepared ? SpawnSelf(arguments, {listeners.udp.get(), listeners.tcp.get(),
+                                                        agent.get(), handover.get()})
+                                : errno;
+  if (error == 0) return absl::OkStatus();
+  return absl::UnknownError(absl::StrCat("cannot start a standby in ", directory, ": ",
+                                         std::generic_category().message(error)));
+}
+
+void StandBy(const std::string& directory,
+             const std::function<std::unique_ptr<DnsServer>(Listeners)>& serve) {
+  prctl(PR_SET_NAME, "stele-dns");
+  char nothing = 0;
+  if (read(kAgentPipe, &nothing, 1) != 0) return;
+  const std::unique_ptr<DnsServer> server = serve(ListenersOf({dup(kUdpSocket), dup(kTcpSocket)}));
+  const std::string file = absl::StrCat(directory, "/", kHandoverFile);
+  pollfd wait = {kHandoverSocket, POLLIN, 0};
+  while (server != nullptr && access(file.c_str(), F_OK) == 0) {
+    if (poll(&wait, 1, 5000) <= 0 || !PassSockets()) continue;
+    server->StopListening();
+    std::this_thread::sleep_for(kDrainTime);
+    return;
+  }
+}
+
+}  // namespace stele::fleet::dns

@@ -1,0 +1,27 @@
+// Keeps the DNS sockets open and served while the agent is away. The agent starts a second process
+// that holds the sockets. It answers once the agent has ended, and passes them to the next agent.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "src/fleet/discovery/dns_server.h"
+#include "src/fleet/discovery/dns_socket.h"
+
+namespace stele::fleet::dns {
+
+// The sockets of a former agent with this state directory. Its standby then ends.
+std::optional<Listeners> TakeFromStandby(const std::string& directory);
+
+// Runs this program again with `arguments`, which must lead it to StandBy.
+absl::Status StartStandby(const std::string& directory, const Listeners& listeners,
+                          Words arguments);
+
+// Waits for the end of the agent, and then runs the server that `serve` returns. Returns when the
+// next agent has the sockets, or the state directory is gone.
+void StandBy(const std::string& directory,
+             const std::function<std::unique_ptr<DnsServer>(Listeners)>& serve);
+
+}  // namespace stele::fleet::dns

@@ -1,0 +1,267 @@
+#include "src/fleet/network/keeper.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/client/boot_time.h"
+#include "src/fleet/network/engine_network.h"
+#include "src/fleet/network/ruleset.h"
+#include "src/fleet/network/tool.h"
+#include "src/fleet/system/files.h"
+
+namespace stele::fleet::network {
+namespace {
+
+constexpr char kSubnetFile[] = "subnet";
+// How often the rules, the ports and the proxy are looked at, and how often everything else.
+constexpr absl::Duration kGlance = absl::Seconds(1);
+constexpr absl::Duration kInspection = absl::Minutes(1);
+constexpr absl::Duration kGlancePerPort = absl::Milliseconds(5);
+// Lets changes that come together be handled together.
+constexpr absl::Duration kPause = absl::Milliseconds(50);
+// A host keeps its subnet through this many failures in a row.
+constexpr int kToleratedFailures = 3;
+
+std::set<std::string> ReadyInstances(const View& view, const Catalog& catalog) {
+  std::set<std::string> ready;
+  for (const auto& [id, endpoint] : view.endpoints) {
+    if (!catalog.Find({endpoint.job, id}).empty()) ready.insert(id);
+  }
+  return ready;
+}
+
+std::string WhyImpossible(const KeeperOptions& options) {
+  const std::optional<Ipv4> address = Ipv4::Parse(options.address);
+  if (options.wishes.is_off) return "the agent has --network=off";
+  if (options.address.starts_with("127.") || options.address == "::1") {
+    return "the agent's --address is a loopback address";
+  }
+  if (!address) return "the agent's --address is not an IPv4 address";
+  if (geteuid() != 0) return "the agent does not run as root";
+  if (!options.has_dns) return "containers cannot use the agent's DNS server; see --dns-listen";
+  return "";
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Keeper>> Keeper::Start(KeeperOptions options, const Catalog& catalog,
+                                                      const DockerApi& engine) {
+  if (const std::string reason = WhyImpossible(options); !reason.empty()) {
+    return absl::FailedPreconditionError(reason);
+  }
+  Descriptor lock = LockNamespace();
+  if (lock.get() < 0) return absl::FailedPreconditionError("another agent on this machine has it");
+  return std::unique_ptr<Keeper>(new Keeper(std::move(options), catalog, engine, std::move(lock)));
+}
+
+Keeper::Keeper(KeeperOptions options, const Catalog& catalog, const DockerApi& engine,
+               Descriptor lock)
+    : options_(std::move(options)),
+      address_(*Ipv4::Parse(options_.address)),
+      saved_subnet_(Subnet::Parse(ContentOf(options_.directory / kSubnetFile))
+                        ? ContentOf(options_.directory / kSubnetFile)
+                        : ""),
+      catalog_(catalog),
+      engine_(engine),
+      lock_(std::move(lock)),
+      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      device_changes_(WatchDevices()),
+      devices_(options_.directory, address_),
+      proxy_(options_.directory / "proxy"),
+      subnet_(saved_subnet_),
+      thread_([this] { Run(); }) {}
+
+Keeper::~Keeper() {
+  is_ending_ = true;
+  eventfd_write(wake_.get(), 1);
+  thread_.join();
+}
+
+void Keeper::Update(std::shared_ptr<const View> view) {
+  const std::lock_guard lock(mutex_);
+  view_.swap(view);
+  eventfd_write(wake_.get(), 1);
+}
+
+void Keeper::Run() {
+  Uptime inspect_at;
+  while (!is_ending_) {
+    // Without a job on the network, there is nothing that another program could disturb.
+    const bool is_watchful = plan_ && plan_->is_active;
+    absl::Duration patience = std::clamp(inspect_at - client::BootTime(), kPause, kInspection);
+    if (is_watchful)
+      patience = std::min(patience, std::max(kGlance, kGlancePerPort * wanted_ports_.size()));
+    std::array<pollfd, 2> waits = {
+        {{wake_.get(), POLLIN, 0}, {is_watchful ? device_changes_.get() : -1, POLLIN, 0}}};
+    poll(waits.data(), waits.size(), static_cast<int>(absl::ToInt64Milliseconds(patience)));
+    eventfd_t updates = 0;
+    eventfd_read(wake_.get(), &updates);
+    if (Drain(device_changes_)) is_surveyed_ = false;
+    std::unique_lock lock(mutex_);
+    const std::shared_ptr<const View> view = view_;
+    lock.unlock();
+    const bool is_due = client::BootTime() >= inspect_at;
+    if (view == nullptr) {
+      inspect_at = client::BootTime() + kInspection;
+      continue;
+    }
+    if (updates == 0 && !is_due && is_surveyed_ && !firewall_.IsDisturbed() && !proxy_.HasEnded() &&
+        HeldPorts() == held_ports_) {
+      continue;
+    }
+    const absl::Status status = Converge(*view, is_due);
+    has_begun_ = true;
+    Report(status);
+    if (!status.ok()) {
+      inspect_at = client::BootTime() + kGlance * std::clamp(failures_, 1, 30);
+    } else if (is_due) {
+      inspect_at = client::BootTime() + kInspection;
+    }
+    absl::SleepFor(kPause);
+  }
+}
+
+absl::Status Keeper::Converge(const View& view, bool thorough) {
+  const absl::StatusOr<Applicant> applicant = Describe(view);
+  if (!applicant.ok()) return applicant.status();
+  const ClaimStep step = DecideClaim(view, *applicant);
+  if (!step.problem.empty()) {
+    // A host that was told to encrypt must not go on without.
+    if (options_.wishes.mode == Mode::kWireguard) devices_.RemoveTunnel(Mode::kVxlan).IgnoreError();
+    if (plan_) firewall_.Apply(*plan_, false).IgnoreError();
+    return absl::FailedPreconditionError(step.problem);
+  }
+  absl::Status status = absl::UnavailableError("no subnet yet");
+  if (step.subnet) {
+    wanted_ports_ = WantedPorts(view);
+    held_ports_ = HeldPorts();
+    status =
+        Carry(MakePlan(view, {*step.subnet, applicant->claim.mtu, ReadyInstances(view, catalog_),
+                              held_ports_, IsInstalled("haproxy")}),
+              thorough);
+  }
+  if (step.transaction.writes.empty() || !view.is_live) return status;
+  const absl::Status written = options_.commit(step.transaction).status();
+  if (written.ok()) return status;
+  if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written))
+    return absl::UnavailableError(written.message());
+  return absl::UnknownError(absl::StrCat("cannot claim a subnet: ", written.message()));
+}
+
+absl::StatusOr<Applicant> Keeper::Describe(const View& view) {
+  absl::Status status = is_capable_ ? absl::OkStatus() : Firewall::Check();
+  is_capable_ = status.ok();
+  if (status.ok() && !is_surveyed_) status = devices_.Survey();
+  if (!status.ok()) return status;
+  is_surveyed_ = true;
+  const HostDevices& found = devices_.found();
+  constexpr int64_t kEthernetMtu = 1500;
+  const Link* uplink = found.WithAddress(address_);
+  int64_t mtu = options_.wishes.mtu;
+  if (mtu == 0) mtu = uplink == nullptr || uplink->name == "lo" ? kEthernetMtu : uplink->mtu;
+  Applicant applicant = {
+      .claim = {options_.host, address_, std::clamp(mtu - kTunnelOverhead, kMinMtu, kMaxMtu)},
+      .mode = options_.wishes.mode,
+      .range = options_.wishes.range,
+      .former_settings = plan_ ? std::optional(plan_->settings) : std::nullopt,
+      .former_subnet = plan_ ? plan_->subnet : Subnet::Parse(saved_subnet_),
+      .is_registered = is_registered_};
+  if (view.settings && view.settings->mode == Mode::kWireguard) {
+    const absl::StatusOr<std::string> key = devices_.PublicKey();
+    if (!key.ok()) return key.status();
+    applicant.claim.public_key = *key;
+  }
+  for (const Route& route : found.routes) {
+    // A route that appears later does not end a network that is in use.
+    if (view.settings && route.destination == view.settings->range &&
+        route.device.starts_with(kDevicePrefix)) {
+      applicant.routes.clear();
+      break;
+    }
+    if (!route.device.starts_with(kDevicePrefix)) applicant.routes.push_back(route.destination);
+  }
+  return applicant;
+}
+
+absl::Status Keeper::Carry(Plan plan, bool thorough) {
+  const std::optional<Plan> former = std::exchange(plan_, std::move(plan));
+  thorough = thorough || !former || former->is_active != plan_->is_active;
+  absl::Status status = firewall_.Apply(*plan_, thorough);
+  if (!status.ok()) return status;
+  has_begun_ = true;
+  const absl::Status provided = ProvideEngineNetwork(*plan_, thorough);
+  status = devices_.Apply(*plan_, thorough);
+  status.Update(provided);
+  Words warnings = plan_->warnings;
+  if (const absl::Status proxied = proxy_.Apply(*plan_); !proxied.ok()) {
+    warnings.push_back(
+        absl::StrCat("domains are not served as they should be: ", proxied.message()));
+  }
+  Warn(warnings);
+  if (!former) return status;
+  for (Words& call : StaleFlows(*former, *plan_, address_)) {
+    call.insert(call.begin(), {"conntrack", "--delete", "--proto", "udp"});
+    RunTool("conntrack", call).IgnoreError();  // it fails if there is no such flow
+  }
+  return status;
+}
+
+absl::Status Keeper::ProvideEngineNetwork(const Plan& plan, bool thorough) {
+  const bool was_there = engine_subnet_ == plan.subnet;
+  if (was_there && !thorough) return absl::OkStatus();
+  // An engine that hangs must not hold up the rules for long.
+  const absl::StatusOr<bool> is_there =
+      HasEngineNetwork(engine_, plan, absl::Seconds(plan.is_active ? 1 : 10));
+  if (!is_there.ok()) return was_there ? absl::OkStatus() : is_there.status();
+  engine_subnet_.reset();
+  if (!*is_there) {
+    // podman refuses a subnet in which a device has an address.
+    absl::Status status = devices_.RemoveTunnel(plan.settings.mode);
+    if (status.ok()) status = CreateEngineNetwork(engine_, plan);
+    if (!status.ok()) return status;
+  }
+  engine_subnet_ = plan.subnet;
+  return absl::OkStatus();
+}
+
+std::set<HostPort> Keeper::HeldPorts() const {
+  const std::set<HostPort> own = proxy_.Ports();
+  std::set<HostPort> held;
+  for (const HostPort& port : wanted_ports_) {
+    if (!own.contains(port) && IsHeld(port)) held.insert(port);
+  }
+  return held;
+}
+
+void Keeper::Report(const absl::Status& status) {
+  if (absl::IsUnavailable(status)) return;
+  failures_ = status.ok() ? 0 : failures_ + 1;
+  const bool is_tolerated =
+      !subnet_.empty() && failures_ <= kToleratedFailures && !absl::IsFailedPrecondition(status);
+  if (!status.ok() && is_tolerated)
+    return options_.warn(absl::StrCat("container network: ", status.message()));
+  const std::string subnet = status.ok() ? plan_->subnet.Text() : "";
+  if (subnet == subnet_ && status.message() == problem_) return;
+  subnet_ = subnet;
+  problem_ = std::string(status.message());
+  WriteAtomically(options_.directory / kSubnetFile, subnet_).IgnoreError();
+  if (status.ok()) options_.info("containers on the fleet's network get addresses in " + subnet_);
+  if (!status.ok()) options_.warn("this host has no container network: " + problem_);
+  options_.report(subnet_, problem_);
+}
+
+// Each once, for as long as it holds.
+void Keeper::Warn(const Words& warnings) {
+  const std::set<std::string> known = std::exchange(warnings_, {warnings.begin(), warnings.end()});
+  for (const std::string& warning : warnings_) {
+    if (!known.contains(warning)) options_.warn(warning);
+  }
+}
+
+}  // namespace stele::fleet::network

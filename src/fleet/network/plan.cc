@@ -1,0 +1,249 @@
+#include "src/fleet/network/plan.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::fleet::network {
+namespace {
+
+HostPort HostPortOf(const Port& port) {
+  return {port.protocol == "udp" ? Protocol::kUdp : Protocol::kTcp, port.host};
+}
+
+struct Instance {
+  Ipv4 address;
+  const Endpoint* endpoint = nullptr;
+  bool is_ready = false;
+  bool is_local = false;
+};
+
+struct Service {
+  const NetworkJob* job = nullptr;
+  Ipv4 address;
+  std::vector<Instance> instances = {};
+};
+
+// Keeps the targets that were offered with the highest rank.
+struct Choice {
+  void Offer(int offered_rank, Target target) {
+    if (offered_rank > rank) *this = {offered_rank, {}};
+    if (offered_rank == rank) targets.push_back(target);
+  }
+
+  int rank = -1;
+  std::vector<Target> targets = {};
+};
+
+// One rule serves all ports that keep their number and have the same targets.
+void AddSpreads(Ipv4 address, const std::map<HostPort, Choice>& choices,
+                std::vector<Spread>& spreads) {
+  std::map<std::pair<Protocol, std::vector<Target>>, std::set<int64_t>> grouped;
+  for (const auto& [port, choice] : choices) {
+    std::vector<Target> targets = choice.targets;
+    if (std::ranges::count(targets, port.second, &Target::second) == std::ssize(targets)) {
+      for (Target& target : targets) target.second = 0;
+    }
+    grouped[{port.first, std::move(targets)}].insert(port.second);
+  }
+  for (const auto& [key, ports] : grouped)
+    spreads.push_back({address, key.first, ports, key.second});
+}
+
+// The published ports that stand for another port of the container.
+std::map<HostPort, int64_t> MappedPorts(const Endpoint& endpoint) {
+  std::map<HostPort, int64_t> mapped;
+  for (const Port& port : endpoint.ports) {
+    if (port.host != 0) mapped.emplace(HostPortOf(port), port.container);
+  }
+  for (const Port& port : endpoint.ports) mapped.erase({HostPortOf(port).first, port.container});
+  return mapped;
+}
+
+class Planner {
+ public:
+  Planner(const View& view, const Situation& situation)
+      : view_(view),
+        situation_(situation),
+        plan_{*view.settings, situation.subnet, situation.mtu, !view.jobs.empty()} {}
+
+  Plan Make() && {
+    if (!plan_.is_active) return std::move(plan_);
+    AddPeers();
+    Collect();
+    for (const auto& [number, service] : services_) AddSites(service);
+    for (const auto& [number, service] : services_) AddEntrances(service);
+    for (const auto& [number, service] : services_) {
+      if (IsNeeded(service)) AddService(service);
+    }
+    for (std::vector<Site>* sites : {&plan_.http_sites, &plan_.tls_sites}) {
+      std::ranges::stable_sort(*sites, std::greater(), [](const Site& site) {
+        return std::pair(!site.name.empty() && site.name[0] != '*', site.name.size());
+      });
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  void AddPeers() {
+    for (const auto& [first, stored] : view_.claims) {
+      const Claim& claim = stored.claim;
+      if (claim.host.empty() || first == plan_.subnet.first ||
+          !IsHostSubnet(plan_.settings.range, first)) {
+        continue;
+      }
+      plan_.peers.push_back(
+          {{first, kHostLength}, claim.address, std::min(claim.mtu, plan_.mtu), claim.public_key});
+    }
+  }
+
+  void Collect() {
+    std::map<std::string, std::vector<Instance>> by_job;
+    std::map<std::string, std::set<Ipv4>> members;
+    for (const auto& [address, endpoint] : ValidEndpoints(view_)) {
+      const bool is_local = plan_.subnet.Contains(address);
+      by_job[endpoint->job].push_back(
+          {address, endpoint, situation_.ready.contains(endpoint->id), is_local});
+      for (const Attachment& each : endpoint->networks) {
+        members[each.network].insert(address);
+        if (is_local) local_networks_.insert(each.network);
+      }
+      if (is_local) plan_.containers.insert(address);
+      if (is_local && !ReachesOutside(*endpoint)) plan_.internal.insert(address);
+    }
+    for (const std::string& name : local_networks_) plan_.networks.insert(members[name]);
+    for (const auto& [name, job] : view_.jobs) {
+      services_.emplace(job.number, Service{&job, VirtualAddress(plan_.settings.range, job),
+                                            std::move(by_job[name])});
+    }
+  }
+
+  // Whether anything on this host may use its virtual address.
+  bool IsNeeded(const Service& service) const {
+    const auto is_here = [this](const Attachment& each) {
+      return local_networks_.contains(each.network);
+    };
+    return proxied_.contains(service.address) ||
+           std::ranges::any_of(service.job->networks, is_here) ||
+           std::ranges::any_of(service.instances, [&](const Instance& each) {
+             return std::ranges::any_of(each.endpoint->networks, is_here);
+           });
+  }
+
+  void AddService(const Service& service) {
+    Choice any_port;
+    std::map<HostPort, Choice> mapped;
+    for (const Instance& each : service.instances) {
+      any_port.Offer(each.is_ready, {each.address, 0});
+      for (const auto& [port, container] : MappedPorts(*each.endpoint)) {
+        mapped[port].Offer(each.is_ready, {each.address, container});
+      }
+    }
+    // A version that is not ready yet must not take a port from the one that is.
+    std::erase_if(mapped, [&](const auto& each) { return each.second.rank < any_port.rank; });
+    AddSpreads(service.address, mapped, plan_.services);
+    if (any_port.targets.empty()) {
+      plan_.empty_services.insert(service.address);
+    } else {
+      plan_.services.push_back({.address = service.address, .targets = any_port.targets});
+    }
+  }
+
+  void AddSites(const Service& service) {
+    for (const Domain& domain : service.job->domains) {
+      const std::string what = absl::StrCat("domain ", domain.name, " of ", service.job->name);
+      if (!situation_.has_proxy) {
+        plan_.warnings.push_back(what + " is not served on this host; install haproxy");
+      } else if (Take(domain.name, service, what)) {
+        if (domain.port != 0)
+          AddSite(kHttpPort, {domain.name, {service.address, domain.port}}, what);
+        if (domain.tls_port != 0)
+          AddSite(kTlsPort, {domain.name, {service.address, domain.tls_port}}, what);
+      }
+    }
+  }
+
+  void AddSite(int64_t port, Site site, const std::string& what) {
+    if (!IsFree({Protocol::kTcp, port}, what)) return;
+    proxied_.insert(site.target.first);
+    (port == kHttpPort ? plan_.http_sites : plan_.tls_sites).push_back(std::move(site));
+  }
+
+  void AddEntrances(const Service& service) {
+    std::map<HostPort, Choice> choices;
+    for (const Instance& each : service.instances) {
+      const int rank = each.is_ready ? 1 + each.is_local : 0;
+      for (const Port& port : each.endpoint->ports) {
+        if (IsEntrance(port)) choices[HostPortOf(port)].Offer(rank, {each.address, port.container});
+      }
+    }
+    std::map<HostPort, Choice> direct;
+    for (auto& [port, choice] : choices) {
+      const std::string name = absl::StrCat(port.second, "/", ProtocolName(port.first));
+      const std::string what = absl::StrCat("port ", name, " of ", service.job->name);
+      if (!Take(name, service, what) || !IsFree(port, what)) continue;
+      if (IsProxied(port)) {
+        AddSite(port.second, {"", {service.address, choice.targets.front().second}}, what);
+      } else {
+        direct[port] = std::move(choice);
+      }
+    }
+    AddSpreads({}, direct, plan_.entrances);
+  }
+
+  bool IsProxied(const HostPort& port) const {
+    return (port == HostPort(Protocol::kTcp, kHttpPort) && !plan_.http_sites.empty()) ||
+           (port == HostPort(Protocol::kTcp, kTlsPort) && !plan_.tls_sites.empty());
+  }
+
+  bool IsFree(const HostPort& port, const std::string& what) {
+    if (!situation_.held.contains(port)) return true;
+    plan_.warnings.push_back(
+        absl::StrCat(what, " is not served on this host, because another program has port ",
+                     port.second, "; stop that program, or use the other hosts"));
+    return false;
+  }
+
+  // A domain or a port goes to the job with the lowest number.
+  bool Take(const std::string& name, const Service& service, const std::string& what) {
+    const std::string& owner = owners_.emplace(name, service.job->name).first->second;
+    if (owner == service.job->name) return true;
+    plan_.warnings.push_back(
+        absl::StrCat(what, " is not served, because ", owner, " has it; change one of the two"));
+    return false;
+  }
+
+  const View& view_;
+  const Situation& situation_;
+  Plan plan_;
+  std::map<int64_t, Service> services_;  // by number
+  std::set<std::string> local_networks_;
+  std::set<Ipv4> proxied_;
+  std::map<std::string, std::string> owners_;
+};
+
+}  // namespace
+
+std::set<HostPort> WantedPorts(const View& view) {
+  std::set<HostPort> ports;
+  for (const auto& [id, endpoint] : view.endpoints) {
+    for (const Port& port : endpoint.ports) {
+      if (IsEntrance(port)) ports.insert(HostPortOf(port));
+    }
+  }
+  for (const auto& [name, job] : view.jobs) {
+    for (const Domain& domain : job.domains) {
+      if (domain.port != 0) ports.emplace(Protocol::kTcp, kHttpPort);
+      if (domain.tls_port != 0) ports.emplace(Protocol::kTcp, kTlsPort);
+    }
+  }
+  return ports;
+}
+
+Plan MakePlan(const View& view, const Situation& situation) {
+  return Planner(view, situation).Make();
+}
+
+}  // namespace stele::fleet::network

@@ -1,0 +1,2 @@
+stele_library(stele_fleet_system SOURCES files.cc ipv4.cc program.cc LIBS stele_client stele_text)
+stele_optimize(1 stele_fleet_system)

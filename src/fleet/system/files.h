@@ -1,0 +1,18 @@
+// Small files in the agent's directory and in /proc.
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include "absl/status/status.h"
+
+namespace stele::fleet {
+
+// Empty if the file cannot be read.
+std::string ContentOf(const std::filesystem::path& path);
+
+// Readers see the old content or the new one. Creates the directory. Does not sync.
+absl::Status WriteAtomically(const std::filesystem::path& path, const std::string& content,
+                             int mode = 0600);
+
+}  // namespace stele::fleet

@@ -1,0 +1,16 @@
+stele_test(stele_fleet_network_unit_test
+  SOURCES claim_test.cc commands_test.cc container_test.cc names_test.cc plan_test.cc
+  LIBS stele_fleet_network stele_fleet_engine)
+
+# With real containers (docs/testing/fleet.md).
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/network_test.py
+        --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+stele_add_test(stele_fleet_network_test LONG SERIAL TIMEOUT 900 LABELS process COMMAND ${run})
+stele_add_test(stele_fleet_network_test.short WEIGHT 2 TIMEOUT 900 LABELS process short
+               COMMAND ${run} --short)
+stele_add_test(stele_fleet_network_docker_test LONG SERIAL TIMEOUT 900 LABELS process
+               COMMAND ${run} --engine docker)
+stele_add_test(stele_fleet_network_throughput_test LONG SERIAL TIMEOUT 600 LABELS process
+               COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/bench/fleet/network_bench.py
+                       --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
