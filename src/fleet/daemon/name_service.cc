@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "src/fleet/daemon/log.h"
 #include "src/fleet/discovery/dns_standby.h"
 #include "src/fleet/model/text.h"
@@ -21,19 +20,12 @@ std::string ResolverDirectory(const std::string& state_directory) {
 }
 
 absl::StatusOr<dns::Listeners> OpenDnsSockets(const ListenAddress& listen,
-                                              std::optional<dns::Listeners> inherited) {
+                                              const std::string& directory) {
   const auto address = dns::ParseServerAddress(HostAndPort(listen.address, listen.port));
   if (!address.ok()) return address.status();
-  if (inherited && inherited->address.ToString() == address->ToString())
-    return *std::move(inherited);
-  // Sockets at another address may be in the way until the standby has ended.
-  int attempts = inherited ? 50 : 1;
-  inherited.reset();
-  while (true) {
-    absl::StatusOr<dns::Listeners> listeners = dns::Listen(*address);
-    if (listeners.ok() || --attempts == 0) return listeners;
-    absl::SleepFor(absl::Milliseconds(100));
-  }
+  std::optional<dns::Listeners> inherited = dns::TakeFromStandby(directory, address->ToString());
+  if (inherited) return *std::move(inherited);
+  return dns::Listen(*address);
 }
 
 }  // namespace
@@ -42,10 +34,12 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
                                                     const Catalog& catalog,
                                                     NetworkDefaults& defaults) {
   const std::string& directory = settings.state_directory;
-  std::optional<dns::Listeners> inherited = dns::TakeFromStandby(directory);
-  if (!settings.dns) return nullptr;
+  if (!settings.dns) {
+    dns::TakeFromStandby(directory, "none");
+    return nullptr;
+  }
   const std::string address = Reachable(*settings.dns, settings.agent.host);
-  absl::StatusOr<dns::Listeners> listeners = OpenDnsSockets(*settings.dns, std::move(inherited));
+  absl::StatusOr<dns::Listeners> listeners = OpenDnsSockets(*settings.dns, directory);
   if (!listeners.ok() && !settings.dns->is_default) return listeners.status();
   constexpr char kNoNames[] = "containers will not resolve service names: ";
   if (!listeners.ok()) {

@@ -48,7 +48,7 @@ Descriptor HandoverSocket(const std::string& directory, decltype(&connect) attac
   sockaddr_un address = {AF_UNIX, {}};
   absl::StrCat("/proc/self/fd/", folder.get(), "/", kHandoverFile)
       .copy(address.sun_path, sizeof(address.sun_path) - 1);
-  Descriptor result(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  Descriptor result(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
   fchmod(result.get(), 0600);  // the mode of the file that bind creates
   const bool is_attached =
       attach(result.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
@@ -62,8 +62,20 @@ Listeners ListenersOf(const SocketPair& sockets) {
   return result;
 }
 
-bool PassSockets() {
-  const Descriptor agent(accept(kHandoverSocket, nullptr, nullptr));
+void LimitWaiting(const Descriptor& socket) {
+  const timeval patience = {5, 0};
+  setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+}
+
+// Empty if the agent has ended meanwhile.
+std::string WantedAddress(const Descriptor& agent) {
+  LimitWaiting(agent);
+  std::array<char, 256> text = {};
+  recv(agent.get(), text.data(), text.size() - 1, 0);
+  return text.data();
+}
+
+bool PassSockets(const Descriptor& agent) {
   Handover message;
   cmsghdr* part = CMSG_FIRSTHDR(&message.header);
   const SocketPair sockets = {kUdpSocket, kTcpSocket};
@@ -107,10 +119,10 @@ int SpawnSelf(Words& words, const std::array<int, kFirstUnused - kUdpSocket>& in
 
 }  // namespace
 
-std::optional<Listeners> TakeFromStandby(const std::string& directory) {
+std::optional<Listeners> TakeFromStandby(const std::string& directory, const std::string& address) {
   const Descriptor standby = HandoverSocket(directory, connect);
-  const timeval patience = {5, 0};
-  setsockopt(standby.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+  LimitWaiting(standby);
+  send(standby.get(), address.data(), address.size(), MSG_NOSIGNAL);
   Handover message;
   if (recvmsg(standby.get(), &message.header, MSG_CMSG_CLOEXEC) != 1) return std::nullopt;
   const cmsghdr* part = CMSG_FIRSTHDR(&message.header);
@@ -142,14 +154,20 @@ void StandBy(const std::string& directory,
   prctl(PR_SET_NAME, "stele-dns");
   char nothing = 0;
   if (read(kAgentPipe, &nothing, 1) != 0) return;
-  const std::unique_ptr<DnsServer> server = serve(ListenersOf({dup(kUdpSocket), dup(kTcpSocket)}));
+  std::unique_ptr<DnsServer> server = serve(ListenersOf({kUdpSocket, kTcpSocket}));
   const std::string file = absl::StrCat(directory, "/", kHandoverFile);
   pollfd wait = {kHandoverSocket, POLLIN, 0};
   while (server != nullptr && access(file.c_str(), F_OK) == 0) {
-    if (poll(&wait, 1, 5000) <= 0 || !PassSockets()) continue;
-    server->StopListening();
-    std::this_thread::sleep_for(kDrainTime);
-    return;
+    if (poll(&wait, 1, 5000) <= 0) continue;
+    const Descriptor agent(accept(kHandoverSocket, nullptr, nullptr));
+    const std::string wanted = WantedAddress(agent);
+    if (wanted == server->address()) {
+      if (!PassSockets(agent)) continue;
+      close(kHandoverSocket);
+      server->StopListening();
+      std::this_thread::sleep_for(kDrainTime);
+    }
+    if (!wanted.empty()) server.reset();
   }
 }
 

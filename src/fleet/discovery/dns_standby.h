@@ -12,15 +12,16 @@
 
 namespace stele::fleet::dns {
 
-// The sockets of a former agent with this state directory. Its standby then ends.
-std::optional<Listeners> TakeFromStandby(const std::string& directory);
+// Ends the standby of a former agent with this state directory. Returns its sockets if they are at
+// `address`, as SocketAddress::ToString gives it. Otherwise they are closed on return.
+std::optional<Listeners> TakeFromStandby(const std::string& directory, const std::string& address);
 
 // Runs this program again with `arguments`, which must lead it to StandBy.
 absl::Status StartStandby(const std::string& directory, const Listeners& listeners,
                           Words arguments);
 
 // Waits for the end of the agent, and then runs the server that `serve` returns. Returns when the
-// next agent has the sockets, or the state directory is gone.
+// next agent has come, or the state directory is gone.
 void StandBy(const std::string& directory,
              const std::function<std::unique_ptr<DnsServer>(Listeners)>& serve);
 

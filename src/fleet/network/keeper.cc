@@ -217,7 +217,7 @@ absl::Status Keeper::ProvideEngineNetwork(const Plan& plan, bool thorough) {
   if (was_there && !thorough) return absl::OkStatus();
   // An engine that hangs must not hold up the rules for long.
   const absl::StatusOr<bool> is_there =
-      HasEngineNetwork(engine_, plan, absl::Seconds(plan.is_active ? 1 : 10));
+      HasEngineNetwork(engine_, plan, absl::Seconds(subnet_.empty() ? 10 : 1));
   if (!is_there.ok()) return was_there ? absl::OkStatus() : is_there.status();
   engine_subnet_.reset();
   if (!*is_there) {

@@ -423,6 +423,7 @@ class NetworkTest(NetworkCase):
             self.assertLess(memory, 50)
 
     def test_the_fleet_changes_to_wireguard_and_back(self):
+        self.only_in_full_form()
         before = self.containers()
         for mode, tunnel in [("wireguard", "stelenet-wg"), ("vxlan", "stelenet-vx")]:
             self.stele("put", SETTINGS,
