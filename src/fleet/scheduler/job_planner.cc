@@ -39,7 +39,7 @@ class JobPlanner {
     }
     ReplaceUnfit();
     for (auto& [number, slot] : slots_) {
-      for (const Placed* placed : slot.live) Refresh(*placed);
+      for (const Placed* placed : slot.live) Refresh(*placed, slot);
     }
     return progress_;
   }
@@ -246,7 +246,7 @@ class JobPlanner {
   }
 
   // Writes what changes in an assignment without a new container.
-  void Refresh(const Placed& placed) {
+  void Refresh(const Placed& placed, const Slot& slot) {
     const Assignment& assignment = *placed.assignment;
     const absl::Time ends_at = EndOfSlot(job_, assignment.slot);
     const bool finished = assignment.finished || placed.Is(InstanceStatus::State::kExited);
@@ -255,16 +255,20 @@ class JobPlanner {
         asks && assignment.image_volumes
             ? planning_.data.ImageVolumesOf(data_, assignment.slot, assignment.host)
             : assignment.image_volumes;
-    const bool has_new_volumes = volumes != assignment.image_volumes;
-    if (ends_at == assignment.ends_at && finished == assignment.finished && !has_new_volumes)
-      return;
+    // So that it is not moved for balance to a host where that has just failed.
+    const bool learns = placed.IsStable() && slot.tried.size() > assignment.tried.size();
+    const char* news = finished != assignment.finished       ? " has finished"
+                       : ends_at != assignment.ends_at       ? " has a new duration"
+                       : volumes != assignment.image_volumes ? " has volumes"
+                       : learns                              ? " stays"
+                                                             : nullptr;
+    if (news == nullptr) return;
     Assignment changed = assignment;
-    changed.image_volumes = volumes;
     changed.ends_at = ends_at;
     changed.finished = finished;
-    const char* news = has_new_volumes ? " has volumes" : " has a new duration";
-    planning_.plan.actions.push_back(
-        {assignment.id + (finished ? " has finished" : news), changed});
+    changed.image_volumes = volumes;
+    if (learns) changed.tried = slot.tried;
+    planning_.plan.actions.push_back({assignment.id + news, changed});
   }
 
   void Note(std::map<std::string, Shortfall>& shortfalls, const std::string& reason) {

@@ -32,7 +32,10 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
   };
   const JobData data(job, spec.container);
   Placed* source = nullptr;
+  Words failed_hosts;
   for (Placed& placed : instances) {
+    failed_hosts.insert(failed_hosts.end(), placed.assignment->tried.begin(),
+                        placed.assignment->tried.end());
     if (!placed.staying || placed.load == nullptr || placed.assignment->finished) continue;
     // Clients may know the host of a fixed port.
     if (!FixedPorts(*placed.assignment).empty()) continue;
@@ -42,6 +45,7 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
   if (source == nullptr) return false;
   HostLoad* target = nullptr;
   for (HostLoad& load : planning.cluster.hosts()) {
+    if (std::ranges::count(failed_hosts, load.host->name) > 0) continue;
     const absl::Time trusted_at = load.host->since + kProbation;
     if (planning.timing.now < trusted_at) {
       planning.plan.next_plan = std::min(planning.plan.next_plan, trusted_at);
@@ -57,7 +61,8 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
     }
   }
   if (target == nullptr) return false;
-  Action action = StartAction(planning, data, demand, source->assignment->slot, *target, source);
+  Action action = StartAction(planning, data, demand, source->assignment->slot, *target, source,
+                              source->assignment->tried);
   action.description += ", for balance";
   planning.plan.actions.push_back(std::move(action));
   return true;

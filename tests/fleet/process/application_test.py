@@ -49,9 +49,9 @@ class ApplicationTest(LabCase):
         with unittest.mock.patch.dict(os.environ, variables):
             return self.stele("fleet", "apply", "-f", FILE, *flags)
 
-    def rows(self, job):
-        return set(self.stele("fleet", "exec", job, "--", "psql", "-h", "/tmp", "-U", "postgres",
-                              "-Atc", "select id from orders").stdout.split())
+    def rows(self):
+        query = 'psql "$DATABASE_URL" -Atc "select id from orders"'
+        return set(self.stele("fleet", "exec", "app", "--", "sh", "-c", query).stdout.split())
 
     def order(self, host, port=8080):
         status, body = get(f"{host.address}:{port}")
@@ -117,7 +117,7 @@ class ApplicationTest(LabCase):
         home = self.host_of(self.instances("db")[0])
         other = next(host for host in self.hosts if host is not home)
         orders |= self.check_a_reboot_and_a_drain(home, f"{other.address}:8080")
-        missing = orders - self.rows("db")
+        missing = orders - self.rows()
         print(f"reboot and drain: {len(missing)} of {len(orders)} committed rows lost")
         self.assertEqual(missing, set())
         self.assertEqual(self.jobs()["migrate"]["state"], "finished")

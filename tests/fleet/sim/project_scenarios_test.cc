@@ -138,6 +138,10 @@ TEST_F(ProjectScenario, AnInstanceLeavesAHostThatCannotStartIt) {
   EXPECT_EQ(world_.RunningByHost()[0], 0);
   Start(Web(3, "v2"));
   EXPECT_EQ(world_.Running("web", "v2").size(), 3);
+  Run(Minutes(1));
+  const int64_t plans = state().sequence;
+  Run(Minutes(5));
+  EXPECT_EQ(state().sequence, plans);
 }
 
 TEST_F(ProjectScenario, AllInstancesOfAVersionGetOneDigestAndARollbackReturnsToIt) {

@@ -83,7 +83,7 @@ TEST_F(InstanceSteps, AnImagesVolumeIsAskedForUnlessAMountCoversIt) {
   Pulled({"", {"/cache", "/db"}});
   EXPECT_EQ(At(60), Action::kNone);
   EXPECT_EQ(life_.status.image_volumes, (StringMap{{"/db", ""}}));
-  assignment_.image_volumes = {{"/db", "volume"}};
+  assignment_.image_volumes = StringMap{{"/db", "volume"}};
   EXPECT_EQ(At(60), Action::kRun);
 }
 
