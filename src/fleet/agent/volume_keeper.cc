@@ -30,7 +30,7 @@ void VolumeKeeper::Step(Tick& tick, int64_t lease) {
   for (const std::string& name : *unrecorded_) {
     const std::string key = VolumeKey(host_, name);
     Transaction record = {{{key, Guard::Field::kModRevision, 0}},
-                          {{key, Encode(Volume{host_, name})}}};
+                          {{key, Encode(Volume{.host = host_, .name = name, .filled = true})}}};
     if (records.HasRoomFor(record)) records.Append(std::move(record));
   }
   if (!records.writes.empty()) return Commit(std::move(records));

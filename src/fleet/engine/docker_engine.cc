@@ -70,6 +70,23 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& label
   return containers;
 }
 
+// A host that was set up again, or whose volumes were pruned, must not serve empty data.
+absl::Status DockerEngine::CheckFilledVolumes(const Assignment& assignment) const {
+  for (const std::string& name : assignment.filled_volumes) {
+    if (std::ranges::count(files_.StandIns(), name) > 0) continue;
+    absl::Status found = api_.Call({.url = "/volumes/" + UrlEscaped(name)}).status();
+    if (absl::IsNotFound(found)) {
+      return absl::DataLossError(
+          absl::StrCat("volume ", name,
+                       " is gone from this host. Restore it; or to start empty, stop the job and "
+                       "run `stele fleet volumes rm ",
+                       name, " --yes`"));
+    }
+    if (!found.ok()) return found;
+  }
+  return absl::OkStatus();
+}
+
 // The engine would silently make an empty local volume for a name that it does not know.
 absl::Status DockerEngine::PrepareVolumes(const Assignment& assignment) const {
   for (const Mount& mount : assignment.container.mounts) {
@@ -112,6 +129,7 @@ absl::Status DockerEngine::Create(const Assignment& assignment, const StringMap&
 
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
   ForgetOverdueCommand(assignment.id);
+  if (absl::Status whole = CheckFilledVolumes(assignment); !whole.ok()) return whole;
   // Also for a container that exists, because a reboot takes its secrets away.
   const absl::StatusOr<StringMap> paths = files_.Prepare(assignment);
   if (!paths.ok()) return Explained(paths.status(), "cannot prepare its files");

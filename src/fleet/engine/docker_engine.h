@@ -56,6 +56,7 @@ class DockerEngine {
   void ForgetOverdueCommand(const std::string& instance) const;
   absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
   absl::Status Create(const Assignment& assignment, const StringMap& paths) const;
+  absl::Status CheckFilledVolumes(const Assignment& assignment) const;
   absl::Status PrepareVolumes(const Assignment& assignment) const;
   absl::StatusOr<std::string> DefaultLogDriver() const;
   std::string NameOf(const std::string& instance) const;

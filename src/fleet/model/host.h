@@ -73,6 +73,7 @@ struct Assignment {
   std::optional<StringMap> image_volumes = {};
   Words tried = {};  // the hosts that could not start its predecessors
   absl::Time run_at = absl::InfinitePast();
+  Words filled_volumes = {};  // they have had data, so it must not start if one is missing
 
   bool operator==(const Assignment&) const = default;
 };
@@ -119,6 +120,7 @@ struct Volume {
   bool released = false;     // it holds nothing to this host any more
   bool remove = false;       // the agent is to delete it, and then the record
   std::string problem = {};  // why the agent could not
+  bool filled = false;       // a container has run with it
 
   bool operator==(const Volume&) const = default;
 };

@@ -320,6 +320,7 @@ void Fields(Visitor& field, Assignment& assignment) {
   field("image_volumes", assignment.image_volumes);
   field("tried", assignment.tried);
   field("run_at", assignment.run_at);
+  field("filled_volumes", assignment.filled_volumes);
 }
 
 template <typename Visitor>
@@ -346,6 +347,7 @@ void Fields(Visitor& field, Volume& volume) {
   field("released", volume.released);
   field("remove", volume.remove);
   field("problem", volume.problem);
+  field("filled", volume.filled);
 }
 
 template <typename Visitor>

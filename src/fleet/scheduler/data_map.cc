@@ -179,6 +179,7 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
   if (copy.remove || (copy.released && !revives)) return;
   copy.host = host;
   copy.released = data.container.disposable;
+  copy.filled = (copy.filled && !before.released) || wanted.filled;
   if (copy.project.empty()) copy.project = wanted.project;
   if (copy.source.empty()) copy.source = wanted.source;
   if (copy.target.empty()) copy.target = wanted.target;
@@ -198,30 +199,45 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
 void DataMap::Claim(const JobData& data, int64_t slot, const std::string& host) {
   for (const DataUse& use : data.uses) Put(data, use.volume, slot, host, /*revives=*/true);
   for (const auto& [target, name] : ImageVolumesOf(data, slot, host)) {
-    Put(data, Volume(copies_.at(name).at(host)), slot, host, /*revives=*/true);
+    Put(data, {host, name}, slot, host, /*revives=*/true);
   }
 }
 
 void DataMap::Notice(const JobData& data, const Assignment& assignment,
-                     const StringMap& image_volumes) {
-  for (const DataUse& use : DataOf(assignment.job, assignment.container)) {
+                     const InstanceStatus& status) {
+  for (DataUse& use : DataOf(assignment.job, assignment.container)) {
+    use.volume.filled = status.has_run && use.volume.path.empty();
     Put(data, use.volume, assignment.slot, assignment.host, /*revives=*/false);
   }
-  if (image_volumes.empty() || data.container.disposable) return;
+  if (status.image_volumes.empty() || data.container.disposable) return;
   const StringMap known = ImageVolumesOf(data, assignment.slot, assignment.host);
   const ContainerSpec& spec = data.job.current.spec.container;
   const std::optional<Hold> hold = HoldOf(data, assignment.slot);
   const bool is_astray = hold && !hold->hosts.contains(assignment.host);
-  for (const auto& [target, name] : image_volumes) {
-    if (known.contains(target) || (name.empty() && is_astray)) continue;
+  for (const auto& [target, name] : status.image_volumes) {
+    if (known.contains(target) ? known.at(target) != name : name.empty() && is_astray) continue;
     const int64_t slot = data.job.global ? 0 : assignment.slot;
     Put(data,
         {.host = "",
          .name = name.empty() ? ImageVolumeName(assignment.job, spec, slot, target) : name,
          .project = spec.project,
-         .target = target},
+         .target = target,
+         .filled = status.has_run && !name.empty()},
         assignment.slot, assignment.host, /*revives=*/false);
   }
+}
+
+Words DataMap::FilledVolumesOf(const Assignment& assignment) const {
+  Words names;
+  for (const DataUse& use : DataOf(assignment.job, assignment.container))
+    names.push_back(use.volume.name);
+  for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap()))
+    names.push_back(name);
+  std::erase_if(names, [&](const std::string& name) {
+    const auto copy = CopiesOf(name).find(assignment.host);
+    return copy == CopiesOf(name).end() || !copy->second.filled || !IsInForce(copy->second);
+  });
+  return names;
 }
 
 std::vector<Volume> DataMap::Changes() const {

@@ -44,13 +44,15 @@ class DataMap {
   std::string RemovalOn(const std::string& host, const JobData& data) const;
   // By target.
   StringMap ImageVolumesOf(const JobData& data, int64_t slot, const std::string& host) const;
+  // Those of the assignment's volumes that its host must still have.
+  Words FilledVolumesOf(const Assignment& assignment) const;
   bool HasImageVolumes(const JobData& data, int64_t slot) const;
 
   // Notes that the slot is about to start on the host.
   void Claim(const JobData& data, int64_t slot, const std::string& host);
-  // Notes what an instance of the slot already has. `image_volumes` may have empty names, for which
-  // it makes new ones. A copy that was released stays so.
-  void Notice(const JobData& data, const Assignment& assignment, const StringMap& image_volumes);
+  // Notes what an instance of the slot already has, and names the volumes that it asks for. A copy
+  // that was released stays so.
+  void Notice(const JobData& data, const Assignment& assignment, const InstanceStatus& status);
 
   std::vector<Volume> Changes() const;
 

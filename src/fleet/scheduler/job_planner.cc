@@ -255,18 +255,22 @@ class JobPlanner {
         asks && assignment.image_volumes
             ? planning_.data.ImageVolumesOf(data_, assignment.slot, assignment.host)
             : assignment.image_volumes;
+    const Words filled = planning_.data.FilledVolumesOf(assignment);
+    const bool has_new_volumes =
+        volumes != assignment.image_volumes || filled != assignment.filled_volumes;
     // So that it is not moved for balance to a host where that has just failed.
     const bool learns = placed.IsStable() && slot.tried.size() > assignment.tried.size();
-    const char* news = finished != assignment.finished       ? " has finished"
-                       : ends_at != assignment.ends_at       ? " has a new duration"
-                       : volumes != assignment.image_volumes ? " has volumes"
-                       : learns                              ? " stays"
-                                                             : nullptr;
+    const char* news = finished != assignment.finished ? " has finished"
+                       : ends_at != assignment.ends_at ? " has a new duration"
+                       : has_new_volumes               ? " has volumes"
+                       : learns                        ? " stays"
+                                                       : nullptr;
     if (news == nullptr) return;
     Assignment changed = assignment;
     changed.ends_at = ends_at;
     changed.finished = finished;
     changed.image_volumes = volumes;
+    changed.filled_volumes = filled;
     if (learns) changed.tried = slot.tried;
     planning_.plan.actions.push_back({assignment.id + news, changed});
   }

@@ -114,10 +114,11 @@ Transaction TransactionOf(const Action& action, const FleetState& state) {
 // Instances that were started before there were records of volumes get them here.
 void NoticeData(Planning& planning, const Job& job, const std::vector<Placed>& instances) {
   const JobData data(job, job.current.spec.container);
+  const InstanceStatus unknown;
   for (const Placed& placed : instances) {
     if (!placed.staying || placed.load == nullptr) continue;
     planning.data.Notice(data, *placed.assignment,
-                         placed.status != nullptr ? placed.status->image_volumes : StringMap());
+                         placed.status != nullptr ? *placed.status : unknown);
   }
 }
 

@@ -65,6 +65,7 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .image_volumes = planning.data.ImageVolumesOf(data, slot, load.host->name),
       .tried = tried,
       .run_at = job.run_at};
+  assignment.filled_volumes = planning.data.FilledVolumesOf(assignment);
   Placed placed = {&assignment, nullptr, &load};
   Occupy(&load, assignment, 1);
   SetStaying(placed, true);

@@ -127,7 +127,8 @@ std::vector<cli::Command> JobCommands() {
        "  stele fleet scale web 8 --for 30m\n", PrepareFleetScale},
       {"fleet restart", "<job>", "Replaces all instances one by one, or retries a failed job", "",
        PrepareFleetEdit([](const Job& job) -> absl::StatusOr<Job> {
-         return job.current.spec.schedule.empty() ? Restart(job) : RunNow(job, absl::Now());
+         return job.current.spec.schedule.empty() ? Restart(job)
+                                                  : RunNow(Restart(job), absl::Now());
        })},
       {"fleet rollback", "<job>", "Returns to the previous version", "",
        PrepareFleetEdit([](const Job& job) { return RollBack(job, "rolled back by command"); })},

@@ -111,6 +111,10 @@ class ProjectsTest(LabCase):
         wait_until("it is ready", lambda: self.jobs()["stateful"]["state"] == "running")
         self.stele(*run, "--env=V=2")
         self.assertEqual([each["for"] for each in self.volumes("stateful")], ["/state"])
+        (volume,) = self.volumes("stateful")
+        self.stele("fleet", "stop", "stateful")
+        self.hosts[0].cli("volume", "rm", volume["name"])
+        self.assertIn("is gone from this host", self.stele(*run, code=1).stderr)
 
     def test_options_reach_the_container(self):
         self.apply("""

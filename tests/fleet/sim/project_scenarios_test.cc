@@ -61,6 +61,21 @@ TEST_F(ProjectScenario, AJobWaitsForTheHostOfItsDataHoweverLong) {
   }
 }
 
+TEST_F(ProjectScenario, AHostThatReturnsWithAnEmptyDiskStartsNoJobThatHadDataThere) {
+  for (const JobRequest& request : {WithVolume("named"), Web(1, "db1", "unnamed")}) {
+    world_.Deploy(request);
+    Run(Minutes(1));
+    const size_t home = HostOf(request.name);
+    world_.KillHost(home);
+    world_.hosts[home].volumes.clear();
+    world_.hosts[home].containers.clear();
+    world_.hosts[home].saved.clear();
+    world_.StartAgent(home);
+    Run(Minutes(5));
+    EXPECT_EQ(world_.Running(request.name).size(), 0);
+  }
+}
+
 TEST_F(ProjectScenario, AStoppedJobReturnsToItsData) {
   Start(WithVolume("db"));
   const size_t home = HostOf("db");

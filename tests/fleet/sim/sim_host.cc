@@ -44,6 +44,9 @@ absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
   if (!containers.contains(instance)) return absl::UnknownError("no such container");
   SimContainer& container = containers.at(instance);
   if (container.IsRunning()) return container.seen;
+  for (const std::string& name : container.assignment.filled_volumes) {
+    if (!volumes.contains(name)) return absl::DataLossError(name + " is gone");
+  }
   if (is_full) return absl::UnknownError("no space left on device");
   const ContainerSpec& spec = container.assignment.container;
   container.seen.state = Container::State::kRunning;
