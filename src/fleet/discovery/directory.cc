@@ -26,8 +26,9 @@ const Value& ValueAt(const std::map<std::string, Value>& map, const std::string&
 
 }  // namespace
 
-Directory::Directory(Subnet range, std::vector<Service> services, std::vector<Endpoint> endpoints)
-    : range_(range) {
+Directory::Directory(Subnet range, std::set<Ipv4> subnets, std::vector<Service> services,
+                     std::vector<Endpoint> endpoints)
+    : range_(range), subnets_(std::move(subnets)) {
   for (Service& service : services) {
     const std::string job = service.job.name;
     for (const Attachment& attachment : service.job.networks) {
@@ -45,9 +46,13 @@ Directory::Directory(Subnet range, std::vector<Service> services, std::vector<En
   }
 }
 
+bool Directory::IsInRange(const std::string& address) const {
+  return range_.Contains(Ipv4::Parse(address).value_or(Ipv4()));
+}
+
 bool Directory::IsForContainers(const std::string& address) const {
-  const std::optional<Ipv4> parsed = Ipv4::Parse(address);
-  return parsed && range_.Contains(*parsed) && (parsed->bits & 255) > 1 && !services_.empty();
+  const uint32_t bits = Ipv4::Parse(address).value_or(Ipv4()).bits;
+  return bits % 256 > 1 && subnets_.contains({bits - bits % 256}) && !services_.empty();
 }
 
 const Endpoint* Directory::EndpointAt(const std::string& address) const {

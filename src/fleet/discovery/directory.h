@@ -18,8 +18,11 @@ class Directory {
     std::string address;  // the virtual one
   };
 
-  Directory(Subnet range, std::vector<Service> services, std::vector<Endpoint> endpoints);
+  // `subnets` has the first address of each host's /24.
+  Directory(Subnet range, std::set<Ipv4> subnets, std::vector<Service> services,
+            std::vector<Endpoint> endpoints);
 
+  bool IsInRange(const std::string& address) const;
   // Whether a container on the network could have this address.
   bool IsForContainers(const std::string& address) const;
   // Null if there is none.
@@ -39,6 +42,7 @@ class Directory {
   std::vector<const Service*> ServicesNamed(const Endpoint& client, const std::string& name) const;
 
   const Subnet range_;
+  const std::set<Ipv4> subnets_;
   std::map<std::string, Service> services_;               // by job
   std::map<std::string, std::set<std::string>> aliases_;  // the jobs that have a name
   std::map<std::string, Endpoint> endpoints_;             // by address

@@ -97,7 +97,7 @@ class Lookup {
     }
     if (addresses.empty()) {
       // No upstream knows the addresses of containers.
-      if (!directory.Hides(client, service) && !directory.IsForContainers(Reversed(whole_path))) {
+      if (!directory.Hides(client, service) && !directory.IsInRange(Reversed(whole_path))) {
         return false;
       }
       response.code = LDNS_RCODE_NXDOMAIN;

@@ -175,7 +175,11 @@ std::shared_ptr<const Directory> DirectoryOf(const View& view) {
   }
   std::vector<Endpoint> endpoints;
   for (const auto& [address, endpoint] : ValidEndpoints(view)) endpoints.push_back(*endpoint);
-  return std::make_shared<Directory>(view.settings->range, std::move(services),
+  std::set<Ipv4> subnets;
+  for (const auto& [first, claim] : view.claims) {
+    if (IsHostSubnet(view.settings->range, first)) subnets.insert(first);
+  }
+  return std::make_shared<Directory>(view.settings->range, std::move(subnets), std::move(services),
                                      std::move(endpoints));
 }
 

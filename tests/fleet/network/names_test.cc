@@ -61,6 +61,7 @@ TEST(NetworkNames, DependOnWhoAsks) {
       {db, "outside.example", "REFUSED"},
       {web, "4.21.80.10.in-addr.arpa", "NXDOMAIN", LDNS_RR_TYPE_PTR},
       {"10.88.0.2", "db.fleet.internal", "192.0.2.1"},
+      {"10.81.0.9", "db.fleet.internal", "192.0.2.1"},  // no host has this subnet
       {"10.80.21.1", "db", "forwarded"},
       {"10.80.21.9", "db.fleet.internal", "no reply"},
   };
