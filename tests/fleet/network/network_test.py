@@ -260,7 +260,8 @@ class NetworkTest(NetworkCase):
         record["current"]["completed"], record["rollout"] = False, "in-progress"
         record["current"]["spec"]["container"]["environment"] = {"GREETING": "new"}
         done = self.lab.directory / "done"
-        inside = self.front.start(sys.executable, "-c", CLIENT, self.virtual(self.front, "web"), done)
+        url = self.virtual(self.front, "web")
+        inside = self.front.start(sys.executable, "-c", CLIENT, url, done)
         with (Load(f"{self.hosts[0].address}:8080") as near,
               Load(f"{self.hosts[2].address}:8080") as far,
               Load(self.hosts[2].address, {"Host": "shop.example"}) as by_name):
@@ -299,7 +300,8 @@ class NetworkTest(NetworkCase):
 
     def test_no_query_is_lost_while_an_agent_restarts(self):
         host = self.hosts[2]
-        query = struct.pack(">6H", 1, 0, 1, 0, 0, 0) + b"\x08shop-web\x05fleet\x08internal\0\0\1\0\1"
+        query = struct.pack(">6H25s2H", 1, 0, 1, 0, 0, 0,
+                            b"\x08shop-web\x05fleet\x08internal", 1, 1)
         restart = threading.Thread(target=lambda: (host.agent.end(), time.sleep(0.5),
                                                    host.start_agent(), self.wait_for_hosts()))
         ended = host.agent.process
@@ -352,7 +354,8 @@ class NetworkTest(NetworkCase):
 
     def test_a_udp_flow_leaves_an_instance_that_stops(self):
         self.only_in_full_form()
-        record = job("udp", [attachment("udp.default")], on_host("host1"), health={"disabled": True},
+        record = job("udp", [attachment("udp.default")], on_host("host1"),
+                     health={"disabled": True},
                      ports=[{"container": 5000, "host": 5002, "protocol": "udp"}])
         with socket.socket(type=socket.SOCK_DGRAM) as client:
             client.settimeout(0.2)
