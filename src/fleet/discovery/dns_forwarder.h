@@ -22,6 +22,7 @@ class Forwarder {
   // Pending queries go on with the new upstreams once their current attempt has failed.
   void SetUpstreams(std::vector<SocketAddress> upstreams);
   bool has_upstreams() const { return !upstreams_.empty(); }
+  bool is_waiting() const { return !exchanges_.empty(); }
 
   // Fails at once if too many queries are pending. If there are `own_upstreams`, it asks only them.
   void Ask(std::string query, bool over_tcp, Done done,

@@ -61,12 +61,16 @@ class PollingServer final : public DnsServer {
 
   ~PollingServer() override {
     eventfd_write(stop_.get(), 1);
-    thread_.join();
+    if (thread_.joinable()) thread_.join();
   }
 
   std::string address() const override { return listeners_.address.ToString(); }
 
-  void StopListening() override { is_listening_ = false; }
+  void Finish() override {
+    is_finishing_ = true;
+    eventfd_write(stop_.get(), 1);
+    thread_.join();
+  }
 
  private:
   enum FixedWait { kStop, kUdp, kTcp, kFixedWaits };
@@ -74,9 +78,12 @@ class PollingServer final : public DnsServer {
   using Reply = std::function<void(const std::string&)>;
 
   void Run() {
-    while (true) {
+    while (is_listening_ || forwarder_.is_waiting()) {
       const std::vector<pollfd> waits = Wait();
-      if (waits[kStop].revents != 0) return;
+      if (waits[kStop].revents != 0) {
+        if (!is_finishing_) return;
+        is_listening_ = false;
+      }
       forwarder_.Process(std::span(waits).subspan(kFixedWaits + connections_.size()));
       for (size_t i = 0; i < connections_.size(); ++i) {
         Serve(connections_[i], waits[kFixedWaits + i].revents);
@@ -91,7 +98,7 @@ class PollingServer final : public DnsServer {
   std::vector<pollfd> Wait() const {
     const bool accepts = Clock::now() >= accept_after_;
     Clock::time_point deadline = accepts ? Clock::time_point::max() : accept_after_;
-    std::vector<pollfd> waits = {{stop_.get(), POLLIN, 0},
+    std::vector<pollfd> waits = {{is_listening_ ? stop_.get() : -1, POLLIN, 0},
                                  {is_listening_ ? listeners_.udp.get() : -1, POLLIN, 0},
                                  {accepts && is_listening_ ? listeners_.tcp.get() : -1, POLLIN, 0}};
     for (const auto& connection : connections_) {
@@ -231,7 +238,8 @@ class PollingServer final : public DnsServer {
   Words listed_upstreams_;  // in the resolv.conf
   Clock::time_point read_resolv_conf_after_;
   ReplyBudget budget_;
-  std::atomic<bool> is_listening_ = true;
+  std::atomic<bool> is_finishing_ = false;
+  bool is_listening_ = true;
   std::thread thread_;  // last, because it uses the other members
 };
 

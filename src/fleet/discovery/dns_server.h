@@ -38,8 +38,9 @@ class DnsServer {
   // IP:PORT, as bound.
   virtual std::string address() const = 0;
 
-  // Leaves further queries to another process that has the same sockets.
-  virtual void StopListening() = 0;
+  // Leaves further queries to another process that has the same sockets. Returns when those that
+  // wait for an upstream are answered.
+  virtual void Finish() = 0;
 };
 
 // The valid addresses in the `nameserver` lines of a resolv.conf.

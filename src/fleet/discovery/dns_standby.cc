@@ -13,7 +13,6 @@
 #include <csignal>
 #include <cstring>
 #include <system_error>
-#include <thread>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -25,8 +24,6 @@ namespace {
 enum Inherited { kUdpSocket = 3, kTcpSocket, kAgentPipe, kHandoverSocket, kFirstUnused };
 
 constexpr char kHandoverFile[] = "dns.sock";
-// For the queries that wait for an upstream.
-constexpr std::chrono::seconds kDrainTime(3);
 
 using SocketPair = std::array<int, 2>;
 
@@ -164,8 +161,7 @@ void StandBy(const std::string& directory,
     if (wanted == server->address()) {
       if (!PassSockets(agent)) continue;
       close(kHandoverSocket);
-      server->StopListening();
-      std::this_thread::sleep_for(kDrainTime);
+      server->Finish();
     }
     if (!wanted.empty()) server.reset();
   }

@@ -30,6 +30,7 @@ def on_host(name, negated=False):
 def job(project, networks, placement, everywhere=False, domains=(), **container):
     """The record of a web server on port 8000."""
     container = {"image": fleet_lab.IMAGE, "command": ["sh", "-c", SERVER], "project": project,
+                 "service": next(iter(networks[0]["names"]), "main"),
                  "networks": networks, "ports": [{"container": 8000, "unpublished": True}],
                  **container}
     return {"format": 2, "global": everywhere, "current": {"number": 1, "spec": {

@@ -253,6 +253,20 @@ class NetworkTest(NetworkCase):
             self.assertEqual(connection.recv(6), b"secure")
         server.wait()
 
+    def test_a_new_domain_loses_no_request_of_another(self):
+        self.only_in_full_form()
+        address = self.hosts[2].address
+
+        def status():
+            return lab_case.get(address, headers={"Host": "new.example"})[0]
+        with Load(address, {"Host": "shop.example"}) as load:
+            self.deploy({"new": job("new", [attachment("new.default")], on_host("host1"),
+                                    domains=[{"name": "new.example", "port": 8000}])})
+            self.wait("the domain is served", lambda: status() == 200)
+            self.stele("fleet", "stop", "new")
+            self.wait("the domain is gone", lambda: status() == 404)
+        self.assertEqual(load.failures, [])
+
     def test_a_rolling_update_loses_no_request(self):
         record = self.records("/stele/fleet/jobs/shop-web")[""]
         record["previous"] = json.loads(json.dumps(record["current"]))
