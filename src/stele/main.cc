@@ -1,6 +1,7 @@
 // The program `stele`: finds the command, parses its flags, runs it, reports how it ended.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
@@ -113,9 +114,14 @@ class Program {
       if (positions.empty()) return nullptr;
       const std::string word = FullWord(words_[positions[0]]);
       const std::string path = group_.empty() ? word : absl::StrCat(group_, " ", word);
+      // A command may also be a group, as `fleet volumes` is.
+      const bool goes_on =
+          positions.size() > 1 &&
+          std::ranges::count(commands_, absl::StrCat(path, " ", words_[positions[1]]),
+                             &Command::path) > 0;
       bool is_group = false;
       for (const Command& command : commands_) {
-        if (command.path == path) {
+        if (command.path == path && !goes_on) {
           Erase(positions[0]);
           return &command;
         }

@@ -104,22 +104,29 @@ absl::Status DockerEngine::PrepareVolumes(const Assignment& assignment) const {
   return absl::OkStatus();
 }
 
-// podman is not asked, because its /info can take many seconds.
-absl::StatusOr<std::string> DockerEngine::DefaultLogDriver() const {
-  if (api_.Call({.url = "/libpod/_ping"}).ok()) return "";
-  const absl::StatusOr<Json> about = api_.Call({.url = "/info"});
+// Only podman's own API shows an image's HEALTHCHECK, and its /info can take many seconds.
+absl::StatusOr<Preparation> DockerEngine::Survey(const Assignment& assignment) const {
+  const absl::StatusOr<Json> image = images_.Inspect(assignment);
+  if (!image.ok()) return image.status();
+  Preparation prepared;
+  if (image->is_object()) prepared.image = *image;
+  absl::StatusOr<Json> about =
+      api_.Call({.url = "/libpod/images/" + ImageNameOf(assignment) + "/json"});
+  if (about.ok() && about->contains("Healthcheck") && prepared.image["Config"].is_object()) {
+    prepared.image["Config"]["Healthcheck"] = about->at("Healthcheck");
+  }
+  if (absl::IsNotFound(about.status())) about = api_.Call({.url = "/info"});
   if (absl::IsUnavailable(about.status())) return about.status();
-  return about.ok() && about->is_object() ? TextAt(*about, "/LoggingDriver") : "";
+  if (about.ok() && about->is_object()) prepared.log_driver = TextAt(*about, "/LoggingDriver");
+  return prepared;
 }
 
 absl::Status DockerEngine::Create(const Assignment& assignment, const StringMap& paths) const {
-  const absl::StatusOr<Json> image = images_.Inspect(assignment);
-  if (!image.ok()) return image.status();
-  const absl::StatusOr<std::string> log_driver = DefaultLogDriver();
-  if (!log_driver.ok()) return log_driver.status();
+  absl::StatusOr<Preparation> prepared = Survey(assignment);
+  if (!prepared.ok()) return prepared.status();
+  prepared->paths = paths;
   if (absl::Status volumes = PrepareVolumes(assignment); !volumes.ok()) return volumes;
-  const Json body =
-      CreateBody(WithTemplatesFilled(assignment), defaults_, {*image, paths, *log_driver});
+  const Json body = CreateBody(WithTemplatesFilled(assignment), defaults_, *prepared);
   return api_
       .Call({.method = "POST",
              .url = "/containers/create?name=" + UrlEscaped(NameOf(assignment.id)),

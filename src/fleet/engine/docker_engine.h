@@ -58,7 +58,7 @@ class DockerEngine {
   absl::Status Create(const Assignment& assignment, const StringMap& paths) const;
   absl::Status CheckFilledVolumes(const Assignment& assignment) const;
   absl::Status PrepareVolumes(const Assignment& assignment) const;
-  absl::StatusOr<std::string> DefaultLogDriver() const;
+  absl::StatusOr<Preparation> Survey(const Assignment& assignment) const;
   std::string NameOf(const std::string& instance) const;
 
   const DockerApi api_;

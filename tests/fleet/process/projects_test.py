@@ -61,8 +61,8 @@ class ProjectsTest(LabCase):
         host = self.hosts[0]
         host.kill()
         host.boot()
-        wait_until("it runs again", lambda: [(each["state"], each["restarts"]) for each in
-                                             self.instances("vault")] == [("ready", 1)])
+        wait_until("it runs again", lambda: host.cli("ps", "--quiet", "--filter=name=vault"))
+        wait_until("it is ready", lambda: self.jobs()["vault"]["ready"])
         self.assertEqual(self.inside("vault", look), "correct horse 400 7\ntmpfs\n")
         for plain in ("correct horse", base64.b64encode(b"correct hors").decode()):
             self.assertNotIn(plain, shown)
@@ -120,7 +120,8 @@ class ProjectsTest(LabCase):
         self.apply("""
             services:
               tuned: {BASE, hostname: "n{{.Task.Slot}}", shm_size: 8m, tmpfs: "/small:size=1m",
-                      ulimits: {nofile: {soft: 100, hard: 200}}, extra_hosts: ["far:192.0.2.1"],
+                      ulimits: {nofile: {soft: 100, hard: 200}, nproc: 4000},
+                      extra_hosts: ["far:192.0.2.1"],
                       sysctls: {net.core.somaxconn: 77}, security_opt: ["no-new-privileges:true"],
                       dns_search: example.test, group_add: ["44"], logging: {driver: json-file}}""")
         self.assertEqual(self.inside("tuned", """
