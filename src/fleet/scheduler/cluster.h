@@ -76,6 +76,8 @@ class Cluster {
   Demand DemandOf(const std::string& job, const JobSpec& spec) const;
   // Whether another job wants to be beside this one.
   bool IsFollowed(const std::string& job) const { return followed_.contains(job); }
+  // Whether another job waits for this one to complete. Being ready is then not enough.
+  bool MustComplete(const std::string& job) const { return awaited_.contains(job); }
   // A free address in the host's subnet, which Obstacle has found to have one.
   std::string TakeAddress(HostLoad& load);
 
@@ -84,6 +86,7 @@ class Cluster {
   std::map<std::string, std::vector<Placed>> instances_;
   std::map<std::string, Words> shunned_by_;
   std::set<std::string> followed_;
+  std::set<std::string> awaited_;
   std::set<std::string> addresses_;
   int64_t revision_;
   bool has_network_ = false;  // some host has a subnet, or is setting one up

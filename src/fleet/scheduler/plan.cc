@@ -163,7 +163,8 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
     PlanAgainBy(planning, job->ends_at);
     if (job->temporary) PlanAgainBy(planning, job->temporary->until);
     PlanAgainBy(planning, job->next_run);
-    std::optional<Action> change = HaltFailedRollout(*job, *instances);
+    const bool must_complete = planning.cluster.MustComplete(job->name);
+    std::optional<Action> change = HaltFailedRollout(*job, *instances, must_complete);
     if (!change) change = PinImage(*job, *instances);
     if (!change) change = BeginRun(*job, *instances, timing.now);
     if (change) {
@@ -175,6 +176,11 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
     if (!progress.is_settled) continue;
     settled.push_back({job, instances});
     const bool runs = std::ranges::any_of(*instances, &Placed::staying);
+    if (must_complete && std::ranges::any_of(*instances, [](const Placed& placed) {
+          return placed.staying && !placed.assignment->finished;
+        })) {
+      continue;
+    }
     if (job->rollout == Job::Rollout::kInProgress && runs) actions.push_back(CompleteRollout(*job));
   }
   if (timing.may_rebalance && timing.settled && !is_moving && actions.empty()) {

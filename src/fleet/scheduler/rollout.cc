@@ -9,9 +9,11 @@
 
 namespace stele::fleet {
 
-std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed>& instances) {
+std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed>& instances,
+                                        bool must_complete) {
   const UpdatePolicy& policy = job.current.spec.update;
-  if (job.rollout != Job::Rollout::kInProgress || !job.previous || !job.previous->completed ||
+  const bool may_return = job.previous && job.previous->completed;
+  if (job.rollout != Job::Rollout::kInProgress || !(may_return || must_complete) ||
       policy.on_failure == UpdatePolicy::OnFailure::kContinue ||
       !job.current.spec.schedule.empty()) {
     return std::nullopt;
@@ -23,7 +25,8 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
     const Assignment& assignment = *placed.assignment;
     slots.insert(assignment.slot);
     if (!assignment.stop && assignment.version == job.current.number && placed.IsFailing() &&
-        !placed.MayTryElsewhere()) {
+        !placed.MayTryElsewhere() &&
+        (!must_complete || placed.Is(InstanceStatus::State::kExited))) {
       ++failures;
       example = &placed;
     }
@@ -35,7 +38,7 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
   halted.rollout = Job::Rollout::kPaused;
   halted.reason = absl::StrCat("version ", job.current.number, " failed on ",
                                example->assignment->host, ": ", example->status->message);
-  if (policy.on_failure == UpdatePolicy::OnFailure::kRollback) {
+  if (may_return && policy.on_failure == UpdatePolicy::OnFailure::kRollback) {
     halted = *RollBack(job, halted.reason);
     halted.previous.reset();  // `rollback` must not bring back what has failed
   }

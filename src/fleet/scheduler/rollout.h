@@ -9,8 +9,10 @@
 
 namespace stele::fleet {
 
-// Pauses or rolls back the job if too many of its new instances fail.
-std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed>& instances);
+// Pauses or rolls back the job if too many of its new instances fail. One that
+// `must_complete` fails only when it is not tried again, and is paused also in its first version.
+std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed>& instances,
+                                        bool must_complete);
 
 // Ties the current version to the image that the first of its instances has got.
 std::optional<Action> PinImage(const Job& job, const std::vector<Placed>& instances);

@@ -125,8 +125,9 @@ Verdict JudgeRollout(const Job& written, const JobOverview& overview, absl::Time
             absl::StrCat(name, " returns to version ", job.current.number, ": ", job.reason)};
   }
   if (job.rollout == Job::Rollout::kPaused) {
-    return {Kind::kFailed, absl::StrCat(name, " is paused: ", job.reason, ". Deploy it again, or ",
-                                        "run `stele fleet rollback ", name, "`")};
+    return {Kind::kFailed,
+            absl::StrCat(name, " is paused: ", job.reason, ". Deploy it again",
+                         job.previous ? ", or run `stele fleet rollback " + name + "`" : "")};
   }
   if (now >= job.ends_at) return {Kind::kDone, name + ": its duration is over"};
   if (overview.awaited) {

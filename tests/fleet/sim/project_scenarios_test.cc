@@ -208,6 +208,24 @@ TEST_F(ProjectScenario, AVersionWaitsForItsMigrationWhileTheOldOneIsKeptRunning)
   EXPECT_EQ(world_.Running("web", "v2").size(), 2);
 }
 
+TEST_F(ProjectScenario, AMigrationThatFailsLateIsRunAgainByTheSameDeploy) {
+  JobRequest migration = Once("migrate", "slow");
+  migration.spec.update.on_failure = UpdatePolicy::OnFailure::kPause;
+  JobRequest web = Web(1);
+  web.spec.after = {{"migrate", Dependency::Condition::kCompleted}};
+  world_.Deploy(web);
+  for (const int64_t code : {1, 1, 0}) {
+    world_.Deploy(migration);
+    Run(Minutes(1));
+    EXPECT_EQ(world_.JobNamed("migrate").rollout, Job::Rollout::kInProgress);
+    ASSERT_EQ(world_.Running("migrate").size(), 1);
+    world_.hosts[HostOf("migrate")].Exit(world_.Running("migrate")[0]->assignment.id, code);
+    Run(Seconds(5));
+    EXPECT_EQ(Serving(), code == 0 ? 1 : 0);
+  }
+  EXPECT_EQ(world_.JobNamed("migrate").rollout, Job::Rollout::kComplete);
+}
+
 TEST_F(ProjectScenario, AScheduledJobRunsOnceEachTimeAndNotOnADeploy) {
   JobRequest request = Once("report");
   request.spec.schedule = "*/10 * * * *";

@@ -42,7 +42,7 @@ class History {
   }
 
  private:
-  // j0 and j1 are always exclusive.
+  // j0 and j1 are always exclusive. Only j4 may be global, and it has no data.
   JobRequest RandomRequest(int64_t number) {
     JobRequest request = {absl::StrCat("j", number), {{absl::StrCat("v", time_.Below(3))}}};
     ContainerSpec& container = request.spec.container;
@@ -63,9 +63,10 @@ class History {
       container.image = "batch";
       container.restart.condition = RestartPolicy::Condition::kOnFailure;
     }
-    if (time_.Chance(10)) container.image = absl::StrCat("db", time_.Below(2));
-    if (time_.Chance(15)) container.mounts = {{Mount::Type::kVolume, "data", "/data"}};
-    if (number >= 3 && time_.Chance(15)) {
+    if (number < 4 && time_.Chance(10)) container.image = absl::StrCat("db", time_.Below(2));
+    if (number < 4 && time_.Chance(15))
+      container.mounts = {{Mount::Type::kVolume, "data", "/data"}};
+    if ((number == 2 || number == 3) && time_.Chance(15)) {
       container.mounts = {{Mount::Type::kVolume, "both", "/data", false, "stele-p.both", true}};
     }
     if (time_.Chance(50)) container.networks = {{"p_default", {request.name}}};
@@ -77,8 +78,7 @@ class History {
     if (time_.Chance(10)) placement.max_per_host = 1 + time_.Below(2);
     request.spec.update = {time_.Below(3), static_cast<UpdatePolicy::Order>(time_.Below(3)),
                            static_cast<UpdatePolicy::OnFailure>(time_.Below(3))};
-    const bool has_data = !container.mounts.empty() || container.image.starts_with("db");
-    request.global = !container.exclusive && !has_data && time_.Chance(12);
+    request.global = number == 4 && time_.Chance(35);
     if (!request.global) request.count = 1 + time_.Below(container.exclusive ? 2 : 6);
     if (time_.Chance(15)) request.duration = time_.Millis(1000, 90'000);
     return request;
