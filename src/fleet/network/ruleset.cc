@@ -95,6 +95,15 @@ void AddInput(const Plan& plan, Table& table) {
   table.Rule("iifname $bridge ct state new ip saddr $set drop", plan.internal);
 }
 
+// For a virtual address without instances, so that a client does not wait for its timeout.
+void AddRefusal(Table& table) {
+  table.Chain("refuse");
+  table.Rule("meta l4proto tcp reject with tcp reset");
+  table.Rule("reject");
+  table.Chain("untranslated", "filter hook output priority filter - 1");
+  table.Rule("ip daddr $virtual goto refuse");
+}
+
 // Also sees what goes from one port of the bridge to another.
 void AddForward(const Plan& plan, Table& table) {
   table.Chain("forward", "filter hook forward priority filter - 1");
@@ -108,7 +117,7 @@ void AddForward(const Plan& plan, Table& table) {
     table.Rule("ip saddr $set ip daddr $set accept", members);
   table.Rule("iifname $tunnel oifname $bridge ip saddr & 0.0.0.255 == 0.0.0.1 accept");
   table.Rule("iifname $tunnel drop");
-  table.Rule("iifname $bridge ip daddr $set reject", plan.empty_services);
+  table.Rule("iifname $bridge ip daddr $set goto refuse", plan.empty_services);
   std::set<Ipv4> open = plan.containers;
   std::erase_if(open, [&plan](Ipv4 address) { return plan.internal.contains(address); });
   table.Rule("iifname != $bridge goto published");
@@ -187,6 +196,7 @@ std::string Ruleset(const Plan& plan) {
   table.Chain("published");
   table.Rule("ct status dnat ct original ip daddr != $virtual accept");
   table.Rule("drop");
+  AddRefusal(table);
   AddForward(plan, table);
   AddDestinationNat(plan, table);
   AddSourceNat(plan, table);

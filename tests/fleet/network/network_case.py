@@ -11,6 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 import lab_case  # noqa: E402
 from lab_case import fleet_lab  # noqa: E402
 
+ENDPOINTS = "/stele/fleet/network/instances/"
 SETTINGS = "/stele/fleet/network/settings"
 
 # / says who serves, /cgi-bin/client who asks, and /large fills many packets.
@@ -156,7 +157,7 @@ class NetworkCase(lab_case.LabCase):
     @classmethod
     def containers_of(cls, name):
         """In the order of their hosts."""
-        endpoints = cls.records("/stele/fleet/network/instances/")
+        endpoints = cls.records(ENDPOINTS)
         return [Container(host, instance, endpoint["address"])
                 for host in cls.hosts for instance, endpoint in endpoints.items()
                 if (endpoint["job"], endpoint["host"]) == (name, host.name)]

@@ -16,8 +16,8 @@ import sys
 import threading
 import time
 
-from network_case import (SETTINGS, Load, NetworkCase, Place, attachment, fleet_lab, job, lab_case,
-                          on_host)
+from network_case import (ENDPOINTS, SETTINGS, Load, NetworkCase, Place, attachment, fleet_lab,
+                          job, lab_case, on_host)
 
 VXLAN_PORT = 2391
 JOBS = {
@@ -260,9 +260,15 @@ class NetworkTest(NetworkCase):
         def status():
             return lab_case.get(address, headers={"Host": "new.example"})[0]
         with Load(address, {"Host": "shop.example"}) as load:
-            self.deploy({"new": job("new", [attachment("new.default")], on_host("host1"),
+            self.deploy({"new": job("shop", [attachment("shop.front", "new")], on_host("host1"),
                                     domains=[{"name": "new.example", "port": 8000}])})
             self.wait("the domain is served", lambda: status() == 200)
+            self.stele("fleet", "scale", "new", 0)
+            self.wait("it has no instance", lambda: "new" not in {
+                each["job"] for each in self.records(ENDPOINTS).values()})
+            self.wait("the proxy says so", lambda: status() == 503)
+            with self.assertRaisesRegex(RuntimeError, "refused"):
+                self.front.wget("http://new:8000/")
             self.stele("fleet", "stop", "new")
             self.wait("the domain is gone", lambda: status() == 404)
         self.assertEqual(load.failures, [])
@@ -282,6 +288,8 @@ class NetworkTest(NetworkCase):
             try:
                 self.wait("the clients run", lambda: len(far.answers) > 20)
                 self.deploy({"shop-web": record})
+                self.wait("the old instances are gone", lambda: not (
+                    {self.web1.id, self.web2.id} & set(self.records(ENDPOINTS))))
             finally:
                 done.touch()
         self.find_containers()
@@ -384,9 +392,8 @@ class NetworkTest(NetworkCase):
             for name in ("host1", "host2"):
                 record["current"]["spec"]["placement"] = on_host(name)
                 self.deploy({"udp": record})
-                self.wait("it has moved", lambda: [name] == [
-                    each["host"] for each in self.instances("udp") if each["state"] == "ready"]
-                    and len(self.instances("udp")) == 1)
+                self.wait("it has moved", lambda: [(name, "ready")] == [
+                    (each["host"], each["state"]) for each in self.instances("udp")])
                 (container,) = self.containers_of("udp")
                 server = self.listen(container, UDP_SERVER, 5000, name)
                 self.assert_within("UDP", self.wait("it answers", lambda: answer() == name), 5)
