@@ -13,4 +13,4 @@ endif()
 stele_library(stele_engine_rocks
   SOURCES rocks_engine.cc rocks_options.cc space_reclaimer.cc table_files.cc
           manifest_guard.cc
-  LIBS stele_file_system absl::status absl::statusor absl::strings ${rocksdb})
+  LIBS stele_crc32c stele_file_system absl::status absl::statusor absl::strings ${rocksdb})

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <thread>
 
 #include "rocksdb/file_checksum.h"
@@ -12,6 +13,7 @@
 #include "rocksdb/table.h"
 #include "src/raft/check.h"
 #include "src/storage/transfer_pace.h"
+#include "src/storage/wal/crc32c.h"
 
 namespace stele::storage {
 
@@ -20,6 +22,7 @@ namespace {
 constexpr double kFilterBitsPerKey = 10;
 constexpr double kMemtableFilterRatio = 0.02;  // of the memtable's size
 constexpr std::size_t kBlockBytes = 8 << 10;
+constexpr char kFileChecksumName[] = "FileChecksumCrc32c";
 
 // Holds back only what nobody waits for: compactions, until writes are held up because of them
 // (RocksDB then asks with a higher priority). A flush makes room for the writes behind it.
@@ -63,6 +66,35 @@ class CompactionLimiter : public rocksdb::RateLimiter {
   TransferPace pace_;  // guarded by mutex_
 };
 
+// RocksDB's own checksum of a file, under its names. Debian's build computes that without the
+// processor's CRC instructions.
+class TableChecksum final : public rocksdb::FileChecksumGenerator {
+ public:
+  void Update(const char* data, std::size_t size) override {
+    crc_ = wal::ExtendCrc32c(crc_, {data, size});
+  }
+  void Finalize() override {}
+  std::string GetChecksum() const override {
+    std::string big_endian;
+    for (const unsigned shift : {24U, 16U, 8U, 0U}) big_endian += static_cast<char>(crc_ >> shift);
+    return big_endian;
+  }
+  const char* Name() const override { return kFileChecksumName; }
+
+ private:
+  std::uint32_t crc_ = 0;
+};
+
+class TableChecksumFactory final : public rocksdb::FileChecksumGenFactory {
+ public:
+  std::unique_ptr<rocksdb::FileChecksumGenerator> CreateFileChecksumGenerator(
+      const rocksdb::FileChecksumGenContext& context) override {
+    const std::string& name = context.requested_checksum_func_name;
+    return name.empty() || name == kFileChecksumName ? std::make_unique<TableChecksum>() : nullptr;
+  }
+  const char* Name() const override { return "FileChecksumGenCrc32cFactory"; }
+};
+
 }  // namespace
 
 const char* FamilyName(Family family) {
@@ -88,7 +120,7 @@ rocksdb::DBOptions MakeDbOptions(const RocksEngineOptions& options) {
   // A close keeps its promise of being no more than a crash; whoever wants more calls Flush.
   db.avoid_flush_during_shutdown = true;
   db.paranoid_checks = true;
-  db.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory();
+  db.file_checksum_gen_factory = std::make_shared<TableChecksumFactory>();
   db.max_background_jobs = std::max(2, options.background_threads_max);
   db.max_subcompactions = 1;
   // Every checkpoint copies the MANIFEST. Below the 4 MiB that RocksDB reserves for it, appending

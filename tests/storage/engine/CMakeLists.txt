@@ -3,3 +3,4 @@ stele_test(stele_compaction_limiter_test
   LIBS stele_engine_rocks)
 stele_test(stele_reclaim_test SOURCES reclaim_test.cc LIBS stele_engine_rocks)
 stele_test(stele_large_table_test SOURCES large_table_test.cc LIBS stele_engine_rocks)
+stele_test(stele_table_checksum_test SOURCES table_checksum_test.cc LIBS stele_engine_rocks)
