@@ -27,6 +27,7 @@ constexpr std::uint64_t kPageBytesMin = 1024;
 constexpr std::uint64_t kPageBytesMax = 64 * 1024;
 // A page has two elements at least.
 constexpr int kDepthMax = 64;
+constexpr std::size_t kPagesPerReadMax = 32;
 
 struct Head {
   std::uint64_t page_size = 0;
@@ -64,11 +65,16 @@ class BoltFile::Walk {
   Walk(const BoltFile& file, VisitElement visit)
       : file_(file), visit_(visit), pages_left_(file.page_count_) {}
 
-  absl::Status Page(std::uint64_t number, int depth) {
-    // A damaged page may lead back to where the walk came from.
-    if (depth > kDepthMax || pages_left_-- == 0) return file_.Damaged("its pages form a cycle");
-    const absl::StatusOr<std::string> page = file_.ReadPage(number);
-    return page.ok() ? Elements(*page, depth) : page.status();
+  // The trees below `count` adjacent pages, which are read at once.
+  absl::Status Pages(std::uint64_t first, std::uint64_t count, int depth) {
+    const absl::StatusOr<std::string> pages = file_.ReadPages(first, count);
+    if (!pages.ok()) return pages.status();
+    const std::uint64_t size = file_.page_size_;
+    absl::Status status;
+    for (std::uint64_t i = 0; i < count && status.ok(); ++i) {
+      status = Page(first + i, std::string_view(*pages).substr(i * size, size), depth);
+    }
+    return status;
   }
 
   // `page` with its head.
@@ -81,17 +87,47 @@ class BoltFile::Walk {
       return file_.Damaged("a page has an unexpected type");
     if (kPageHeadBytes + count * kElementBytes > page.size())
       return file_.Damaged("a page is truncated");
-    for (std::size_t i = 0; i < count; ++i) {
-      const std::string_view element = page.substr(kPageHeadBytes + i * kElementBytes);
-      absl::Status status = kind == kLeafPage
-                                ? Leaf(element)
-                                : Page(wal::LoadAt<std::uint64_t>(&element[8]), depth + 1);
-      if (!status.ok()) return status;
+    const std::string_view elements = page.substr(kPageHeadBytes);
+    if (kind == kBranchPage) return Children(elements, count, depth + 1);
+    absl::Status status;
+    for (std::size_t i = 0; i < count && status.ok(); ++i) {
+      status = Leaf(elements.substr(i * kElementBytes));
     }
-    return absl::OkStatus();
+    return status;
   }
 
  private:
+  // `start` lacks the pages that continue it.
+  absl::Status Page(std::uint64_t number, std::string_view start, int depth) {
+    // A damaged page may lead back to where the walk came from.
+    if (depth > kDepthMax || pages_left_-- == 0) return file_.Damaged("its pages form a cycle");
+    FixedReader head(start);
+    const bool is_it = head.Take<std::uint64_t>() == number;
+    head.Take<std::uint32_t>();  // kind and count
+    const std::uint64_t more = head.Take<std::uint32_t>();
+    if (!is_it || more >= file_.page_count_ - number) {
+      return file_.Damaged("a page has the wrong ID");
+    }
+    if (more == 0) return Elements(start, depth);
+    const absl::StatusOr<std::string> page = file_.ReadPages(number, 1 + more);
+    return page.ok() ? Elements(*page, depth) : page.status();
+  }
+
+  absl::Status Children(std::string_view elements, std::size_t count, int depth) {
+    const auto child = [elements](std::size_t i) {
+      return wal::LoadAt<std::uint64_t>(&elements[i * kElementBytes + 8]);
+    };
+    absl::Status status;
+    for (std::size_t i = 0; i < count && status.ok();) {
+      const std::size_t most = std::min(count - i, kPagesPerReadMax);
+      std::size_t adjacent = 1;
+      while (adjacent < most && child(i + adjacent) == child(i) + adjacent) ++adjacent;
+      status = Pages(child(i), adjacent, depth);
+      i += adjacent;
+    }
+    return status;
+  }
+
   // Where its record is, counts from the element itself.
   absl::Status Leaf(std::string_view element) {
     FixedReader reader(element);
@@ -158,7 +194,7 @@ absl::Status BoltFile::ReadBuckets() {
     buckets_.emplace(name, record);
     return absl::OkStatus();
   };
-  return Walk(*this, add).Page(root_page_, 0);
+  return Walk(*this, add).Pages(root_page_, 1, 0);
 }
 
 absl::Status BoltFile::ForEach(std::string_view bucket, Visit visit) const {
@@ -170,24 +206,17 @@ absl::Status BoltFile::ForEach(std::string_view bucket, Visit visit) const {
   const std::string_view record = found->second;
   const auto root_page = wal::LoadAt<std::uint64_t>(record.data());
   // A small bucket is a page within its record.
-  return root_page == 0 ? walk.Elements(record.substr(kBucketBytes), 0) : walk.Page(root_page, 0);
+  return root_page == 0 ? walk.Elements(record.substr(kBucketBytes), 0)
+                        : walk.Pages(root_page, 1, 0);
 }
 
-absl::StatusOr<std::string> BoltFile::ReadPage(std::uint64_t number) const {
-  if (number >= page_count_) return Damaged("a page is outside the file");
-  absl::StatusOr<std::string> page = fs_->ReadAt(path_, number * page_size_, page_size_);
-  if (!page.ok()) return page;
-  if (page->size() < page_size_) return Damaged("a page is truncated");
-  FixedReader head(*page);
-  const bool is_it = head.Take<std::uint64_t>() == number;
-  head.Take<std::uint32_t>();  // kind and count
-  const std::uint64_t more = head.Take<std::uint32_t>();
-  if (!is_it || more >= page_count_ - number) return Damaged("a page has the wrong ID");
-  if (more == 0) return page;
-  absl::StatusOr<std::string> rest =
-      fs_->ReadAt(path_, (number + 1) * page_size_, more * page_size_);
-  if (!rest.ok()) return rest;
-  return absl::StrCat(*page, *rest);
+absl::StatusOr<std::string> BoltFile::ReadPages(std::uint64_t first, std::uint64_t count) const {
+  if (first >= page_count_ || count > page_count_ - first) {
+    return Damaged("a page is outside the file");
+  }
+  absl::StatusOr<std::string> pages = fs_->ReadAt(path_, first * page_size_, count * page_size_);
+  if (pages.ok() && pages->size() < count * page_size_) return Damaged("a page is truncated");
+  return pages;
 }
 
 absl::Status BoltFile::Damaged(const char* what) const {

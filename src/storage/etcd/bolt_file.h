@@ -41,8 +41,7 @@ class BoltFile {
   BoltFile(FileSystem* fs, std::string path) : fs_(fs), path_(std::move(path)) {}
   absl::Status ReadHeads();
   absl::Status ReadBuckets();
-  // With the pages that continue it.
-  absl::StatusOr<std::string> ReadPage(std::uint64_t number) const;
+  absl::StatusOr<std::string> ReadPages(std::uint64_t first, std::uint64_t count) const;
   absl::Status Damaged(const char* what) const;
 
   FileSystem* fs_;

@@ -47,7 +47,8 @@ class Import {
   }
 
   absl::StatusOr<std::int64_t> Run() {
-    absl::Status status = ForEach("key", &Import::AddChange);
+    absl::Status status = ForEach("key", &Import::ReadChange);
+    if (status.ok()) status = AddChange(held_);
     if (status.ok()) status = ForEach("lease", &Import::AddLease);
     if (status.ok()) status = AddLiveKeys();
     if (status.ok()) status = ForEach("alarm", &Import::AddAlarm);
@@ -64,6 +65,12 @@ class Import {
 
  private:
   using Take = absl::Status (Import::*)(std::string_view key, std::string_view value);
+
+  struct EtcdChange {
+    Revision revision;  // none: there is no change
+    bool is_tombstone = false;
+    mvccpb::KeyValue kv;
+  };
 
   absl::Status ForEach(std::string_view bucket, Take take) {
     const auto visit = [this, take](std::string_view key, std::string_view value) {
@@ -82,8 +89,9 @@ class Import {
     return status;
   }
 
-  // In the order in which it happened.
-  absl::Status AddChange(std::string_view key, std::string_view value) {
+  // In the order in which it happened. Each change is held back until the next one, so that the
+  // cache miss in `keys_` overlaps other work.
+  absl::Status ReadChange(std::string_view key, std::string_view value) {
     const std::optional<Revision> revision = RevisionOfEtcdKey(key);
     if (!revision || revision->main == 0 || *revision <= last_change_) {
       return Undecodable("the order of changes");
@@ -91,11 +99,20 @@ class Import {
     last_change_ = *revision;
     state_.current_revision = std::max(state_.current_revision, revision->main);
     if (value.empty()) return absl::OkStatus();  // left by a restore with --bump-revision
+    read_.revision = *revision;
+    read_.is_tombstone = IsTombstone(key);
+    if (!Parse(value, &read_.kv) || read_.kv.key().empty()) return Undecodable("a change of a key");
+    keys_.Prefetch(read_.kv.key());
+    std::swap(read_, held_);
+    return AddChange(read_);
+  }
+
+  absl::Status AddChange(const EtcdChange& source) {
+    if (source.revision.IsNone()) return absl::OkStatus();
     ChangeRecord change;
-    change.meta.mod = *revision;
-    change.tombstone = IsTombstone(key);
-    mvccpb::KeyValue& kv = kv_;
-    if (!Parse(value, &kv) || kv.key().empty()) return Undecodable("a change of a key");
+    change.meta.mod = source.revision;
+    change.tombstone = source.is_tombstone;
+    const mvccpb::KeyValue& kv = source.kv;
     change.key = kv.key();
     KeyMeta& newest = keys_[kv.key()];
     if (!newest.mod.IsNone()) {
@@ -209,7 +226,8 @@ class Import {
   std::vector<authpb::Role> roles_;
   std::string engine_key_;  // memory for reuse
   std::string engine_value_;
-  mvccpb::KeyValue kv_;
+  EtcdChange read_;
+  EtcdChange held_;
 };
 
 }  // namespace
