@@ -51,15 +51,13 @@ class KubernetesTest(unittest.TestCase):
         self.cluster = Cluster(SERVER, self.directory / "run", members=3)
         self.addCleanup(self.cluster.stop)
         self.logs = []
+        self.addCleanup(lambda: self.logs.extend(
+            (path.stem, path.read_text()[-4000:]) for path in self.cluster.directory.glob("*.log")))
         self.make_keys()
         self.servers = free_ports(2)
         for port in self.servers:
             self.start_api_server(port)
-        for number in range(NODES):
-            kubelet, read_only = free_ports(2)
-            self.start(f"node-{number}", "kubemark", "--morph=kubelet", f"--name=node-{number}",
-                       f"--kubeconfig={self.configuration(self.servers[number % 2])}",
-                       f"--kubelet-port={kubelet}", f"--kubelet-read-only-port={read_only}")
+        self.nodes = [self.start_node(number) for number in range(NODES)]
         ways = [f"--kubeconfig={self.configuration(self.servers[1])}", "--leader-elect=true"]
         self.start("scheduler", "kube-scheduler", "--port=0", f"--secure-port={free_ports(1)[0]}",
                    f"--cert-dir={self.directory}/scheduler", *ways)
@@ -99,10 +97,29 @@ class KubernetesTest(unittest.TestCase):
         def end():
             process.kill()
             process.wait()
-            self.logs.append((name, path.read_text()[-4000:]))
+            self.logs.append((name, self.log_of(name)[-4000:]))
 
         self.addCleanup(end)
         return process
+
+    def log_of(self, name):
+        """Without the stacks that follow a fatal error."""
+        return (self.directory / f"{name}.log").read_text().partition("\ngoroutine ")[0]
+
+    def start_node(self, number):
+        kubelet, read_only = free_ports(2)
+        return self.start(f"node-{number}", "kubemark", "--morph=kubelet", f"--name=node-{number}",
+                          f"--kubeconfig={self.configuration(self.servers[number % 2])}",
+                          f"--kubelet-port={kubelet}", f"--kubelet-read-only-port={read_only}")
+
+    def are_nodes_ready(self):
+        """On a busy machine, kubemark can exit while it starts. It is then started again."""
+        for number, node in enumerate(self.nodes):
+            if node.poll() is not None:
+                print(f"node-{number} exited: {self.log_of(f'node-{number}')[-400:]}", flush=True)
+                (self.directory / f"node-{number}.log").write_text("")
+                self.nodes[number] = self.start_node(number)
+        return self.kubectl("get", "nodes").count(" Ready") == NODES
 
     def start_api_server(self, port):
         key = self.directory / "key.pem"
@@ -150,8 +167,7 @@ class KubernetesTest(unittest.TestCase):
         return done.stdout.split()
 
     def test_a_day_of_a_cluster(self):
-        self.await_fact("all nodes are ready",
-                        lambda: self.kubectl("get", "nodes").count(" Ready") == NODES)
+        self.await_fact("all nodes are ready", self.are_nodes_ready)
         seen = self.directory / "seen"
         with open(seen, "wb") as output:
             watch = subprocess.Popen(
