@@ -40,12 +40,16 @@ macro(stele_allow_for_sanitizers timeout)
 endmacro()
 
 # stele_add_test(NAME TIMEOUT seconds COMMAND program argument... [LABELS label...]
-#                [ENVIRONMENT NAME=value...] [WEIGHT slots | SERIAL]
+#                [ENVIRONMENT NAME=value...] [WEIGHT slots | SERIAL] [SHARDS count]
 #                [LONG] [SHORT_ARGS argument...] [SHORT_SCALE factor])
 # Registers a command as a test. Exit code 77 means that the test is skipped.
 #
 # ./dev test has three slots for each CPU, and two more. A test that mostly waits takes one slot, the
 # default. A test that computes takes a WEIGHT of 2 for each busy thread. A SERIAL test runs alone.
+#
+# SHARDS divides the cases of a test that mostly waits among that many processes, which run at once
+# and share the test's slots (tools/run_shards.py). A long form, and any test under a sanitizer, runs
+# in one process.
 #
 # A LONG test runs only in ./dev test --long. SHORT_ARGS and SHORT_SCALE imply LONG, and add the
 # test NAME.short to the default tier: the same command with more arguments, or with that
@@ -54,7 +58,7 @@ endmacro()
 # Under a sanitizer, the timeout is four times as long and STELE_SANITIZED is set. Tests then do not
 # judge memory use or speed.
 function(stele_add_test name)
-  cmake_parse_arguments(ARG "SERIAL;LONG" "TIMEOUT;WEIGHT;SHORT_SCALE"
+  cmake_parse_arguments(ARG "SERIAL;LONG" "TIMEOUT;WEIGHT;SHARDS;SHORT_SCALE"
                         "COMMAND;LABELS;ENVIRONMENT;SHORT_ARGS" ${ARGN})
   if(ARG_UNPARSED_ARGUMENTS OR NOT ARG_TIMEOUT)
     message(FATAL_ERROR "${name}: no TIMEOUT, or unknown arguments: ${ARG_UNPARSED_ARGUMENTS}")
@@ -66,12 +70,24 @@ function(stele_add_test name)
   if(STELE_SANITIZE)
     list(APPEND ARG_ENVIRONMENT STELE_SANITIZED=1)
   endif()
+  set(default_command ${ARG_COMMAND})
+  if(ARG_SHARDS AND NOT STELE_SANITIZE)
+    # CMake replaces the name of a target only in the first word of a command.
+    list(POP_FRONT default_command program)
+    if(TARGET ${program})
+      set(program $<TARGET_FILE:${program}>)
+    endif()
+    # Before ctest's own limit, which would lose the output of the shards.
+    math(EXPR seconds "${ARG_TIMEOUT} - 5")
+    list(PREPEND default_command /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tools/run_shards.py
+         ${ARG_SHARDS} ${seconds} ${program})
+  endif()
   # COST: the tests that may take longest start first, so that none is left alone at the end.
   set(properties TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} PROCESSORS ${ARG_WEIGHT}
                  RUN_SERIAL ${ARG_SERIAL} SKIP_RETURN_CODE 77)
   if(ARG_SHORT_ARGS OR ARG_SHORT_SCALE)
     set(ARG_LONG TRUE)
-    add_test(NAME ${name}.short COMMAND ${ARG_COMMAND} ${ARG_SHORT_ARGS})
+    add_test(NAME ${name}.short COMMAND ${default_command} ${ARG_SHORT_ARGS})
     set_tests_properties(${name}.short PROPERTIES ${properties})
     set_property(TEST ${name}.short PROPERTY LABELS ${ARG_LABELS} short)
     if(ARG_SHORT_SCALE)
@@ -83,22 +99,26 @@ function(stele_add_test name)
   endif()
   if(ARG_LONG)
     list(APPEND ARG_LABELS long)
+    add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  else()
+    add_test(NAME ${name} COMMAND ${default_command})
   endif()
-  add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   set_tests_properties(${name} PROPERTIES ${properties})
   set_property(TEST ${name} PROPERTY LABELS ${ARG_LABELS})
   set_property(TEST ${name} PROPERTY ENVIRONMENT ${ARG_ENVIRONMENT})
 endfunction()
 
 # stele_test(NAME SOURCES file... LIBS target... [TIMEOUT seconds] [LABELS label...] [OPTIMIZED]
-#            [LONG_CASES pattern...] [EXCLUDED_CASES pattern...] [WHOLE [SCHEDULE option...]])
+#            [LONG_CASES pattern...] [EXCLUDED_CASES pattern...] [WAITS]
+#            [WHOLE [SCHEDULE option...]])
 # Builds a GoogleTest program and registers every case with ctest, each with a time limit. Cases
 # that match LONG_CASES run only in ./dev test --long, and the caller registers EXCLUDED_CASES
 # itself. WHOLE instead registers the program as one test, for suites whose cases share expensive
 # set-up; SCHEDULE then takes the options of stele_add_test.
+# Each case takes two slots, or one if WAITS says that the cases mostly wait.
 # Test code is compiled without optimisation, unless OPTIMIZED says that it computes a lot itself.
 function(stele_test name)
-  cmake_parse_arguments(ARG "WHOLE;OPTIMIZED" "TIMEOUT"
+  cmake_parse_arguments(ARG "WHOLE;OPTIMIZED;WAITS" "TIMEOUT"
                         "SOURCES;LIBS;LABELS;LONG_CASES;EXCLUDED_CASES;SCHEDULE" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 60)
@@ -119,7 +139,10 @@ function(stele_test name)
     return()
   endif()
   stele_allow_for_sanitizers(ARG_TIMEOUT)
-  set(properties TIMEOUT ${ARG_TIMEOUT} PROCESSORS 2)
+  set(properties TIMEOUT ${ARG_TIMEOUT})
+  if(NOT ARG_WAITS)
+    list(APPEND properties PROCESSORS 2)
+  endif()
   if(ARG_LONG_CASES)
     list(JOIN ARG_LONG_CASES ":" long_cases)
     gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_FILTER "${long_cases}"

@@ -3,7 +3,7 @@ stele_test(stele_load_test
     error_counts_test.cc grpc_frame_test.cc key_sequence_test.cc kube_list_check_test.cc
     latency_histogram_test.cc message_reader_test.cc options_test.cc pacer_test.cc run_test.cc
     scripted_server.cc stream_run_test.cc watch_message_test.cc workload_test.cc
-  LIBS stele_load)
+  LIBS stele_load WAITS)
 stele_unity_group(stream_run_test.cc workload_test.cc)
 
 # Every workload against a real member, and the parts of the comparison that need none.

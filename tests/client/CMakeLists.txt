@@ -10,18 +10,18 @@ target_compile_definitions(stele_client_servers PRIVATE
   STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 stele_test(stele_client_test
   SOURCES auth_test.cc client_test.cc
-  LIBS stele_client_servers TIMEOUT 60)
+  LIBS stele_client_servers TIMEOUT 60 WAITS)
 stele_unity_group(auth_test.cc)
 stele_test(stele_client_clock_test
   SOURCES clock_steps_test.cc
-  LIBS stele_client_servers TIMEOUT 120)
+  LIBS stele_client_servers TIMEOUT 120 WAITS)
 # One server for all cases of a suite, etcd and then steled.
 stele_test(stele_client_keys_test
   SOURCES keys_test.cc
   LIBS stele_client_servers TIMEOUT 120 WHOLE)
 stele_test(stele_client_coordination_test
   SOURCES coordination_test.cc
-  LIBS stele_client_servers TIMEOUT 120 WHOLE)
+  LIBS stele_client_servers TIMEOUT 120 WHOLE SCHEDULE SHARDS 4)
 if(TARGET steled)
   add_dependencies(stele_client_keys_test steled)
   add_dependencies(stele_client_coordination_test steled)

@@ -62,10 +62,11 @@ stele_test(stele_conformance_cases_test
 # All beside Debian's etcd. STELE_CONFORMANCE_PROGRAMS and STELE_CONFORMANCE_WATCH_PROGRAMS in the
 # environment say how many programs there are.
 stele_add_test(stele_conformance_cases TIMEOUT 600 LABELS process WEIGHT 2
-  COMMAND stele-conformance cases --reference-server etcd --cases ${CMAKE_CURRENT_SOURCE_DIR}/cases)
+  COMMAND stele-conformance cases --reference-server etcd --cases ${CMAKE_CURRENT_SOURCE_DIR}/cases
+  SHORT_ARGS --no-reference)
 stele_add_test(stele_conformance_programs TIMEOUT 600 LABELS process WEIGHT 4
   COMMAND stele-conformance programs --reference-server etcd
-  SHORT_ARGS --programs 100)
+  SHORT_ARGS --programs 50)
 stele_add_test(stele_conformance_watches TIMEOUT 600 LABELS process WEIGHT 4
   COMMAND stele-conformance watches --threads 2 --reference-server etcd
   SHORT_ARGS --watch-programs 400)

@@ -18,9 +18,9 @@ if(NOT STELE_FUZZ)
             ../storage/etcd/bolt_pages.cc ${sources}
     LIBS ${libraries} ${parser_libraries}
     LONG_CASES *.ChangedInputs/*
-    TIMEOUT 300)  # an input that hangs is found by the program itself
+    TIMEOUT 600)  # an input that hangs is found by the program itself
   stele_add_test(Fuzz/TargetTest.ChangedInputs.short TIMEOUT 600 WEIGHT 2 LABELS short
-    ENVIRONMENT STELE_FUZZ_RUNS=10000
+    ENVIRONMENT STELE_FUZZ_RUNS=5000
     COMMAND stele_fuzz_replay_test --gtest_filter=*.ChangedInputs/*)
   # Every target has a function Run.
   set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,1 +1,1 @@
-stele_test(stele_http_test SOURCES server_test.cc LIBS stele_http ZLIB::ZLIB)
+stele_test(stele_http_test SOURCES server_test.cc LIBS stele_http ZLIB::ZLIB WAITS)

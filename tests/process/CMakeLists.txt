@@ -3,7 +3,7 @@
 # run beside each other. Those that measure time are marked SERIAL and run alone.
 
 # Both functions also take the options of stele_add_test (cmake/SteleTest.cmake): SERIAL, WEIGHT,
-# LONG, SHORT_ARGS and SHORT_SCALE. Put them before SOURCES, LIBS and ARGS.
+# SHARDS, LONG, SHORT_ARGS and SHORT_SCALE. Put them before SOURCES, LIBS and ARGS.
 
 # stele_process_test(NAME TIMEOUT seconds [option...] SOURCES file... [LIBS target...])
 function(stele_process_test name)

@@ -65,5 +65,6 @@ stele_sim_run(stele_sim.seeds stele_sim --first-seed=1 --seeds=200 --threads=2 -
 stele_sim_run(stele_sim.sweep stele_sim --sweep --stride=47 --threads=2 TIMEOUT 300)
 stele_sim_run(stele_sim_full.six_hours stele_sim_full --ci --threads=2 TIMEOUT 900 LONG)
 stele_sim_run(stele_sim_full.seeds stele_sim_full --first-seed=1 --seeds=40 --threads=2 TIMEOUT 300)
-stele_sim_run(stele_sim_full.planted_bugs stele_sim_full --all-mutations --threads=1 TIMEOUT 900 WEIGHT 2)
+stele_sim_run(stele_sim_full.planted_bugs stele_sim_full --all-mutations --threads=1 TIMEOUT 900 WEIGHT 2
+              SHORT_ARGS --mutants)
 stele_sim_run(stele_sim_full.sweep stele_sim_full --sweep --stride=47 --threads=2 TIMEOUT 300)

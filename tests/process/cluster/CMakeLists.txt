@@ -1,10 +1,13 @@
 # Membership, snapshots, backups, and data written by etcd or by earlier releases.
 stele_process_test(stele_snapshot_test TIMEOUT 180 SOURCES snapshot_test.cc)
 stele_process_test(stele_rejoin_test TIMEOUT 300 SERIAL SOURCES rejoin_test.cc)
-stele_process_test(stele_membership_test TIMEOUT 900 SHORT_SCALE 0.25 SOURCES membership_test.cc)
+stele_process_test(stele_membership_test TIMEOUT 900 SHARDS 2 SHORT_SCALE 0.25
+  SOURCES membership_test.cc)
 stele_process_test(stele_backup_process_test TIMEOUT 300 SHORT_SCALE 0.25 SOURCES backup_test.cc)
-stele_process_test(stele_backup_faults_test TIMEOUT 240 SHORT_SCALE 0.25 SOURCES backup_faults_test.cc)
-stele_process_test(stele_force_new_cluster_test TIMEOUT 120 SOURCES force_new_cluster_test.cc)
+stele_process_test(stele_backup_faults_test TIMEOUT 240 SHARDS 2 SHORT_SCALE 0.25
+  SOURCES backup_faults_test.cc)
+stele_process_test(stele_force_new_cluster_test TIMEOUT 120 SHARDS 2
+  SOURCES force_new_cluster_test.cc)
 
 stele_python_test(stele_member_list_test member_list_test.py TIMEOUT 120)
 stele_python_test(stele_golden_data_test golden_data_test.py TIMEOUT 180)

@@ -9,6 +9,7 @@ import time
 import unittest
 
 from etcdctl_cluster import die_with_parent, free_ports
+from shards import ShardLoader
 
 TIMEOUT_S = 20
 READY = "ready to serve client requests"
@@ -108,4 +109,4 @@ def main():
     """usage: SCRIPT --server STELED [TEST...]"""
     DropInTest.steled = pathlib.Path(sys.argv[2]).absolute()
     DropInTest.stele = DropInTest.steled.parent / "stele"
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], testLoader=ShardLoader())

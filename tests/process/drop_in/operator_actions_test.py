@@ -10,6 +10,7 @@ import unittest
 
 from etcdctl_cluster import free_ports
 from members import MembersTest, start_all
+from shards import ShardLoader
 
 
 def move(member):
@@ -125,4 +126,4 @@ class OperatorActionsTest(MembersTest):
 
 if __name__ == "__main__":
     MembersTest.server = sys.argv[2]
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, testLoader=ShardLoader())

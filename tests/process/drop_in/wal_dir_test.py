@@ -9,6 +9,7 @@ import unittest
 
 from gateway_client import b64
 from members import MembersTest, start_all
+from shards import ShardLoader
 
 KEYS = 5
 
@@ -226,4 +227,4 @@ class WalDirTest(MembersTest):
 
 if __name__ == "__main__":
     MembersTest.server = sys.argv[2]
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, testLoader=ShardLoader())

@@ -21,8 +21,8 @@ stele_test(stele_manifest_test TIMEOUT 120 LABELS process
 
 stele_python_test(stele_follower_write_test follower_write_test.py TIMEOUT 180)
 stele_python_test(stele_one_way_test one_way_test.py TIMEOUT 120)
-stele_python_test(stele_history_conflict_test history_conflict_test.py TIMEOUT 400)
-stele_python_test(stele_set_aside_test set_aside_test.py TIMEOUT 400)
+stele_python_test(stele_history_conflict_test history_conflict_test.py TIMEOUT 400 SHARDS 2)
+stele_python_test(stele_set_aside_test set_aside_test.py TIMEOUT 400 SHARDS 2)
 add_library(stele_exec_gate SHARED exec_gate.cc)
 set_target_properties(stele_exec_gate PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
@@ -31,6 +31,6 @@ set_target_properties(stele_exec_gate PROPERTIES
 if(NOT STELE_SANITIZE)
   add_library(stele_host_faults_preload MODULE host_faults_preload.cc)
   target_link_libraries(stele_host_faults_preload PRIVATE stele_options ${CMAKE_DL_LIBS})
-  stele_python_test(stele_host_faults_test host_faults_test.py TIMEOUT 180
+  stele_python_test(stele_host_faults_test host_faults_test.py TIMEOUT 180 SHARDS 3
     ARGS --preload $<TARGET_FILE:stele_host_faults_preload>)
 endif()

@@ -9,6 +9,7 @@ import sys
 import unittest
 
 from members import EARLY_SNAPSHOTS, MembersTest, start_all
+from shards import ShardLoader
 
 CONFLICTS = "stele_history_conflicts"
 
@@ -187,4 +188,4 @@ class HistoryConflictTest(MembersTest):
 
 if __name__ == "__main__":
     MembersTest.server = sys.argv[2]
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], testLoader=ShardLoader())

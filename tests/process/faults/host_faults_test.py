@@ -15,6 +15,7 @@ import zlib
 from unittest import mock
 
 from etcdctl_cluster import Cluster
+from shards import ShardLoader
 from wire_client import WireClient
 
 ARGUMENTS = argparse.Namespace()
@@ -120,4 +121,4 @@ if __name__ == "__main__":
     parser.add_argument("--server", required=True)
     parser.add_argument("--preload", required=True)
     _, rest = parser.parse_known_args(namespace=ARGUMENTS)
-    unittest.main(argv=sys.argv[:1] + rest)
+    unittest.main(argv=sys.argv[:1] + rest, testLoader=ShardLoader())

@@ -11,6 +11,7 @@ import unittest
 
 from etcdctl_cluster import free_ports
 from members import EARLY_SNAPSHOTS, MembersTest, start_all
+from shards import ShardLoader
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 from relay import Relay  # noqa: E402
@@ -239,4 +240,4 @@ class OfflineBackupTest(MembersTest):
 
 if __name__ == "__main__":
     MembersTest.server = sys.argv[2]
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, testLoader=ShardLoader())

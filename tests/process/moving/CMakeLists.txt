@@ -3,13 +3,13 @@ set(etcd_3_5 --etcd ${CMAKE_SOURCE_DIR}/build/bench-reference/usr/bin/etcd)
 stele_python_test(stele_move_in_test move_in_test.py TIMEOUT 600 WEIGHT 2
   SHORT_ARGS UnderLoadTest ChoicesTest)
 stele_python_test(stele_move_in_3_5_test move_in_test.py TIMEOUT 600 WEIGHT 2 LONG ARGS ${etcd_3_5})
-stele_python_test(stele_member_dir_test member_dir_test.py TIMEOUT 300 WEIGHT 2
+stele_python_test(stele_member_dir_test member_dir_test.py TIMEOUT 300 SHARDS 4
   SHORT_ARGS VolumeTest OtherProgramTest)
 stele_python_test(stele_member_dir_3_5_test member_dir_test.py TIMEOUT 300 WEIGHT 2 LONG
   ARGS ${etcd_3_5})
-stele_python_test(stele_migrate_test migrate_test.py TIMEOUT 180)
+stele_python_test(stele_migrate_test migrate_test.py TIMEOUT 180 SHARDS 2)
 stele_python_test(stele_migrate_3_5_test migrate_test.py TIMEOUT 180 LONG ARGS ${etcd_3_5})
-stele_python_test(stele_nested_import_test nested_import_test.py TIMEOUT 120)
+stele_python_test(stele_nested_import_test nested_import_test.py TIMEOUT 120 SHARDS 4)
 stele_python_test(stele_upgrade_imported_test upgrade_imported_test.py TIMEOUT 300 WEIGHT 2 LONG
   ARGS --release ${last_release})
 stele_python_test(stele_move_back_test move_back_test.py TIMEOUT 120)

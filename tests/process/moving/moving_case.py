@@ -18,6 +18,7 @@ import unittest
 import grpc
 
 import members as members_module
+from shards import ShardLoader
 from wire_client import WireClient
 
 PATIENCE_S = 60
@@ -300,4 +301,5 @@ def main():
         sys.exit(77)
     Programs.release = arguments.release
     Programs.etcd = pathlib.Path(arguments.etcd or shutil.which("etcd"))
-    unittest.main(module="__main__", argv=[sys.argv[0], *rest], verbosity=2)
+    unittest.main(module="__main__", argv=[sys.argv[0], *rest], verbosity=2,
+                  testLoader=ShardLoader())

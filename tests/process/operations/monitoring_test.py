@@ -1,6 +1,7 @@
 """The dashboard and the alert rules of contrib/: promtool finds nothing wrong with the rules and their
 tests, Debian's Prometheus scrapes a cluster, every panel and alert finds its series there, and
-alerts fire when members die. usage: monitoring_test.py --server STELED; 77 without Prometheus."""
+alerts fire when members die. Exits with 77 without Prometheus.
+usage: monitoring_test.py --server STELED [TEST...]"""
 
 import json
 import pathlib
@@ -17,6 +18,7 @@ import urllib.request
 
 from etcdctl_cluster import Cluster, PATIENCE_S, die_with_parent, etcdctl_environment, free_ports
 from metrics_page import scrape
+from shards import ShardLoader
 
 SERVER = None
 CONTRIB = pathlib.Path(__file__).resolve().parents[3] / "contrib"
@@ -178,4 +180,4 @@ if __name__ == "__main__":
     if shutil.which("promtool") is None or shutil.which("prometheus") is None:
         print("Prometheus is not installed")
         sys.exit(SKIPPED)
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], testLoader=ShardLoader())

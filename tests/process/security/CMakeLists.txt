@@ -1,5 +1,5 @@
 # Authentication, TLS, limits and hostile clients.
-stele_python_test(stele_auth_process_test auth_test.py TIMEOUT 120)
+stele_python_test(stele_auth_process_test auth_test.py TIMEOUT 120 SHARDS 2)
 stele_python_test(stele_auth_matrix_test auth_matrix_test.py TIMEOUT 120)
 stele_python_test(stele_hostile_clients_test hostile_clients_test.py TIMEOUT 180 SERIAL
   SHORT_ARGS reset_flood header_bomb giant_lengths slow_readers)

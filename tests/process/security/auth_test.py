@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 from etcdctl_cluster import Cluster
+from shards import ShardLoader
 from wire_client import WireClient, eventually, failure_of
 
 SERVER = None
@@ -175,4 +176,4 @@ class AuthTest(unittest.TestCase):
 if __name__ == "__main__":
     SERVER = sys.argv.pop(sys.argv.index("--server") + 1)
     sys.argv.remove("--server")
-    unittest.main()
+    unittest.main(testLoader=ShardLoader())

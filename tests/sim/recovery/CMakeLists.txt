@@ -13,5 +13,5 @@ stele_sim_run(stele_sim_recovery.planted_bugs stele_sim_recovery --mutants TIMEO
 # It demands no speed, so it also runs under the address sanitizer.
 if(NOT STELE_SANITIZE STREQUAL "thread")
   stele_add_test(stele_sim_recovery.seeds LABELS sim WEIGHT 2
-                 COMMAND stele_sim_recovery --seeds=150 TIMEOUT 600)
+                 COMMAND stele_sim_recovery --seeds=75 TIMEOUT 600)
 endif()

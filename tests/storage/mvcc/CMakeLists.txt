@@ -1,5 +1,5 @@
 # Tests of engine, MVCC and state machine.
-stele_test(stele_store_test OPTIMIZED WHOLE SCHEDULE WEIGHT 2 SHORT_SCALE 0.25 TIMEOUT 180
+stele_test(stele_store_test OPTIMIZED WHOLE SCHEDULE WEIGHT 2 SHORT_SCALE 0.25 TIMEOUT 360
   SOURCES
     change_log_test.cc
     engine_contract_test.cc

@@ -1,0 +1,22 @@
+"""GoogleTest's sharding protocol for unittest, for the SHARDS option of stele_add_test."""
+
+import itertools
+import os
+import pathlib
+import unittest
+
+
+class ShardLoader(unittest.TestLoader):
+    """Loads the cases of this shard, or all if the test is not sharded."""
+
+    def __init__(self):
+        super().__init__()
+        self._count = int(os.environ.get("GTEST_TOTAL_SHARDS", 1))
+        self._index = int(os.environ.get("GTEST_SHARD_INDEX", 0))
+        self._numbers = itertools.count()
+        if status_file := os.environ.get("GTEST_SHARD_STATUS_FILE"):
+            pathlib.Path(status_file).touch()
+
+    def getTestCaseNames(self, testCaseClass):
+        return [name for name in super().getTestCaseNames(testCaseClass)
+                if next(self._numbers) % self._count == self._index]
