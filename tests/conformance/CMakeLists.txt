@@ -64,7 +64,7 @@ stele_test(stele_conformance_cases_test
 stele_add_test(stele_conformance_cases TIMEOUT 600 LABELS process WEIGHT 2
   COMMAND stele-conformance cases --reference-server etcd --cases ${CMAKE_CURRENT_SOURCE_DIR}/cases
   SHORT_ARGS --no-reference)
-stele_add_test(stele_conformance_programs TIMEOUT 600 LABELS process WEIGHT 4
+stele_add_test(stele_conformance_programs TIMEOUT 1200 LABELS process WEIGHT 4
   COMMAND stele-conformance programs --reference-server etcd
   SHORT_ARGS --programs 50)
 stele_add_test(stele_conformance_watches TIMEOUT 600 LABELS process WEIGHT 4

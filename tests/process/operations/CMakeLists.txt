@@ -1,5 +1,5 @@
 # Starting, configuring and monitoring the server.
-stele_process_test(stele_startup_test TIMEOUT 180 SHARDS 2 SOURCES startup_test.cc)
+stele_process_test(stele_startup_test TIMEOUT 180 SOURCES startup_test.cc)
 
 stele_python_test(stele_configuration_test configuration_test.py TIMEOUT 180)
 stele_python_test(stele_metrics_test metrics_test.py TIMEOUT 180)
