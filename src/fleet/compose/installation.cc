@@ -136,6 +136,10 @@ class Installer {
       } else if (projects[name].empty()) {
         Warn(absl::StrCat("volume ", name, " had no project, and joins ", file_.project));
         return name;
+      } else {
+        Warn(absl::StrCat("project ", projects[name], " has the volume ", name, ", so ", job.name,
+                          " starts with an empty one; if both are one application, use -p ",
+                          projects[name]));
       }
     }
     const bool has_driver = !mount.driver.empty() || !mount.driver_options.empty();

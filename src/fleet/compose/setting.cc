@@ -45,8 +45,10 @@ std::string ProjectNameOf(const std::string& name, const std::filesystem::path& 
   std::erase_if(normal,
                 [](unsigned char c) { return !absl::ascii_isalnum(c) && c != '-' && c != '_'; });
   normal.erase(0, normal.find_first_not_of("-_"));
+  normal.resize(std::min(normal.size(), kMaxProjectName));
   // Names in other scripts must not all become the same.
-  return normal.empty() ? "project-" + ShortHash(typed) : normal.substr(0, kMaxProjectName);
+  if (!normal.empty() && std::ranges::all_of(typed, absl::ascii_isascii)) return normal;
+  return absl::StrCat(normal.empty() ? "project" : normal, "-", ShortHash(typed));
 }
 
 std::filesystem::path Setting::PathTo(const std::string& path) const {

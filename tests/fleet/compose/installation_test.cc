@@ -73,7 +73,9 @@ TEST_F(InstallationTest, AVolumeStaysWithItsProjectWhenTheNamesOfJobsChange) {
   EXPECT_THAT(NamesIn(Apply("blog")), ElementsAre("db", "stele-blog.data", "web"));
   EXPECT_THAT(NamesIn(Apply("shop")), ElementsAre("shop-db", "stele.db.data", "shop-web"));
   state_.jobs.clear();
-  EXPECT_THAT(NamesIn(Apply("third")), ElementsAre("db", "stele-third.data", "web"));
+  const Installation third = Apply("third");
+  EXPECT_THAT(NamesIn(third), ElementsAre("db", "stele-third.data", "web"));
+  EXPECT_THAT(third.warnings, ElementsAre(HasSubstr("starts with an empty one")));
 }
 
 TEST_F(InstallationTest, ARenamedServiceKeepsItsVolume) {

@@ -28,6 +28,7 @@ TEST_F(ProjectTest, TheNameComesFromTheFlagTheVariableTheFileOrTheDirectory) {
   options_.project = "";
   EXPECT_EQ(name(""), "myshopv2");
   EXPECT_EQ(name("name: file\n"), "file");
+  EXPECT_NE(name("name: \u0430-1\n"), name("name: \u0431-1\n"));
   Save("My Shop.v2/.env", "COMPOSE_PROJECT_NAME=env\n");
   EXPECT_EQ(name("name: file\n"), "env");
 }

@@ -28,7 +28,7 @@ class UpgradeTest(LabCase):
     @classmethod
     def prepare_store(cls):
         if not (RELEASE / "stele-agent").exists():
-            raise unittest.SkipTest("release 0.2.0 is not built; ./dev test --long fleet builds it")
+            raise unittest.SkipTest("release 0.2.0 is not built; ./dev test --long builds it")
         cls.lab.programs = RELEASE
 
     def old(self, *words):
