@@ -2,6 +2,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -35,13 +36,16 @@ absl::StatusOr<ComposeFile> ReadFromMemory(std::string_view input, bool for_wind
 
 void Run(std::string_view input) {
   // It would read files of this machine; env_file_fuzz.cc has their parser.
-  for (const char* key : {"file", "include"}) {
+  for (const char* key : {"_file", "file:", "include", ".."}) {
     if (input.find(key) != std::string_view::npos) return;
   }
   const absl::StatusOr<ComposeFile> file = ReadFromMemory(input, /*for_windows=*/false);
   if (!file.ok()) return CheckPrintable(absl::StrSplit(file.status().message(), '\n'));
   CheckPrintable(file->warnings);
   for (const JobRequest& job : file->jobs) STELE_CHECK(Validate(job).ok());
+  // A relative path leads to an open file of this process, which may change.
+  if (std::ranges::any_of(file->jobs, [](auto& job) { return !job.spec.container.files.empty(); }))
+    return;
   if (input.find_first_of(std::string_view("\r\0\xff", 3)) != std::string_view::npos) return;
   const absl::StatusOr<ComposeFile> other = ReadFromMemory(input, /*for_windows=*/true);
   STELE_CHECK(other.ok() && other->jobs.size() == file->jobs.size());

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
-#include <cerrno>
 #include <fstream>
 #include <sstream>
 #include <system_error>
@@ -14,6 +13,7 @@
 #include "src/fleet/daemon/log.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace {
@@ -22,20 +22,6 @@ namespace fs = std::filesystem;
 
 // A line for each assignment: its ID, a space, and its record.
 constexpr char kAssignmentsFile[] = "assignments";
-
-// Readers see the old content or the new one.
-absl::Status ReplaceFile(const fs::path& path, const std::string& content, int mode) {
-  const fs::path temporary = path.string() + ".new";
-  std::ofstream file(temporary, std::ios::binary | std::ios::trunc);
-  std::error_code error;
-  if (file) fs::permissions(temporary, static_cast<fs::perms>(mode), error);
-  file << content;
-  file.close();
-  if (!file) error.assign(errno, std::generic_category());
-  if (!error) fs::rename(temporary, path, error);
-  if (!error) return absl::OkStatus();
-  return absl::UnknownError(absl::StrCat("cannot write ", path.string(), ": ", error.message()));
-}
 
 }  // namespace
 
@@ -74,7 +60,7 @@ absl::Status LocalMachine::InstallFence() const {
     if (!file) continue;
     std::ostringstream content;
     content << file.rdbuf();
-    return ReplaceFile(fence_directory() / fence::kProgram, content.str(), 0755);
+    return WriteAtomically(fence_directory() / fence::kProgram, content.str(), 0755);
   }
   return absl::NotFoundError(
       absl::StrCat(fence::kProgram, " is missing; install it in ", programs.string()));
@@ -84,8 +70,8 @@ Tick LocalMachine::Now() { return {absl::Now(), client::BootTime()}; }
 
 absl::Status LocalMachine::SetDeadline(const std::string& instance, Uptime deadline) {
   if (!fence_.ok()) return fence_;
-  return ReplaceFile(fence_directory() / (instance + fence::kSuffix),
-                     absl::StrCat(absl::ToInt64Milliseconds(deadline), "\n"), 0644);
+  return WriteAtomically(fence_directory() / (instance + fence::kSuffix),
+                         absl::StrCat(absl::ToInt64Milliseconds(deadline), "\n"), 0644);
 }
 
 void LocalMachine::RemoveDeadline(const std::string& instance) {
@@ -98,7 +84,7 @@ void LocalMachine::SaveAssignments(const std::vector<Assignment>& assignments) {
   for (const Assignment& each : assignments) {
     absl::StrAppend(&text, each.id, " ", Encode(each), "\n");
   }
-  const absl::Status saved = ReplaceFile(directory_ / kAssignmentsFile, text, 0600);
+  const absl::Status saved = WriteAtomically(directory_ / kAssignmentsFile, text, 0600);
   if (!saved.ok()) LogWarning(std::string(saved.message()));
 }
 
