@@ -93,7 +93,7 @@ void InstanceRunner::Check() {
                 });
 }
 
-void InstanceRunner::Become(instance::Life life) {
+void InstanceRunner::Become(instance::Life&& life) {
   life_ = std::move(life);
   for (const std::string& warning : std::exchange(life_.warnings, {})) {
     machine_.Warn(absl::StrCat(id_, ": ", warning));

@@ -49,7 +49,7 @@ class InstanceRunner : public std::enable_shared_from_this<InstanceRunner> {
   void RemoveDeadline();
   void Perform(instance::Action action, absl::Duration grace);
   void Check();
-  void Become(instance::Life life);
+  void Become(instance::Life&& life);
 
   Engine& engine_;
   Machine& machine_;

@@ -90,8 +90,8 @@ Words UnnamedVolumes(const ContainerSpec& spec, const Image& image) {
 
 class Decider {
  public:
-  Decider(Life life, const Facts& facts, Tick& tick)
-      : life_(std::move(life)), facts_(facts), assignment_(facts.assignment), tick_(tick) {}
+  Decider(Life& life, const Facts& facts, Tick& tick)
+      : life_(life), facts_(facts), assignment_(facts.assignment), tick_(tick) {}
 
   Decision Run() && {
     const Action action = Choose();
@@ -289,7 +289,7 @@ class Decider {
     life_.phase_since = tick_.uptime;
   }
 
-  Life life_;
+  Life& life_;
   const Facts& facts_;
   const Assignment* const assignment_;
   Tick& tick_;
@@ -299,7 +299,7 @@ class Decider {
 }  // namespace
 
 Decision Decide(Life life, const Facts& facts, Tick& tick) {
-  return Decider(std::move(life), facts, tick).Run();
+  return Decider(life, facts, tick).Run();
 }
 
 Life AfterListing(Life life, const Assignment* assignment, const Container* listed, Uptime now) {

@@ -78,7 +78,10 @@ void ReadRestart(const Setting& restart, const Setting& restart_policy, RestartP
   Section keys(restart_policy);
   keys["condition"].Choose(policy.condition, {{"any", Condition::kAlways},
                                               {"on-failure", Condition::kOnFailure},
-                                              {"none", Condition::kNever}, {"always", Condition::kAlways}, {"unless-stopped", Condition::kAlways}, {"no", Condition::kNever}});
+                                              {"none", Condition::kNever},
+                                              {"always", Condition::kAlways},
+                                              {"unless-stopped", Condition::kAlways},
+                                              {"no", Condition::kNever}});
   keys["delay"].Read(policy.delay);
   keys["max_attempts"].Read(policy.max_attempts);
   keys.Ignore({"window"}, "max_attempts counts failures in a row");

@@ -31,6 +31,8 @@ bool LogsPlainly(const EngineOptions& options) {
 }
 
 bool WeakensIsolation(const EngineOptions& options) {
+  static const auto* const none = new EngineOptions;
+  if (options == *none) return false;
   const auto confines = [](const std::string& option) {
     return option.starts_with("no-new-privileges");
   };

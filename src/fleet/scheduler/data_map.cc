@@ -110,6 +110,7 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int
 
 std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
   std::optional<Hold> hold;
+  if (data.uses.empty() && image_copies_.empty()) return hold;
   for (const DataUse& use : data.uses) Narrow(hold, HoldOf(data, use, slot));
   if (data.job.global || data.container.disposable) return hold;
   for (const Volume* copy : ImageCopiesOf(data.User(slot))) {

@@ -134,7 +134,8 @@ TEST_F(ComposeTest, ReadsTheAlternativeForms) {
   EXPECT_EQ(Container("pids_limit: -1").pids_limit, 0);
   EXPECT_EQ(Container("restart: no").restart.condition, RestartPolicy::Condition::kNever);
   EXPECT_EQ(Container("restart: on-failure:3").restart.max_attempts, 3);
-  EXPECT_EQ(Container("deploy: {restart_policy: {condition: unless-stopped}}").restart, RestartPolicy());
+  EXPECT_EQ(Container("deploy: {restart_policy: {condition: unless-stopped}}").restart,
+            RestartPolicy());
   EXPECT_EQ(Container("entrypoint: ''").entrypoint, Words());
   EXPECT_EQ(Container("entrypoint:").entrypoint, std::nullopt);
   EXPECT_THAT(Container("healthcheck: {test: [CMD, a, b]}").health.command, ElementsAre("a", "b"));

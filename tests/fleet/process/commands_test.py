@@ -67,7 +67,7 @@ class CommandsTest(MembersTest):
                 (["web", "--image=a", "--restart=often"], "always, on-failure or no")]:
             self.assertIn(text, self.fleet("run", *words, code=128))
         path = self.root / "compose.yaml"
-        path.write_text("services:\n  a:\n    image: a\n  b:\n    image: b\n    pid: host\n")
+        path.write_text("services:\n  a:\n    image: a\n  b:\n    image: b\n    isolation: x\n")
         self.assertIn(f"{path}:6: ", self.fleet("apply", "-f", path, code=3))
         self.assertEqual(self.member.count("/stele/fleet"), 0)
 

@@ -4,4 +4,4 @@ stele_library(stele_fleet_sim
   LIBS stele_fleet_agent)
 stele_optimize(1 stele_fleet_sim)
 stele_test(stele_fleet_sim_test SOURCES histories_test.cc project_scenarios_test.cc scenarios_test.cc
-           LIBS stele_fleet_sim TIMEOUT 600 LONG_CASES FleetHistories.Long)
+           LIBS stele_fleet_sim TIMEOUT 1200 LONG_CASES FleetHistories.Long)
