@@ -9,7 +9,7 @@ stele_test(front_parts_test
   LIBS stele_front ZLIB::ZLIB)
 stele_unity_group(http1_body_test.cc)
 stele_test(front_test SOURCES front_test.cc LIBS front_test_service WAITS)
-stele_test(front_hostile_test SOURCES hostile_test.cc LIBS front_test_service WAITS)
+stele_test(front_hostile_test SOURCES hostile_test.cc LIBS front_test_service)
 stele_test(front_handshake_test SOURCES handshake_test.cc LIBS front_test_service WAITS)
 stele_test(front_goodbye_test SOURCES goodbye_test.cc LIBS front_test_service)
 stele_test(front_peer_resolver_test SOURCES peer_resolver_test.cc LIBS stele_front)
