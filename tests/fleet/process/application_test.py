@@ -1,4 +1,4 @@
-"""examples/shop, unchanged, on three hosts: nginx, an application, a migration, PostgreSQL, Redis."""
+"""examples/shop, unchanged, on three hosts: nginx, an application, PostgreSQL and Redis."""
 
 import http.client
 import os
@@ -95,7 +95,8 @@ class ApplicationTest(LabCase):
             wait_until("the database waits for its host", waits)
             home.boot()
             wait_until("the shop is back after the reboot", is_back)
-            self.assertIn("db is stopped, and waits", self.stele("fleet", "drain", home.name).stderr)
+            drained = self.stele("fleet", "drain", home.name)
+            self.assertIn("db is stopped, and waits", drained.stderr)
             self.assertTrue(waits())
             self.stele("fleet", "undrain", home.name)
             wait_until("the shop is back after the drain", is_back)

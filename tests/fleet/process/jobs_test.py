@@ -165,7 +165,8 @@ class RolesTest(LabCase):
                       ["exec", "web", "true"]):
             self.assertIn("permission denied",
                           self.stele("fleet", *words, user=reader, code=1).stderr)
-        self.assertIn("exec-tickets/web/", self.stele("fleet", "exec", "web", "true", code=1).stderr)
+        self.assertIn("exec-tickets/web/",
+                      self.stele("fleet", "exec", "web", "true", code=1).stderr)
         self.stele("put", "/stele/fleet/hosts/host1/instances/x", "{}", code=1)
 
         root = ["--user=root:secret"]

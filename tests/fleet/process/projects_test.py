@@ -38,7 +38,8 @@ class ProjectsTest(LabCase):
         return path
 
     def apply(self, text, *flags, code=0):
-        return self.stele("fleet", "apply", "-f", self.save("compose.yaml", text), *flags, code=code)
+        file = self.save("compose.yaml", text)
+        return self.stele("fleet", "apply", "-f", file, *flags, code=code)
 
     def inside(self, job, script):
         return self.stele("fleet", "exec", job, "--", "sh", "-c", script).stdout
@@ -124,12 +125,14 @@ class ProjectsTest(LabCase):
                       extra_hosts: ["far:192.0.2.1"],
                       sysctls: {net.core.somaxconn: 77}, security_opt: ["no-new-privileges:true"],
                       dns_search: example.test, group_add: ["44"], logging: {driver: json-file}}""")
-        self.assertEqual(self.inside("tuned", """
+        seen = self.inside("tuned", """
             hostname; cat /proc/sys/net/core/somaxconn; id -G | grep -ow 44
-            awk '/open files/ {print $4, $5}' /proc/1/limits; awk '/NoNewPrivs/ {print $2}' /proc/1/status
+            awk '/open files/ {print $4, $5}' /proc/1/limits
+            awk '/NoNewPrivs/ {print $2}' /proc/1/status
             df -k /dev/shm /small | awk 'NR > 1 {print $2}'; awk '/far/ {print $1}' /etc/hosts
-            grep -o example.test /etc/resolv.conf""").split(),
-            ["n1", "77", "44", "100", "200", "1", "8192", "1024", "192.0.2.1", "example.test"])
+            grep -o example.test /etc/resolv.conf""")
+        self.assertEqual(seen.split(), ["n1", "77", "44", "100", "200", "1", "8192", "1024",
+                                        "192.0.2.1", "example.test"])
 
     def test_logs_are_bounded(self):
         self.run_job("chatty", "--restart=no", "--", "sh", "-c",
@@ -162,7 +165,8 @@ class ProjectsTest(LabCase):
             run = ["fleet", "run", "private", f"--image={REGISTRY}/private", "--pull=always",
                    "--update-monitor=0", "--stop-grace=0s"]
             self.stele(*run, "--detach")
-            wait_until("the pull is refused", lambda: "--auth-file" in str(self.instances("private")))
+            wait_until("the pull is refused",
+                       lambda: "--auth-file" in str(self.instances("private")))
             AUTH.write_text(json.dumps({"auths": {REGISTRY: {
                 "auth": base64.b64encode(b"deployer:pass:word").decode()}}}))
             wait_until("it runs", lambda: self.jobs()["private"]["state"] == "running")
@@ -189,7 +193,8 @@ class ProjectsTest(LabCase):
         self.run_job("shell", "--stop-grace=0s")
         command = [self.programs / "stele", f"--endpoints={STORE}", "fleet", "exec"]
         data = os.urandom(3_000_000)
-        done = subprocess.run([*command, "-i", "shell", "--", "sh", "-c", "cat; echo e >&2; exit 7"],
+        script = "cat; echo e >&2; exit 7"
+        done = subprocess.run([*command, "-i", "shell", "--", "sh", "-c", script],
                               input=data, capture_output=True, timeout=60, check=False)
         self.assertEqual((done.returncode, done.stderr, hashlib.sha256(done.stdout).digest()),
                          (7, b"e\n", hashlib.sha256(data).digest()))
@@ -197,7 +202,8 @@ class ProjectsTest(LabCase):
                                            timeout=60, check=False).returncode, 0)
         near, far = pty.openpty()
         self.addCleanup(os.close, near)
-        with subprocess.Popen([*command, "-it", "shell", "--", "sh"], stdin=far, stdout=far) as shell:
+        with subprocess.Popen([*command, "-it", "shell", "--", "sh"],
+                              stdin=far, stdout=far) as shell:
             os.close(far)
             seen = b""
             while b"# " not in seen:
