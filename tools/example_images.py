@@ -56,7 +56,8 @@ class Image:
     def __init__(self, name: str, config: Mapping[str, object], programs: Sequence[str],
                  texts: Mapping[str, str] | None = None, trees: Sequence[str] = ()) -> None:
         self.name = name
-        self.config = {"Env": [f"PATH=/bin:/usr/bin:/usr/sbin:/{POSTGRESQL}/bin"], **config}
+        self.config: dict[str, object] = dict(config)
+        self.config["Env"] = [f"PATH=/bin:/usr/bin:/usr/sbin:/{POSTGRESQL}/bin"]
         self.programs, self.texts, self.trees = programs, texts or {}, trees
 
 

@@ -361,7 +361,8 @@ TEST_F(HostileTest, AStreamWhoseReaderPausesLives) {
   EXPECT_TRUE(socket.Send(Http2Preface() + Frame(kSettings, 0, 0, wide_window) +
                           Frame(kWindowUpdate, 0, 0, std::string("\x7f\xfe\0\0", 4)) +
                           Frame(kHeaders, kEndHeaders, 1, GrpcHeaderBlock("/test.Echo/Push")) +
-                          Frame(kData, 0, 1, std::string("\0\0\0\0\x0a", 5) + "200 100000")));
+                          Frame(kData, 0, 1, std::string("\0\0\0\0\x0a", 5) + "999 100000")));
+  // The stream is longer than what is read, because one that has ended has the stall timeout.
   absl::SleepFor(3 * ShortLimits(hits_).unacknowledged_timeout);
   const std::string answer = socket.ReadAtLeast(200 * 100'005);
   EXPECT_GE(answer.size(), 200U * 100'005U);
