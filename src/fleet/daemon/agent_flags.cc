@@ -98,8 +98,9 @@ absl::Status ReadNetworkFlags(const AgentFlags& flags, network::Wishes& wishes) 
   }
   wishes.mtu = flags.network_mtu;
   constexpr int64_t kLowest = network::kMinMtu + network::kTunnelOverhead;
-  if (wishes.mtu == 0 || (wishes.mtu >= kLowest && wishes.mtu <= network::kMaxMtu))
+  if (wishes.mtu == 0 || (wishes.mtu >= kLowest && wishes.mtu <= network::kMaxMtu)) {
     return absl::OkStatus();
+  }
   return BadFlag("network-mtu",
                  absl::StrCat("it must be from ", kLowest, " to ", network::kMaxMtu));
 }

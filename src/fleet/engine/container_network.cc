@@ -37,8 +37,9 @@ void MountResolver(const Assignment& assignment, const NetworkDefaults& defaults
   std::string upstreams;
   for (const std::string& server : spec.options.dns) {
     // The host's loopback is not the container's.
-    if (!server.starts_with("127.") && server != "::1")
+    if (!server.starts_with("127.") && server != "::1") {
       upstreams += ResolverLine("nameserver", {server});
+    }
   }
   std::error_code ignored;
   std::filesystem::remove(path + ".upstreams", ignored);

@@ -29,8 +29,9 @@ Link LinkOf(const Json& entry) {
                std::ranges::count(Member<Words>(entry, "/flags"), "UP") > 0};
   if (entry.contains("addr_info")) {
     for (const Json& each : entry["addr_info"]) {
-      if (const auto address = Ipv4::Parse(Member<std::string>(each, "/local")))
+      if (const auto address = Ipv4::Parse(Member<std::string>(each, "/local"))) {
         link.addresses.push_back(*address);
+      }
     }
   }
   link.lacks_hairpin = Member<std::string>(entry, "/master") == kBridge &&
@@ -55,8 +56,9 @@ std::string RouteCommands(const Plan& plan, const std::map<Ipv4, Route>& present
   require({plan.settings.range, tunnel}, "");
   for (const Peer& peer : plan.peers) {
     std::string details = absl::StrCat(" mtu ", peer.mtu);
-    if (plan.settings.mode == Mode::kVxlan)
+    if (plan.settings.mode == Mode::kVxlan) {
       absl::StrAppend(&details, " via ", GatewayOf(peer.subnet).Text(), " onlink");
+    }
     require({peer.subnet, tunnel, peer.mtu}, details);
   }
   for (const auto& [first, route] : stale) {
@@ -115,8 +117,9 @@ std::string TunnelCommands(const Plan& plan, const HostDevices& devices) {
 std::string HairpinCommands(const HostDevices& devices) {
   std::string commands;
   for (const Link& link : devices.links) {
-    if (link.lacks_hairpin)
+    if (link.lacks_hairpin) {
       absl::StrAppend(&commands, "link set dev ", link.name, " type bridge_slave hairpin on\n");
+    }
   }
   return commands;
 }

@@ -98,8 +98,9 @@ absl::Status Devices::CreateTunnel(const Plan& plan) {
     status = RunTool("wireguard-go", {"wireguard-go", name}).status();
   }
   status.Update(Survey());
-  if (status.ok() && found_.Find(name) == nullptr)
+  if (status.ok() && found_.Find(name) == nullptr) {
     return absl::UnknownError(name + " has vanished");
+  }
   return status;
 }
 
@@ -123,8 +124,9 @@ void Devices::PrepareBridge() {
     // Until its MAC address is set, a bridge takes that of a port, and changes it with the ports.
     absl::StrAppend(&commands, "link set ", kBridge, " address ", bridge->mac, "\n");
   }
-  if (RunBatch("ip", commands).ok() && RouteLoopback(kBridge).ok())
+  if (RunBatch("ip", commands).ok() && RouteLoopback(kBridge).ok()) {
     prepared_bridge_ = bridge->index;
+  }
 }
 
 }  // namespace stele::fleet::network

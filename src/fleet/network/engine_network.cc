@@ -55,8 +55,9 @@ absl::StatusOr<bool> HasEngineNetwork(const DockerApi& api, const Plan& plan,
                                       absl::Duration timeout) {
   absl::StatusOr<Json> found =
       CallPodman(api, {.url = NetworkPath() + "/json", .timeout = timeout});
-  if (absl::IsNotFound(found.status()))
+  if (absl::IsNotFound(found.status())) {
     found = api.Call({.url = NetworkPath(), .timeout = timeout});
+  }
   if (absl::IsNotFound(found.status())) return false;
   if (!found.ok()) return found.status();
   if (!found->is_object()) return false;

@@ -95,8 +95,9 @@ void Keeper::Run() {
     // Without a job on the network, there is nothing that another program could disturb.
     const bool is_watchful = plan_ && plan_->is_active;
     absl::Duration patience = std::clamp(inspect_at - client::BootTime(), kPause, kInspection);
-    if (is_watchful)
+    if (is_watchful) {
       patience = std::min(patience, std::max(kGlance, kGlancePerPort * wanted_ports_.size()));
+    }
     std::array<pollfd, 2> waits = {
         {{wake_.get(), POLLIN, 0}, {is_watchful ? device_changes_.get() : -1, POLLIN, 0}}};
     poll(waits.data(), waits.size(), static_cast<int>(absl::ToInt64Milliseconds(patience)));
@@ -149,8 +150,9 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
   if (step.transaction.writes.empty() || !view.is_live) return status;
   const absl::Status written = options_.commit(step.transaction).status();
   if (written.ok()) return status;
-  if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written))
+  if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written)) {
     return absl::UnavailableError(written.message());
+  }
   return absl::UnknownError(absl::StrCat("cannot claim a subnet: ", written.message()));
 }
 
@@ -244,8 +246,9 @@ void Keeper::Report(const absl::Status& status) {
   failures_ = status.ok() ? 0 : failures_ + 1;
   const bool is_tolerated =
       !subnet_.empty() && failures_ <= kToleratedFailures && !absl::IsFailedPrecondition(status);
-  if (!status.ok() && is_tolerated)
+  if (!status.ok() && is_tolerated) {
     return options_.warn(absl::StrCat("container network: ", status.message()));
+  }
   const std::string subnet = status.ok() ? plan_->subnet.Text() : "";
   if (subnet == subnet_ && status.message() == problem_) return;
   subnet_ = subnet;

@@ -71,8 +71,9 @@ Descriptor LockNamespace() {
 
 absl::Status SwitchOn(const std::string& name) {
   const std::string path = "/proc/sys/net/" + name;
-  if (ContentOf(path) == "1\n" || (std::ofstream(path) << "1" << std::flush))
+  if (ContentOf(path) == "1\n" || (std::ofstream(path) << "1" << std::flush)) {
     return absl::OkStatus();
+  }
   return absl::UnknownError(
       absl::StrCat("cannot set ", path, ": ", std::generic_category().message(errno)));
 }

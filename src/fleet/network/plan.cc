@@ -48,8 +48,9 @@ void AddSpreads(Ipv4 address, const std::map<HostPort, Choice>& choices,
     }
     grouped[{port.first, std::move(targets)}].insert(port.second);
   }
-  for (const auto& [key, ports] : grouped)
+  for (const auto& [key, ports] : grouped) {
     spreads.push_back({address, key.first, ports, key.second});
+  }
 }
 
 // The published ports that stand for another port of the container.
@@ -157,10 +158,12 @@ class Planner {
       if (!situation_.has_proxy) {
         plan_.warnings.push_back(what + " is not served on this host; install haproxy");
       } else if (Take(domain.name, service, what)) {
-        if (domain.port != 0)
+        if (domain.port != 0) {
           AddSite(kHttpPort, {domain.name, {service.address, domain.port}}, what);
-        if (domain.tls_port != 0)
+        }
+        if (domain.tls_port != 0) {
           AddSite(kTlsPort, {domain.name, {service.address, domain.tls_port}}, what);
+        }
       }
     }
   }

@@ -43,8 +43,9 @@ absl::Status Proxy::Apply(const Plan& plan) {
   } else {
     Words command = {"haproxy", "-D",        "-C", directory_,
                      "-f",      kNextConfig, "-p", directory_ / kPidFile};
-    if (former != 0)
+    if (former != 0) {
       command.insert(command.end(), {"-x", kProxySocket, "-sf", absl::StrCat(former)});
+    }
     absl::Status status = WriteAtomically(directory_ / kNextConfig, config);
     if (status.ok()) status = RunTool("haproxy", command).status();
     if (!status.ok()) return status;

@@ -113,8 +113,9 @@ void AddForward(const Plan& plan, Table& table) {
   table.Rule("oifname $tunnel tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu");
   table.Rule("ct state established,related accept");
   table.Rule("ct state invalid drop");
-  for (const std::set<Ipv4>& members : plan.networks)
+  for (const std::set<Ipv4>& members : plan.networks) {
     table.Rule("ip saddr $set ip daddr $set accept", members);
+  }
   table.Rule("iifname $tunnel oifname $bridge ip saddr & 0.0.0.255 == 0.0.0.1 accept");
   table.Rule("iifname $tunnel drop");
   table.Rule("iifname $bridge ip daddr $set goto refuse", plan.empty_services);
@@ -148,8 +149,9 @@ void AddSourceNat(const Plan& plan, Table& table) {
   table.Rule("oifname != $ours accept");
   Words loops;
   for (const Ipv4 each : plan.containers) loops.push_back(each.Text() + " . " + each.Text());
-  if (!loops.empty())
+  if (!loops.empty()) {
     table.Rule("ip saddr . ip daddr " + Table::SetOf(loops) + " snat ip to $gateway");
+  }
   table.Rule("ip saddr 127.0.0.0/8 snat ip to $gateway");
   table.Rule("oifname $tunnel ip saddr != $subnet snat ip to $gateway");
   table.Rule("oifname $tunnel ct status dnat ct original ip daddr != $virtual snat ip to $gateway");
@@ -207,8 +209,9 @@ std::vector<Words> MissingIptablesRules(const std::string& listing) {
   const std::set<std::string> lines = absl::StrSplit(listing, '\n');
   std::vector<Words> calls;
   const auto require = [&](const char* place, const std::string& rule) {
-    if (!lines.contains("-A " + rule))
+    if (!lines.contains("-A " + rule)) {
       calls.push_back(absl::StrSplit(absl::StrCat(place, " ", rule), ' '));
+    }
   };
   // At the end, so that the administrator's own rules still count.
   const std::string ours = absl::StrCat(kDevicePrefix, "+");

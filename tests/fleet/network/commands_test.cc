@@ -32,18 +32,21 @@ TEST(NetworkCommands, RulesHaveAddressesAndNoNames) {
         "}"}) {
     EXPECT_THAT(rules, HasSubstr(rule));
   }
-  for (const char* text : {"web", "example", "$", "{  }", "delete"})
+  for (const char* text : {"web", "example", "$", "{  }", "delete"}) {
     EXPECT_THAT(rules, Not(HasSubstr(text)));
-  for (const char* text : {"nat", "ct "})
+  }
+  for (const char* text : {"nat", "ct "}) {
     EXPECT_THAT(Ruleset(PlanOfH1(ThreeHosts())), Not(HasSubstr(text)));
+  }
 }
 
 TEST(NetworkCommands, IptablesGetsEachRuleOnce) {
   for (std::string listing : {"-P FORWARD DROP\n", "-N DOCKER-USER\n"}) {
     const std::vector<Words> calls = MissingIptablesRules(listing);
     EXPECT_EQ(calls.size(), listing[1] == 'P' ? 2 : 6);
-    for (const Words& call : calls)
+    for (const Words& call : calls) {
       listing += "-A " + absl::StrJoin(call.begin() + 1, call.end(), " ") + "\n";
+    }
     EXPECT_THAT(MissingIptablesRules(listing), IsEmpty());
   }
 }

@@ -73,8 +73,9 @@ TEST(NetworkNames, DependOnWhoAsks) {
     const Words lines = dns::Describe(decision.reply);
     std::string found;
     for (const std::string& line : lines) {
-      if (line.find(" IN ") == std::string::npos || line.find(" SOA ") != std::string::npos)
+      if (line.find(" IN ") == std::string::npos || line.find(" SOA ") != std::string::npos) {
         continue;
+      }
       absl::StrAppend(&found, found.empty() ? "" : " ", line.substr(line.rfind(' ') + 1));
     }
     if (found.empty()) found = decision.forward.empty() ? lines.front() : "forwarded";
