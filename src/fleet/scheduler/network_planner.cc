@@ -18,6 +18,17 @@ int64_t TakeNumber(std::set<int64_t>& used, int64_t revision) {
   return 0;
 }
 
+// Null if no new instance of the job can get an address. Until a rollout has ended, one of the
+// previous version may.
+const JobSpec* SpecOnNetwork(const Job& job) {
+  if (!job.current.spec.container.networks.empty()) return &job.current.spec;
+  const bool is_open =
+      job.rollout == Job::Rollout::kPaused || job.rollout == Job::Rollout::kInProgress;
+  return is_open && job.previous && !job.previous->spec.container.networks.empty()
+             ? &job.previous->spec
+             : nullptr;
+}
+
 Action Writing(const std::string& description, Write write) {
   return {.description = description, .records = {std::move(write)}};
 }
@@ -41,15 +52,14 @@ std::vector<Action> PlanNetwork(const FleetState& state) {
   for (const auto& [name, record] : state.network_jobs) {
     numbers.insert(record.number);
     const auto stored = state.jobs.find(name);
-    const bool is_wanted =
-        stored != state.jobs.end() &&
-        (!stored->second.job || !stored->second.job->current.spec.container.networks.empty());
+    const bool is_wanted = stored != state.jobs.end() &&
+                           (!stored->second.job || SpecOnNetwork(*stored->second.job) != nullptr);
     if (is_wanted || with_instances.contains(name)) continue;
     actions.push_back(Writing(name + " leaves the network", {NetworkJobKey(name), std::nullopt}));
   }
   for (const auto& [name, stored] : state.jobs) {
-    if (!stored.job || stored.job->current.spec.container.networks.empty()) continue;
-    const JobSpec& spec = stored.job->current.spec;
+    if (!stored.job || SpecOnNetwork(*stored.job) == nullptr) continue;
+    const JobSpec& spec = *SpecOnNetwork(*stored.job);
     const auto known = state.network_jobs.find(name);
     const bool is_known = known != state.network_jobs.end();
     const NetworkJob wanted = {

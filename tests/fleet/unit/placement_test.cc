@@ -230,6 +230,16 @@ TEST(FleetPlacement, AHostMustOfferWhatTheJobNeeds) {
   EXPECT_EQ(Outcome({Up("h1"), needs([&](auto& spec) { spec.options = harmless; })}), "a/1 h1");
 }
 
+TEST(FleetPlacement, APausedJobIsOnTheNetworkIfTheVersionThatItStartsIs) {
+  const Plan plan =
+      PlanOf({Up("h1"), Wants("web", [](Job& job, ContainerSpec&) {
+                job.previous = {1, {{.image = "old", .networks = {{"p_default"}}}}, true};
+                job.rollout = Job::Rollout::kPaused;
+              })});
+  ASSERT_EQ(plan.actions.size(), 2);
+  EXPECT_EQ(plan.actions[0].records.at(0).key, NetworkJobKey("web"));
+}
+
 TEST(FleetPlacement, AHostHasAnAddressForEachOf253Instances) {
   const Plan plan = PlanOf({Up("h1"), Wants("web", [](Job& job, ContainerSpec& spec) {
                               spec.networks = {{"p_default"}};
