@@ -127,7 +127,8 @@ class ExclusiveTest(LabCase):
     def test_it_never_runs_twice(self):
         path = self.lab.directory / "writers"
         path.touch()
-        self.run_job("single", "--exclusive", f"--volume={path}:/writers", "--", "sh", "-c",
+        self.run_job("single", "--exclusive", "--disposable", f"--volume={path}:/writers",
+                     "--", "sh", "-c",
                      "trap '' TERM; while :; do echo $FLEET_INSTANCE >>/writers; sleep 0.1; done")
 
         def hang(host):
