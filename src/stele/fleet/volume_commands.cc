@@ -12,6 +12,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/scheduler/data_map.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 
@@ -159,16 +160,14 @@ absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const F
 }
 
 // The slots of the other copies go to the chosen one, unless each copy has slots of its own.
-absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
-                    const Words& names) {
-  if (flags.host.empty() || names.size() != 1)
-    return BadArguments("give one volume, and its host with --host");
-  const auto copies = CopiesNamed(state, names);
+absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std::string& name,
+                    Transaction& transaction) {
+  const auto copies = CopiesNamed(state, {name});
   if (!copies.ok()) return copies.status();
-  const auto known = state.volumes.find({names[0], flags.host});
+  const auto known = state.volumes.find({name, flags.host});
   if (known == state.volumes.end() && !flags.is_confirmed) {
     return cli::Failure(cli::kExitError,
-                        Printable(absl::StrCat("no copy of ", names[0], " is known on ", flags.host,
+                        Printable(absl::StrCat("no copy of ", name, " is known on ", flags.host,
                                                "; if you have copied the data there, add --yes")));
   }
   StoredVolume chosen =
@@ -184,7 +183,6 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
   const auto in_force = std::ranges::count_if(*copies, [&](const StoredVolume& copy) {
     return !copy.volume.released && !copy.volume.users.empty() && copy.volume.host != flags.host;
   });
-  Transaction transaction;
   for (const StoredVolume& copy : *copies) {
     Volume other = copy.volume;
     const bool has_same_slot =
@@ -199,9 +197,46 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
     AddChange(copy, other, transaction);
   }
   AddChange(chosen, used, transaction);
-  absl::Status written = CommitVolumes(session, transaction);
-  if (written.ok()) Say(used, "is the copy to use; its jobs move there");
-  return written;
+  return absl::OkStatus();
+}
+
+// Why one of the volume's jobs would have no host; empty if all have one.
+std::string ConflictOver(const FleetState& state, const Volume& volume) {
+  const DataMap map(state);
+  for (const std::string& name : JobsWith(state, volume)) {
+    const Job& job = *state.jobs.at(name).job;
+    const JobData data(job, job.current.spec.container);
+    for (int64_t slot = 1; slot <= job.count; ++slot) {
+      const std::optional<Hold> hold = map.HoldOf(data, slot);
+      if (hold && hold->hosts.empty()) return absl::StrCat(name, ": ", hold->problem);
+    }
+  }
+  return "";
+}
+
+absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
+                    const Words& arguments) {
+  if (flags.host.empty() || arguments.empty())
+    return BadArguments("give the volumes, and their host with --host");
+  const std::set names(arguments.begin(), arguments.end());
+  Transaction transaction;
+  for (const std::string& name : names) {
+    if (absl::Status added = AddUse(flags, state, name, transaction); !added.ok()) return added;
+  }
+  Changes changes;
+  for (const Write& write : transaction.writes) changes.entries.push_back({write.key, write.value});
+  FleetState after = state;
+  after.Apply(changes);
+  for (const std::string& name : names) {
+    const std::string conflict = ConflictOver(after, after.volumes.at({name, flags.host}).volume);
+    if (conflict.empty()) continue;
+    return cli::Failure(cli::kExitError, Printable("nothing was changed, because then " + conflict +
+                                                   ", and name all of the job's volumes"));
+  }
+  if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
+  for (const std::string& name : names)
+    Say({flags.host, name}, "is the copy to use; its jobs move there");
+  return absl::OkStatus();
 }
 
 absl::Status AwaitRemoval(cli::Session& session, const Volume& volume) {
@@ -289,8 +324,8 @@ std::vector<cli::Command> VolumeCommands() {
        PrepareVolumeChange(RunRemove, "Delete the data")},
       {"fleet volumes release", "<volume>...", "Lets a volume's jobs start empty on another host",
        "", PrepareVolumeChange(RunRelease, nullptr)},
-      {"fleet volumes use", "<volume> --host <host>", "Moves a volume's jobs to the copy on a host",
-       "It copies no data.\n",
+      {"fleet volumes use", "<volume>... --host <host>",
+       "Moves a volume's jobs to the copy on a host", "It copies no data.\n",
        PrepareVolumeChange(RunUse, "The data has been copied to the host by hand")},
   };
 }

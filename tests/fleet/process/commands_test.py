@@ -53,6 +53,32 @@ class CommandsTest(MembersTest):
             self.assertIn('there is no job "web"', self.fleet(command, "web", code=1))
         self.assertIn('there is no host "h9"', self.fleet("drain", "h9", code=1))
 
+    def test_an_operator_chooses_between_copies_of_volumes(self):
+        def states():
+            listed = json.loads(self.fleet("volumes", "-w", "json"))["volumes"]
+            return [(each["name"][-1], each["host"], each["state"]) for each in listed]
+
+        self.fleet("run", "db", "--image=a", "--volume=a:/a", "--volume=b:/b", "--detach")
+        both = ["stele.db.a", "stele.db.b"]
+        for name in both:
+            for host, released in [("old", True), ("new", False)]:
+                self.put(f"/stele/fleet/hosts/{host}/volumes/{name}",
+                         json.dumps({"format": 1, "users": ["db/1"], "released": released}))
+        before = states()
+        self.assertIn("choose one with --host", self.fleet("volumes", "release", *both, code=1))
+        self.assertIn("add --yes", self.fleet("volumes", "use", *both, "--host=typo", code=1))
+        self.assertIn("on different hosts",
+                      self.fleet("volumes", "use", both[0], "--host=old", code=1))
+        self.assertIn("stop its job first",
+                      self.fleet("volumes", "rm", both[0], "--host=new", "--yes", code=1))
+        self.assertEqual(states(), before)
+        self.fleet("volumes", "use", *both, "--host=old")
+        self.assertIn("on old: down", self.fleet("ps"))
+        self.assertIn("Its files stay", self.fleet("volumes", "rm", both[0], "--host=new", "--yes"))
+        self.fleet("volumes", "release", both[0])
+        self.assertEqual(states(), [("a", "old", "released"), ("b", "new", "released"),
+                                    ("b", "old", "host-down")])
+
     def test_bad_input_is_refused_and_writes_nothing(self):
         for words, text in [
                 (["web"], "give a name and an image"),

@@ -182,6 +182,23 @@ class ProjectsTest(LabCase):
             self.stele("fleet", "rollback", "private")
             self.assertEqual(self.logs("private").count("first from"), 2)
 
+        # Of all that the agent has pulled, only the image in use outlives a long time.
+        host = self.hosts[0]
+
+        def images():
+            return set(host.cli("images", "--all", "--quiet").split())
+
+        pulled = host.directory / "agent/images/pulled"
+        entries, before = json.loads(pulled.read_text()), images()
+        self.assertEqual(len(entries), 3)
+        host.agent.end()
+        pulled.write_text(json.dumps([{**each, "used_at": "2020-01-01T00:00:00Z"}
+                                      for each in entries]))
+        host.start_agent()
+        wait_until("two images are removed", lambda: len(json.loads(pulled.read_text())) == 1)
+        self.assertEqual(len(before - images()), 2)
+        self.wait_for_hosts()
+
     def test_a_scheduled_job_can_be_run_at_once(self):
         self.run_job("report", "--schedule=0 0 29 2 *", "--", "echo", "done")
         wait_until("it is planned", lambda: self.jobs()["report"]["next_run"])
