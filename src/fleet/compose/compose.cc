@@ -44,8 +44,9 @@ class JobCollector {
                                                        {"configs", &project_.configs}};
     for (const auto& [key, definitions] : kinds) {
       if (key == "networks" && !keys[key].is_map()) continue;
-      for (const Setting& entry : keys[key].Entries())
+      for (const Setting& entry : keys[key].Entries()) {
         definitions->emplace(entry.node().key, entry);
+      }
     }
     keys["name"].Read(project_.name);
     keys.Ignore({"version"}, "it is obsolete");
@@ -61,8 +62,9 @@ class JobCollector {
   ComposeFile Finish(const std::string& file) {
     ComposeFile result = {
         .jobs = {}, .warnings = {}, .project = project_.name, .services = all_services_};
-    for (const Setting& service : services_)
+    for (const Setting& service : services_) {
       result.jobs.push_back(ReadService(service, project_, report_));
+    }
     ReadDependencies(services_, result.jobs);
     ShareMounts(result.jobs);
     for (size_t i = 0; i < services_.size(); ++i) CheckService(services_[i], result.jobs[i]);

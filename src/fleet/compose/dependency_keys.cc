@@ -37,8 +37,9 @@ class DependencyReader {
       const Words parts = absl::StrSplit(item.node().text, absl::MaxSplits(':', 1));
       const std::string name = JobNameOf(parts[0]);
       Add(item, jobs_[index], {name});
-      if (indexes_.contains(name))
+      if (indexes_.contains(name)) {
         AddAlias(item, parts.back(), jobs_[indexes_[name]].spec.container);
+      }
     }
   }
 
@@ -81,8 +82,9 @@ class DependencyReader {
     const bool is_given =
         service.At("restart").present() || service.At("deploy").At("restart_policy").present();
     restart = is_given ? RestartPolicy::Condition::kOnFailure : RestartPolicy::Condition::kNever;
-    if (is_given)
+    if (is_given) {
       where.Warn(Quoted(jobs_[index].name) + " must complete, so it is restarted only on failure");
+    }
   }
 
   const std::vector<Setting>& services_;

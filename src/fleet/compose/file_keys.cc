@@ -34,8 +34,9 @@ absl::Status AddFile(const fs::path& path, const std::string& name, size_t& left
   }
   std::string bytes(static_cast<size_t>(about.st_size), '\0');
   std::ifstream stream(path, std::ios::binary);
-  if (!stream.read(bytes.data(), std::ssize(bytes)))
+  if (!stream.read(bytes.data(), std::ssize(bytes))) {
     return absl::InvalidArgumentError("cannot be read");
+  }
   left -= bytes.size();
   files.push_back(
       {name, absl::Base64Escape(bytes), about.st_mode & 0777U, about.st_uid, about.st_gid});
@@ -62,8 +63,9 @@ std::vector<File> ReadDefinition(const Setting& definition) {
   if (const std::optional<std::string> variable = keys["environment"].Text()) {
     const StringMap& variables = definition.source().variables;
     if (variables.contains(*variable)) content = variables.at(*variable);
-    if (!content)
+    if (!content) {
       keys["environment"].Error(absl::StrCat("variable ", Quoted(*variable), " is not set"));
+    }
   }
   if (const std::optional<std::string> file = keys["file"].Text()) {
     const fs::path path = keys["file"].PathTo(*file);
@@ -140,10 +142,12 @@ std::vector<File> ReadFilesAt(const fs::path& path, const Setting& where) {
 }
 
 void ReadSecretsAndConfigs(Section& service, const Project& project, ContainerSpec& spec) {
-  for (const Setting& item : service["secrets"].Items())
+  for (const Setting& item : service["secrets"].Items()) {
     ReadReference(item, project.secrets, true, spec);
-  for (const Setting& item : service["configs"].Items())
+  }
+  for (const Setting& item : service["configs"].Items()) {
     ReadReference(item, project.configs, false, spec);
+  }
 }
 
 }  // namespace stele::fleet::compose

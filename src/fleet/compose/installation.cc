@@ -119,8 +119,10 @@ class Installer {
     StringMap projects;  // by the name of a volume
     for (const auto& [name, stored] : state_.volumes) {
       const Volume& volume = stored.volume;
-      if (volume.project == file_.project && volume.source == mount.source && is_kept(volume.name))
+      if (volume.project == file_.project && volume.source == mount.source &&
+          is_kept(volume.name)) {
         return volume.name;
+      }
       if (projects[volume.name].empty()) projects[volume.name] = volume.project;
     }
     if (projects.contains(mount.volume)) return mount.volume;
@@ -128,8 +130,9 @@ class Installer {
     for (const JobRequest& job : result_.jobs) {
       const ContainerSpec& spec = job.spec.container;
       if (job.name != spec.service ||
-          std::ranges::count(spec.mounts, mount.source, &Mount::source) == 0)
+          std::ranges::count(spec.mounts, mount.source, &Mount::source) == 0) {
         continue;
+      }
       std::string name = VolumeNameOf(job.name, {Mount::Type::kVolume, mount.source, ""});
       if (!projects.contains(name)) {
         free.push_back(name);
@@ -194,8 +197,9 @@ class Installer {
               job.name, ": every host already answers on port ", name, " for ", entrances[name],
               "; choose another port, route by x-stele.domains, or stop that job"));
         }
-        if (!entrances.contains(name) && (publishers[name] == 1 || HadEntrance(job.name, port)))
+        if (!entrances.contains(name) && (publishers[name] == 1 || HadEntrance(job.name, port))) {
           continue;
+        }
         port.local = true;
         Warn(absl::StrCat("another job publishes port ", name, " too, so ", job.name,
                           " answers on it only where it runs"));

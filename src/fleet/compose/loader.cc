@@ -36,8 +36,9 @@ void DropResets(Node& node) {
 Node* FindService(std::vector<Node>& documents, const std::string& name) {
   for (Node& document : documents) {
     Node* const services = FindKey(document, "services");
-    if (Node* const service = services == nullptr ? nullptr : FindKey(*services, name))
+    if (Node* const service = services == nullptr ? nullptr : FindKey(*services, name)) {
       return service;
+    }
   }
   return nullptr;
 }
@@ -86,8 +87,9 @@ std::vector<Node> Loader::Parse(const std::string& path, const std::filesystem::
     Report unused;
     std::string name = ProjectNameOf("", directory);
     for (Node& document : ParseYaml(*text, file, variables, unused).value_or(std::vector<Node>())) {
-      if (const Node* given = FindKey(document, "name"))
+      if (const Node* given = FindKey(document, "name")) {
         name = ProjectNameOf(given->text, directory);
+      }
     }
     source.variables[kProjectVariable] = name;
   }

@@ -75,8 +75,9 @@ std::optional<Mount> ReadLongMount(const Setting& item) {
   volume.Refuse({"subpath"}, "mount the whole volume");
   volume.Ignore({"labels"}, "it has no use in a fleet");
   Section tmpfs(keys["tmpfs"]);
-  if (const auto size = tmpfs["size"].Parse(ParseMemory))
+  if (const auto size = tmpfs["size"].Parse(ParseMemory)) {
     mount.options.push_back(absl::StrCat("size=", *size));
+  }
   if (const auto mode = tmpfs["mode"].Text()) mount.options.push_back("mode=" + *mode);
   if (mount.type == Mount::Type::kTmpfs) mount.source.clear();
   if (mount.type == Mount::Type::kVolume

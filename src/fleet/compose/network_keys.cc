@@ -80,8 +80,9 @@ Attachment AttachmentTo(const std::string& key, const Project& project) {
     definition.At("driver").Warn("ignored: all networks are parts of the fleet's own");
   }
   for (const char* ignored : {"ipam", "enable_ipv6"}) {
-    if (definition.At(ignored).present())
+    if (definition.At(ignored).present()) {
       definition.At(ignored).Warn("ignored: the fleet gives out IPv4 addresses");
+    }
   }
   return attachment;
 }
@@ -90,11 +91,13 @@ void ReadAttachments(const Setting& networks, const Project& project, ContainerS
   for (const Setting& item : networks.is_map() ? networks.Entries() : networks.Items()) {
     Attachment& attachment = spec.networks.emplace_back(
         AttachmentTo(networks.is_map() ? item.node().key : item.node().text, project));
-    for (const Setting& alias : item.At("aliases").Items())
+    for (const Setting& alias : item.At("aliases").Items()) {
       AddName(alias, alias.node().text, attachment);
+    }
     for (const char* ignored : {"ipv4_address", "ipv6_address", "mac_address"}) {
-      if (item.At(ignored).present())
+      if (item.At(ignored).present()) {
         item.At(ignored).Warn("ignored: call the service by its name");
+      }
     }
   }
   if (spec.networks.empty()) spec.networks.push_back(AttachmentTo("default", project));
@@ -112,8 +115,9 @@ void ReadNetwork(Section& service, const std::string& name, const Project& proje
   if (text.starts_with("service:") || text.starts_with("container:")) {
     return mode.Error("not supported; instances of different services share no namespace");
   }
-  if (!text.empty() || !mode.node().children.empty())
+  if (!text.empty() || !mode.node().children.empty()) {
     mode.IndexIn({"host", "bridge", "default", "none"});
+  }
   spec.host_network = text == "host";
   if (text == "none") spec.network_of = text;
   if (!text.empty() && text != "default") return;
@@ -150,8 +154,9 @@ std::vector<Domain> ReadDomains(const Setting& setting, const ContainerSpec& spe
                       ? kHttp
                       : first_port->container;
   }
-  if (!domains.empty() && spec.networks.empty())
+  if (!domains.empty() && spec.networks.empty()) {
     setting.Error("needs a service without `network_mode`");
+  }
   return domains;
 }
 

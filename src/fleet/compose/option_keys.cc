@@ -40,8 +40,9 @@ Words ReadExtraHosts(const Setting& setting) {
   };
   if (setting.is_map()) {
     for (const Setting& entry : setting.Entries()) {
-      for (const Setting& address : entry.Items())
+      for (const Setting& address : entry.Items()) {
         add(entry.node().key, address.Text().value_or(""));
+      }
     }
     return hosts;
   }
@@ -121,19 +122,22 @@ void ReadGpus(const Setting& setting, EngineOptions& options) {
 void ReadEngineOptions(Section& service, EngineOptions& options) {
   service["hostname"].Read(options.hostname);
   service["domainname"].Read(options.domainname);
-  for (const Setting& entry : service["ulimits"].Entries())
+  for (const Setting& entry : service["ulimits"].Entries()) {
     options.ulimits.push_back(ReadUlimit(entry));
+  }
   options.shm_bytes = service["shm_size"].Parse(ParseMemory).value_or(0);
   ReadSecurity(service["security_opt"], options);
-  for (const auto& [name, value] : service["sysctls"].Pairs())
+  for (const auto& [name, value] : service["sysctls"].Pairs()) {
     options.sysctls[name] = value.value_or("");
+  }
   service["dns"].Read(options.dns);
   service["dns_search"].Read(options.dns_search);
   service["dns_opt"].Read(options.dns_options);
   options.extra_hosts = ReadExtraHosts(service["extra_hosts"]);
   service["group_add"].Read(options.groups);
-  for (const Setting& item : service["devices"].Items())
+  for (const Setting& item : service["devices"].Items()) {
     options.devices.push_back(ReadDevice(item));
+  }
   const Setting logging = service["logging"];
   logging.At("driver").Read(options.log_driver);
   for (const auto& [name, value] : logging.At("options").Pairs()) {

@@ -208,8 +208,9 @@ JobRequest ReadService(const Setting& service, const Project& project, Report& r
   Section keys(service);
   spec.project = project.name;
   spec.service = job.name;
-  for (const char* key : {"profiles", "extends", "depends_on", "links"})
-    keys[key];  // read elsewhere
+  for (const char* key : {"profiles", "extends", "depends_on", "links"}) {
+    keys[key];
+  }  // read elsewhere
   ReadImage(keys, service, spec);
   ReadProcess(keys, spec);
   spec.environment = ReadEnvironment(keys, report);

@@ -38,8 +38,9 @@ void ExecApi::Start(const std::string& secret, const std::string& body,
     return Answer(response, 400, "run commands with `stele fleet exec`");
   }
   const absl::Status spent = SpendTicket(ExecTicketKey(request->job, secret), body);
-  if (absl::IsNotFound(spent))
+  if (absl::IsNotFound(spent)) {
     return Answer(response, 403, "the ticket is not valid for this command");
+  }
   if (!spent.ok()) return Answer(response, 503, "the agent cannot ask the store for permission");
   if (const absl::Status owned = docker_.CheckOwner(request->instance, request->job); !owned.ok()) {
     return Answer(response, absl::IsNotFound(owned) ? 404 : 503, std::string(owned.message()));
@@ -71,8 +72,10 @@ void ExecApi::Start(const std::string& secret, const std::string& body,
       [command = *session](size_t /*offset*/, httplib::DataSink& sink) {
         for (std::optional<std::string> frames = Frame(FrameKind::kStarted, ""); frames;
              frames = command->Read()) {
-          if (!(frames->empty() ? sink.is_writable() : sink.write(frames->data(), frames->size())))
+          if (!(frames->empty() ? sink.is_writable()
+                                : sink.write(frames->data(), frames->size()))) {
             return false;
+          }
         }
         const std::string result = command->Result();
         sink.write(result.data(), result.size());

@@ -52,8 +52,9 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& label
   const absl::StatusOr<Json> entries =
       api_.Call({.url = "/containers/json?all=1&filters=" + UrlEscaped(JsonText(filters))});
   if (!entries.ok()) return Explained(entries.status(), "cannot list containers");
-  if (!entries->is_array())
+  if (!entries->is_array()) {
     return absl::UnknownError(api_.socket() + " does not serve the Docker API");
+  }
   std::vector<Container> containers;
   for (const Json& entry : *entries) {
     std::optional<Container> container = ContainerOf(entry);
@@ -98,8 +99,9 @@ absl::Status DockerEngine::PrepareVolumes(const Assignment& assignment) const {
       status = api_.Call({.method = "POST", .url = "/volumes/create", .json = JsonText(volume)})
                    .status();
     }
-    if (!status.ok())
+    if (!status.ok()) {
       return Explained(status, (mount.external ? "external volume " : "volume ") + mount.volume);
+    }
   }
   return absl::OkStatus();
 }
@@ -149,8 +151,9 @@ absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const 
   }
   if (!started.ok()) {
     // The next attempt gets a new container, with other ports.
-    if (!absl::IsUnavailable(started))
+    if (!absl::IsUnavailable(started)) {
       Remove(assignment.id, absl::ZeroDuration(), false).IgnoreError();
+    }
     return Explained(started, "cannot start the container");
   }
   absl::StatusOr<std::vector<Container>> listed =
@@ -219,8 +222,9 @@ absl::Status DockerEngine::RemoveVolume(const std::string& name) const {
   if (!containers.ok()) return containers.status();
   for (const Json& container : *containers) {
     for (const Json& mount : MemberAt(container, "/Mounts")) {
-      if (TextAt(mount, "/Source").ends_with("/" + name))
+      if (TextAt(mount, "/Source").ends_with("/" + name)) {
         return absl::UnknownError("a container has it");
+      }
     }
   }
   return files_.RemoveStandIn(name);

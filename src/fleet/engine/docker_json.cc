@@ -88,8 +88,9 @@ std::optional<HealthCheck> HealthOfImage(const Json& image, HealthCheck check) {
   const HealthCheck defaults;
   const auto take = [&](absl::Duration HealthCheck::*field, const char* path) {
     const int64_t nanoseconds = NumberAt(image, path);
-    if (check.*field == defaults.*field && nanoseconds > 0)
+    if (check.*field == defaults.*field && nanoseconds > 0) {
       check.*field = absl::Nanoseconds(nanoseconds);
+    }
   };
   take(&HealthCheck::interval, "/Config/Healthcheck/Interval");
   take(&HealthCheck::timeout, "/Config/Healthcheck/Timeout");
@@ -199,8 +200,9 @@ std::optional<Container> ContainerOf(const Json& entry) {
   for (const Json& mount : MemberAt(entry, "/Mounts")) {
     if (!mount.is_object() || labels.contains(kDisposableLabel)) continue;
     const std::string name = TextAt(mount, "/Name");
-    if (IsUnnamedVolume(name))
+    if (IsUnnamedVolume(name)) {
       container.image_volumes[NormalPath(TextAt(mount, "/Destination"))] = name;
+    }
   }
   return container;
 }

@@ -81,8 +81,9 @@ bool ExecSession::Receive(absl::Duration patience) {
 
 std::optional<std::string> ExecSession::Read() {
   for (bool has_waited = false;; has_waited = true) {
-    if (has_terminal_ && !received_.empty())
+    if (has_terminal_ && !received_.empty()) {
       return Frame(FrameKind::kOutput, std::exchange(received_, ""));
+    }
     std::string frames;
     while (const auto frame = TakeFrame(received_)) {
       frames += Frame(frame->first == FrameKind::kOutput ? frame->first : FrameKind::kErrors,

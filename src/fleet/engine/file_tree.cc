@@ -91,8 +91,9 @@ std::optional<std::string> FileTree::Read(const std::string& path) const {
   const Descriptor file =
       Own(open(absl::StrCat("/proc/self/fd/", *handle).c_str(), O_RDONLY | O_CLOEXEC));
   std::string content(static_cast<size_t>(about.st_size), '\0');
-  if (file == nullptr || read(*file, content.data(), content.size()) != about.st_size)
+  if (file == nullptr || read(*file, content.data(), content.size()) != about.st_size) {
     return std::nullopt;
+  }
   return content;
 }
 

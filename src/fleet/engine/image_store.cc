@@ -103,8 +103,9 @@ absl::Status ImageStore::Pull(const std::string& image, const std::string& platf
   if (!settings_.auth_file.empty()) {
     absl::StatusOr<std::string> auth = text::ReadTextFile(settings_.auth_file);
     if (auth.ok()) auth = RegistryAuthOf(*auth, image);
-    if (!auth.ok())
+    if (!auth.ok()) {
       return absl::UnknownError(absl::StrCat(settings_.auth_file, " ", auth.status().message()));
+    }
     if (!auth->empty()) call.header = "X-Registry-Auth: " + *auth;
   }
   // The response is a line of JSON for each step, and an error is the last one.

@@ -53,8 +53,9 @@ absl::StatusOr<std::string> InstanceFiles::ContentOf(const File& file,
     return absl::InvalidArgumentError("the data of a file is not Base64");
   }
   if (file.key_id.empty()) return bytes;
-  if (secret_key_file_.empty())
+  if (secret_key_file_.empty()) {
     return absl::FailedPreconditionError("the agent lacks --secret-key");
+  }
   const absl::StatusOr<SecretKey> key = SecretKey::Read(secret_key_file_);
   if (!key.ok()) return key.status();
   return key->Decrypt(bytes, assignment.job);
@@ -137,8 +138,9 @@ void InstanceFiles::Remove(const std::string& instance) const {
   std::error_code ignored;
   fs::remove_all(state_ / "files" / instance, ignored);
   if (secret_key_file_.empty()) return;
-  if (const auto memory = MemoryDirectory(); memory.ok())
+  if (const auto memory = MemoryDirectory(); memory.ok()) {
     fs::remove_all(*memory / instance, ignored);
+  }
 }
 
 Words InstanceFiles::StandIns() const {

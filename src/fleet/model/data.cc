@@ -69,8 +69,9 @@ std::string ImageVolumeName(const std::string& job, const ContainerSpec& spec, i
 std::vector<DataUse> DataOf(const std::string& job, const ContainerSpec& spec) {
   std::vector<DataUse> uses;
   for (const Mount& mount : spec.mounts) {
-    if (mount.type == Mount::Type::kTmpfs || IsAnonymous(mount) || IsNetworkStorage(mount))
+    if (mount.type == Mount::Type::kTmpfs || IsAnonymous(mount) || IsNetworkStorage(mount)) {
       continue;
+    }
     Volume volume = {.host = "", .name = VolumeNameOf(job, mount), .project = spec.project};
     if (!volume.name.empty()) {
       volume.source = mount.source;

@@ -51,13 +51,15 @@ JobRequest InProjectOf(const Job& existing, JobRequest request) {
   ContainerSpec& spec = request.spec.container;
   spec.project = old.project;
   spec.service = old.service;
-  if (!spec.host_network && spec.networks.empty() && !old.project.empty())
+  if (!spec.host_network && spec.networks.empty() && !old.project.empty()) {
     spec.networks = old.networks;
+  }
   for (Mount& mount : spec.mounts) {
     for (const Mount& known : old.mounts) {
       if (known.type != Mount::Type::kVolume || known.type != mount.type ||
-          known.source != mount.source)
+          known.source != mount.source) {
         continue;
+      }
       const Mount asked = std::exchange(mount, known);
       mount.target = asked.target;
       mount.read_only = asked.read_only;

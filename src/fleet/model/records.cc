@@ -101,8 +101,9 @@ std::string FromJsonWithSigns(const Json& json, Record& record) {
     const auto found = json.find(name);
     if (!problem.empty() || found == json.end() || found->is_null()) return;
     if constexpr (std::is_same_v<Field, int64_t>) {
-      if (found->type() == Json::value_t::number_integer)
+      if (found->type() == Json::value_t::number_integer) {
         return void(field = found->get<int64_t>());
+      }
     }
     problem = FromJson(*found, field);
     if (!problem.empty()) problem = std::string(".") + name + problem;

@@ -75,8 +75,9 @@ Cluster::Cluster(const FleetState& state) : revision_(state.revision) {
     for (const std::string& other : placement.not_beside) shunned_by_[other].push_back(name);
     followed_.insert(placement.beside.begin(), placement.beside.end());
     for (const Dependency& dependency : stored.job->current.spec.after) {
-      if (dependency.condition == Dependency::Condition::kCompleted)
+      if (dependency.condition == Dependency::Condition::kCompleted) {
         awaited_.insert(dependency.job);
+      }
     }
   }
 }

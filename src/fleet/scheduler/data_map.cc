@@ -89,8 +89,9 @@ bool DataMap::MayUse(const JobData& data, const std::string& name) const {
 std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int64_t slot) const {
   const std::string user = data.User(slot);
   Hold own = {{}, LabelOf(use.volume)};
-  if (!MayUse(data, use.volume.name))
+  if (!MayUse(data, use.volume.name)) {
     return Hold{{}, own.volume, own.volume + " belongs to another job"};
+  }
   Hold used = own;
   Hold unused = own;  // found by an agent, or chosen by a command
   for (const auto& [host, copy] : CopiesOf(use.volume.name)) {
@@ -230,10 +231,12 @@ void DataMap::Notice(const JobData& data, const Assignment& assignment,
 
 Words DataMap::FilledVolumesOf(const Assignment& assignment) const {
   Words names;
-  for (const DataUse& use : DataOf(assignment.job, assignment.container))
+  for (const DataUse& use : DataOf(assignment.job, assignment.container)) {
     names.push_back(use.volume.name);
-  for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap()))
+  }
+  for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap())) {
     names.push_back(name);
+  }
   std::erase_if(names, [&](const std::string& name) {
     const auto copy = CopiesOf(name).find(assignment.host);
     return copy == CopiesOf(name).end() || !copy->second.filled || !IsInForce(copy->second);

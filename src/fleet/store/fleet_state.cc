@@ -101,8 +101,9 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   if (path.size() == 4 && key == VolumeKey(path[1], path[3])) {
     return ApplyVolume(state, {path[3], path[1]}, entry);
   }
-  if (path.size() == 3 && key == NetworkJobKey(path[2]))
+  if (path.size() == 3 && key == NetworkJobKey(path[2])) {
     return ApplyNetworkJob(state, path[2], entry);
+  }
   if (path.size() == 3 && key == EndpointKey(path[2])) {
     state.endpoints.erase(path[2]);
     if (entry.value) state.endpoints.insert(path[2]);

@@ -40,8 +40,9 @@ std::string JobNews(const Job* before, const Job& job) {
 
 std::string HostNews(const Host* before, const Host& host) {
   if (before == nullptr || before->since != host.since) return "up";
-  if (host.problem != before->problem)
+  if (host.problem != before->problem) {
     return host.problem.empty() ? "its engine is back" : host.problem;
+  }
   const bool has_lost_network =
       !host.network_problem.empty() && host.network_problem != before->network_problem;
   return has_lost_network ? "has no container network: " + host.network_problem : "";

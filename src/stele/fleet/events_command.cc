@@ -37,8 +37,9 @@ class EventsCommand {
     jobs_ = jobs;
     is_json_ = session.format() == cli::Format::kJson;
     const std::optional<absl::Time> since = text::ParseTime(since_, absl::Now(), text::LocalZone());
-    if (!since)
+    if (!since) {
       return BadArguments("--since: " + Quoted(since_) + " is not a time such as 10m or 14:00");
+    }
     const absl::StatusOr<int64_t> revision = PrintPast(caller, *since);
     if (!absl::IsUnimplemented(revision.status())) {
       return revision.ok() && follows_ ? Follow(caller, *revision + 1) : revision.status();
@@ -88,13 +89,15 @@ class EventsCommand {
         // Before the compaction, what changed cannot be told.
         if (change.kv().mod_revision() <= page->compact_revision()) continue;
         const std::optional<Event> event = EventOfChange(change);
-        if (IsWanted(event))
+        if (IsWanted(event)) {
           lines.push_back(LineOf(*event, absl::FromUnixMillis(change.time_ms()), change.user()));
+        }
       }
       request.set_page(page->next_page());
     } while (!request.page().empty() && lines.size() < kMaxPastEvents);
-    if (!request.page().empty())
+    if (!request.page().empty()) {
       cli::Warn("these are only the latest events; name a job for earlier ones");
+    }
     std::for_each(lines.rbegin(), lines.rend(), cli::Session::Write);
     return revision;
   }

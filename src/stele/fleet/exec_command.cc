@@ -50,8 +50,9 @@ absl::Status SendInput(AgentClient& agent, const std::string& query, std::string
     if (!result) return agent.Failure(result.error());
     size_t taken = 0;
     if (result->status == 404) return absl::NotFoundError("");
-    if (result->status != 200 || !absl::SimpleAtoi(result->body, &taken))
+    if (result->status != 200 || !absl::SimpleAtoi(result->body, &taken)) {
       return absl::UnavailableError(result->body);
+    }
     bytes.erase(0, taken);
   } while (!bytes.empty() && !stop.stop_requested());
   return absl::OkStatus();

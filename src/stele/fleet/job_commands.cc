@@ -107,8 +107,9 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
       if (!absent.ok()) return absent.status();
       if (absent->succeeded) return NoSuchJob(name);
     }
-    if (absl::Status stopped = StopJobs(session, arguments, false, false, judges); !stopped.ok())
+    if (absl::Status stopped = StopJobs(session, arguments, false, false, judges); !stopped.ok()) {
       return stopped;
+    }
     return Await(session, *wait, judges);
   };
 }

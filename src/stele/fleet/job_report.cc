@@ -20,8 +20,9 @@ std::string CountText(const Job& job) {
     absl::StrAppend(&text, " (", job.temporary->count, " until ",
                     cli::OutputTime(job.temporary->until), ")");
   }
-  if (!job.current.spec.schedule.empty())
+  if (!job.current.spec.schedule.empty()) {
     absl::StrAppend(&text, ", at ", job.current.spec.schedule);
+  }
   if (job.duration) absl::StrAppend(&text, ", ends at ", cli::OutputTime(job.ends_at));
   return text;
 }

@@ -70,8 +70,9 @@ std::vector<LogSource> FormerSourcesOf(const FleetState& state, const std::strin
   std::vector<LogSource> sources;
   const std::string job = JobOfInstance(instance);
   if (job == instance || !state.jobs.contains(job)) return sources;
-  for (const auto& [host, stored] : state.hosts)
+  for (const auto& [host, stored] : state.hosts) {
     sources.push_back({job, instance, host, UrlOfAgent(state, host)});
+  }
   return sources;
 }
 
@@ -269,10 +270,11 @@ void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job
   if (!failed) return;
   const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, job.name);
   int64_t lines = 0;
-  if (ticket.ok())
+  if (ticket.ok()) {
     LogReader(session, ticket->secret)
         .Read(*failed, {false, kShownLines, true}, lines)
         .IgnoreError();
+  }
 }
 
 std::vector<cli::Command> LogsCommands() {

@@ -185,9 +185,10 @@ Verdict JudgeDrain(const std::string& host, const std::map<std::string, JobOverv
       return each.assignment->host == host && IsOnLiveHost(each) && !each.assignment->finished;
     });
     left += here;
-    if (overview.unplaced.host == host)
+    if (overview.unplaced.host == host) {
       absl::StrAppend(&waiting, "; ", name,
                       " is stopped, and waits for this host, which has its data");
+    }
     if (here == 0 || overview.unmoved.count == 0) {
       movable += here;
     } else {

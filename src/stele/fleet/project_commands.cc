@@ -98,10 +98,11 @@ absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& f
     if (!stored.host || stored.host->reads_format >= kRecordFormat) continue;
     const std::string cause =
         absl::StrCat("the agent of ", name, " is too old; upgrade all agents");
-    if (JobsOfProject(reading.state, file.project).empty())
+    if (JobsOfProject(reading.state, file.project).empty()) {
       reading.limitation = cause;
-    else
+    } else {
       cli::Warn(cause);
+    }
     break;
   }
   return reading;
@@ -134,8 +135,9 @@ class ApplyCommand {
       PrintChange(session, change, deploy_.dry_run);
       judges.push_back(RolloutJudge(change.after));
     }
-    if (absl::Status pruned = Prune(session, judges); !pruned.ok() || deploy_.dry_run)
+    if (absl::Status pruned = Prune(session, judges); !pruned.ok() || deploy_.dry_run) {
       return pruned;
+    }
     return AwaitJobs(session, deploy_.wait, judges, changes_);
   }
 
@@ -161,8 +163,9 @@ class ApplyCommand {
     }
     JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
     change.after = Deploy(change.before, request, absl::Now());
-    if (const absl::Status valid = Validate(change.after); !valid.ok())
+    if (const absl::Status valid = Validate(change.after); !valid.ok()) {
       return BadArguments(valid.message());
+    }
     return change;
   }
 
@@ -175,8 +178,9 @@ class ApplyCommand {
     absl::StatusOr<Installation> installation =
         reading->limitation.empty() ? Install(file, state)
                                     : InstallPlainly(file, state, reading->limitation);
-    if (!installation.ok())
+    if (!installation.ok()) {
       return cli::Failure(cli::kExitError, Printable(std::string(installation.status().message())));
+    }
     installation_ = *std::move(installation);
     changes_.clear();
     for (const JobRequest& request : installation_.jobs) {

@@ -89,14 +89,16 @@ Words JobRow(const std::string& name, const JobOverview& overview, absl::Time no
   if (overview.job == nullptr) return {name, JobState(overview, now)};
   const Job& job = *overview.job;
   Words notes = {job.reason};
-  if (!job.failed_instance.empty())
+  if (!job.failed_instance.empty()) {
     notes.push_back("see `stele fleet logs " + job.failed_instance + "`");
+  }
   if (job.temporary && now < job.temporary->until) {
     notes.push_back(
         absl::StrCat("back to ", job.count, " at ", cli::OutputTime(job.temporary->until)));
   }
-  if (job.next_run != absl::InfiniteFuture())
+  if (job.next_run != absl::InfiniteFuture()) {
     notes.push_back("next run at " + cli::OutputTime(job.next_run));
+  }
   if (overview.awaited) notes.push_back(AwaitedText(*overview.awaited));
   std::erase(notes, "");
   return {name,

@@ -143,8 +143,9 @@ absl::StatusOr<JobRequest> RunFlags::RequestOf(const Words& arguments) const {
                                                           {"no", Condition::kNever},
                                                           {"never", Condition::kNever}},
                                                          "always, on-failure or no");
-  for (const std::string& network : networks_)
+  for (const std::string& network : networks_) {
     container.networks.push_back({network, {request.name}});
+  }
   if (!request.spec.schedule.empty() && container.restart.condition == Condition::kAlways) {
     container.restart.condition = Condition::kNever;
   }

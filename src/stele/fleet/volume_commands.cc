@@ -35,8 +35,9 @@ bool Mounts(const std::string& job, const ContainerSpec& spec, const Volume& vol
 Words JobsWith(const FleetState& state, const Volume& volume) {
   Words jobs;
   for (const auto& [name, stored] : state.jobs) {
-    if (stored.job && Mounts(name, stored.job->current.spec.container, volume))
+    if (stored.job && Mounts(name, stored.job->current.spec.container, volume)) {
       jobs.push_back(name);
+    }
   }
   return jobs;
 }
@@ -58,8 +59,9 @@ std::string StateOf(const FleetState& state, const Volume& volume) {
 }
 
 absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
-  if (!arguments.empty())
+  if (!arguments.empty()) {
     return BadArguments("the commands are volumes, volumes rm, volumes release and volumes use");
+  }
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
@@ -83,8 +85,9 @@ absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
 }
 
 absl::StatusOr<std::vector<StoredVolume>> CopiesNamed(const FleetState& state, const Words& names) {
-  if (names.empty())
+  if (names.empty()) {
     return BadArguments("give the name of a volume; `stele fleet volumes` lists them");
+  }
   std::vector<StoredVolume> copies;
   for (const std::string& name : std::set(names.begin(), names.end())) {
     const size_t before = copies.size();
@@ -173,8 +176,9 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
   StoredVolume chosen =
       known != state.volumes.end() ? known->second : StoredVolume{copies->front().volume};
   if (known == state.volumes.end()) {
-    if (!state.hosts.contains(flags.host))
+    if (!state.hosts.contains(flags.host)) {
       return BadArguments("there is no host " + Quoted(flags.host));
+    }
     chosen.volume.host = flags.host;
     chosen.volume.users.clear();
   }
@@ -188,8 +192,9 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
     const bool has_same_slot =
         std::ranges::find_first_of(other.users, chosen.volume.users) != other.users.end();
     if (other.host == flags.host || other.released) continue;
-    if (!has_same_slot && !other.users.empty() && (in_force > 1 || !chosen.volume.users.empty()))
+    if (!has_same_slot && !other.users.empty() && (in_force > 1 || !chosen.volume.users.empty())) {
       continue;
+    }
     for (const std::string& user : other.users) {
       if (std::ranges::count(used.users, user) == 0) used.users.push_back(user);
     }
@@ -216,8 +221,9 @@ std::string ConflictOver(const FleetState& state, const Volume& volume) {
 
 absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
                     const Words& arguments) {
-  if (flags.host.empty() || arguments.empty())
+  if (flags.host.empty() || arguments.empty()) {
     return BadArguments("give the volumes, and their host with --host");
+  }
   const std::set names(arguments.begin(), arguments.end());
   Transaction transaction;
   for (const std::string& name : names) {
@@ -234,8 +240,9 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
                                                    ", and name all of the job's volumes"));
   }
   if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
-  for (const std::string& name : names)
+  for (const std::string& name : names) {
     Say({flags.host, name}, "is the copy to use; its jobs move there");
+  }
   return absl::OkStatus();
 }
 

@@ -64,8 +64,9 @@ class History {
       container.restart.condition = RestartPolicy::Condition::kOnFailure;
     }
     if (number < 4 && time_.Chance(10)) container.image = absl::StrCat("db", time_.Below(2));
-    if (number < 4 && time_.Chance(15))
+    if (number < 4 && time_.Chance(15)) {
       container.mounts = {{Mount::Type::kVolume, "data", "/data"}};
+    }
     if ((number == 2 || number == 3) && time_.Chance(15)) {
       container.mounts = {{Mount::Type::kVolume, "both", "/data", false, "stele-p.both", true}};
     }

@@ -7,11 +7,13 @@ namespace stele::fleet::sim {
 
 Words VolumesOf(const Assignment& assignment) {
   Words names;
-  for (const Mount& mount : assignment.container.mounts)
+  for (const Mount& mount : assignment.container.mounts) {
     names.push_back(VolumeNameOf(assignment.job, mount));
+  }
   if (!assignment.container.image.starts_with("db")) return names;
-  for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap()))
+  for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap())) {
     names.push_back(name);
+  }
   return names;
 }
 
@@ -34,8 +36,9 @@ void SimHost::Create(const Assignment& assignment) {
                     .address = assignment.address,
                     .reserved = Reserved(spec),
                     .fixed_ports = FixedPorts(assignment)};
-  if (spec.image.starts_with("db"))
+  if (spec.image.starts_with("db")) {
     seen.image_volumes = assignment.image_volumes.value_or(StringMap());
+  }
   for (Port& port : seen.ports) port.host = port.host != 0 ? port.host : 30'000 + starts;
   containers.try_emplace(assignment.id, SimContainer{assignment, seen});
 }

@@ -30,8 +30,9 @@ TEST(FleetCron, FollowsCrontab) {
       {"0 0 29 2 *", "2028-02-29 00:00"},
       {"@weekly", "2026-12-27 00:00"},
       {"CRON_TZ=Europe/Berlin @daily", "2026-12-24 23:00"}};
-  for (const auto& [schedule, next] : rows)
+  for (const auto& [schedule, next] : rows) {
     EXPECT_EQ(Next(schedule, "2026-12-24 12:00"), next) << schedule;
+  }
 }
 
 TEST(FleetCron, AChangeOfTheClocksNeitherDropsNorDoublesADailyRun) {

@@ -90,8 +90,9 @@ TEST(FleetEngine, ALoginGoesOnlyToItsOwnRegistry) {
   EXPECT_EQ(user("nginx:1"), "hub p:w");
   EXPECT_EQ(user("example.com/teammate/a"), "all p");
   EXPECT_EQ(user("example.com/team/a@sha256:ab"), "team p");
-  for (const char* other : {"example.com.evil.example/a", "example.com:5000/a", "localhost/a"})
+  for (const char* other : {"example.com.evil.example/a", "example.com:5000/a", "localhost/a"}) {
     EXPECT_EQ(user(other), "");
+  }
   EXPECT_EQ(user("helped.example/a"),
             "has no password for helped.example; log in again without a credential helper");
 }

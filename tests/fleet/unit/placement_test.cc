@@ -56,9 +56,10 @@ std::string Outcome(const Records& records) {
   const Plan plan = PlanOf(records);
   Words lines;
   for (const Action& action : plan.actions) {
-    if (action.write)
+    if (action.write) {
       lines.push_back(
           absl::StrCat(action.write->job, "/", action.write->slot, " ", action.write->host));
+    }
   }
   for (const auto& [job, shortfall] : plan.unplaced) lines.push_back(job + ": " + shortfall.reason);
   return absl::StrJoin(lines, ", ");
@@ -250,8 +251,9 @@ TEST(FleetPlacement, AHostHasAnAddressForEachOf253Instances) {
     if (action.write) addresses.insert(action.write->address);
   }
   EXPECT_EQ(addresses.size(), 253);
-  for (const char* reserved : {"", "10.99.1.0", "10.99.1.1", "10.99.1.255"})
+  for (const char* reserved : {"", "10.99.1.0", "10.99.1.1", "10.99.1.255"}) {
     EXPECT_FALSE(addresses.contains(reserved));
+  }
   EXPECT_EQ(plan.unplaced.at("web").reason, "1 host: no free address in its subnet");
 }
 
