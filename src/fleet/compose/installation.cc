@@ -112,7 +112,7 @@ class Installer {
       const Job* before = JobNamed(state_, job);
       if (before == nullptr) continue;
       for (const Mount& old : ContainerOf(*before).mounts) {
-        const std::string name = VolumeNameOf(job, old);
+        std::string name = VolumeNameOf(job, old);
         if (IsNamedVolume(old) && old.source == mount.source && is_kept(name)) return name;
       }
     }

@@ -143,7 +143,7 @@ void Loader::Extend(Node& service, std::vector<Node>& documents, std::vector<con
 }
 
 void Loader::Include(const Setting& item, std::vector<Node>& included) {
-  const Source parent = item.source();
+  const Source& parent = item.source();
   Words paths;
   Words env_files;
   std::string given_directory;
@@ -168,8 +168,9 @@ void Loader::Include(const Setting& item, std::vector<Node>& included) {
                                               : parent.directory / given_directory;
   StringMap variables = parent.variables;
   if (env_files.empty()) variables = LoadVariables(variables, directory, "", report_);
-  for (auto file = env_files.rbegin(); file != env_files.rend(); ++file) {
-    variables = LoadVariables(variables, directory, parent.directory / *file, report_);
+  std::ranges::reverse(env_files);  // what is loaded first wins
+  for (const std::string& file : env_files) {
+    variables = LoadVariables(variables, directory, parent.directory / file, report_);
   }
   for (Node& document : Load(paths, directory, variables)) {
     TakeKey(document, "name");

@@ -51,7 +51,7 @@ std::string IdentityOf(const std::string& list, Node& item) {
   return parts[parts.size() > 1 ? 1 : 0];
 }
 
-void MergeValue(Node& base, Node over, bool is_plain_map);
+void MergeValue(Node& base, Node over, bool is_user_key);
 
 void MergeEntries(Node& base, Node over, bool has_user_keys) {
   for (Node& entry : over.children) {

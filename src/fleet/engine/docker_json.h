@@ -29,9 +29,9 @@ struct ContainerDefaults {
 };
 
 // What the agent has found out or prepared for one container.
-struct Preparation {
-  Json image = {};              // the engine's description of it
-  StringMap paths = {};         // see AddMounts
+struct Preparation {     // NOLINT(bugprone-exception-escape): the members of Json do not throw
+  Json image = {};       // the engine's description of it
+  StringMap paths = {};  // see AddMounts
   std::string log_driver = {};  // see AddLogging
 };
 

@@ -116,7 +116,7 @@ absl::Status ImageStore::Pull(const std::string& image, const std::string& platf
     if (tail.size() > 2 * kKept) tail.erase(0, kKept);
     return true;
   };
-  const absl::Status called = api_.Call(call).status();
+  absl::Status called = api_.Call(call).status();
   if (absl::IsUnavailable(called)) return called;
   absl::StripTrailingAsciiWhitespace(&tail);
   std::string error =

@@ -21,7 +21,8 @@ namespace fs = std::filesystem;
 
 constexpr char kSentSuffix[] = "~sent";
 constexpr size_t kKeptOutputs = 50;
-constexpr File kPrivateFile = {.path = {}, .data = {}, .mode = 0600};
+
+File PrivateFile() { return {.path = {}, .data = {}, .mode = 0600}; }
 
 bool HasSecret(const FileSet& set) {
   return std::ranges::any_of(set.files, [](const File& file) { return !file.key_id.empty(); });
@@ -108,7 +109,7 @@ absl::Status InstanceFiles::Seed(const FileSet* set, const Assignment& assignmen
     if (is_untouched || present == *content) sent[file.path] = Sha256Hex(*content);
   }
   if (sent == before) return absl::OkStatus();
-  return tree->Write(name + kSentSuffix, JsonText(ToJson(sent)), kPrivateFile);
+  return tree->Write(name + kSentSuffix, JsonText(ToJson(sent)), PrivateFile());
 }
 
 absl::StatusOr<StringMap> InstanceFiles::Prepare(const Assignment& assignment) const {
@@ -165,7 +166,7 @@ absl::Status InstanceFiles::RemoveStandIn(const std::string& name) const {
 void InstanceFiles::SaveOutput(const std::string& instance, const std::string& output) const {
   const std::scoped_lock lock(mutex_);
   const absl::StatusOr<FileTree> tree = FileTree::Open(state_ / "output");
-  if (!tree.ok() || !tree->Write(instance, output, kPrivateFile).ok()) return;
+  if (!tree.ok() || !tree->Write(instance, output, PrivateFile()).ok()) return;
   std::error_code ignored;
   std::vector<std::pair<fs::file_time_type, fs::path>> saved;
   for (const fs::directory_entry& entry : fs::directory_iterator(state_ / "output", ignored)) {

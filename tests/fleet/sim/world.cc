@@ -245,7 +245,16 @@ std::string World::DivergenceOf(const Job& job) const {
       return !store.state().drains.contains(host.host.name) &&
              WouldFit(store.state(), host, job.name, spec);
     });
-    return present < wanted && fits_anywhere && !is_shared && !job.global
+    // Versions with different volumes may have left a slot's data on two hosts.
+    std::map<std::string, std::set<std::string>> hosts_by_slot;
+    for (const auto& [user, home] : homes_) {
+      if (user.starts_with("stele." + job.name)) {
+        hosts_by_slot[user.substr(user.find(' '))].insert(home);
+      }
+    }
+    const bool is_split =
+        std::ranges::any_of(hosts_by_slot, [](const auto& each) { return each.second.size() > 1; });
+    return present < wanted && fits_anywhere && !is_shared && !is_split
                ? "an instance with data is missing"
                : "";
   }
