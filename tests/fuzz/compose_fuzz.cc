@@ -44,8 +44,10 @@ void Run(std::string_view input) {
   CheckPrintable(file->warnings);
   for (const JobRequest& job : file->jobs) STELE_CHECK(Validate(job).ok());
   // A relative path leads to an open file of this process, which may change.
-  if (std::ranges::any_of(file->jobs, [](auto& job) { return !job.spec.container.files.empty(); }))
+  if (std::ranges::any_of(file->jobs,
+                          [](auto& job) { return !job.spec.container.files.empty(); })) {
     return;
+  }
   if (input.find_first_of(std::string_view("\r\0\xff", 3)) != std::string_view::npos) return;
   const absl::StatusOr<ComposeFile> other = ReadFromMemory(input, /*for_windows=*/true);
   STELE_CHECK(other.ok() && other->jobs.size() == file->jobs.size());
