@@ -37,7 +37,8 @@ class History {
       }
       time_.RunFor(time_.Chance(30) ? time_.Millis(0, 500) : time_.Millis(0, 12'000));
     }
-    if (time_.violation().empty()) Converge();
+    // A scheduler whose records are dropped never falls silent, which is not the fault to find.
+    if (time_.violation().empty() && !world_.store.forgets_volumes) Converge();
     return {time_.violation(), time_.trace(), world_.Starts()};
   }
 
