@@ -40,10 +40,14 @@ std::vector<Action> PlanNetwork(const FleetState& state) {
   std::set<std::string> with_instances;
   std::set<std::string> orphans = state.endpoints;
   for (const auto& [id, host] : state.malformed_assignments) orphans.erase(id);
-  for (const auto& [name, instance] : state.instances) {
-    if (!instance.assignment || instance.assignment->address.empty()) continue;
-    with_instances.insert(instance.assignment->job);
-    orphans.erase(name.first);
+  for (const std::string& id : state.endpoints) {
+    for (auto each = state.instances.lower_bound({id, ""});
+         each != state.instances.end() && each->first.first == id; ++each) {
+      const std::optional<Assignment>& assignment = each->second.assignment;
+      if (!assignment || assignment->address.empty()) continue;
+      with_instances.insert(assignment->job);
+      orphans.erase(id);
+    }
   }
   for (const std::string& id : orphans) {
     actions.push_back(Writing(id + " has no assignment", {EndpointKey(id), std::nullopt}));

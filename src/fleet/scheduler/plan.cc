@@ -64,7 +64,7 @@ std::vector<JobToPlan> JobsInOrder(Planning& planning) {
 
 // An agent that gets all its assignments in one transaction wakes up and reports once. An action
 // that frees nothing can be put off, because no other action depends on it.
-std::vector<const Action*> GroupedByHost(const std::vector<Action>& actions) {
+std::vector<const Action*> GroupedByHost(const std::deque<Action>& actions) {
   std::vector<const Action*> ordered;
   for (const Action& action : actions) ordered.push_back(&action);
   std::ranges::stable_sort(ordered, {}, [](const Action* action) {
@@ -139,7 +139,7 @@ void PrependRecords(Planning& planning) {
   for (Volume& volume : planning.data.Changes()) {
     records.push_back({.description = volume.name + " is on " + volume.host, .volume = volume});
   }
-  std::vector<Action>& actions = planning.plan.actions;
+  std::deque<Action>& actions = planning.plan.actions;
   actions.insert(actions.begin(), records.begin(), records.end());
 }
 
@@ -147,7 +147,7 @@ void PrependRecords(Planning& planning) {
 
 Plan Schedule(const FleetState& state, const Timing& timing) {
   Planning planning = {state, timing, Cluster(state), DataMap(state)};
-  std::vector<Action>& actions = planning.plan.actions;
+  std::deque<Action>& actions = planning.plan.actions;
   JudgeMissingHosts(planning);
   std::vector<JobToPlan> settled;
   bool is_moving = false;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,7 +46,8 @@ struct Shortfall {
 };
 
 struct Plan {
-  std::vector<Action> actions;  // every prefix of the list is safe
+  // Every prefix of the list is safe. Actions are large, and a deque grows without moving them.
+  std::deque<Action> actions;
   std::map<std::string, Shortfall> unplaced;
   std::map<std::string, Shortfall> unmoved;
   std::map<std::string, Dependency> awaited;
