@@ -37,6 +37,18 @@ absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
   return CallStele(caller, &Stub::Commit, request, CallKind::kWrite);
 }
 
+absl::StatusOr<stelepb::ListSettingsResponse> ListSettings(const Caller& caller,
+                                                           const std::string& prefix) {
+  stelepb::ListSettingsRequest request;
+  request.set_prefix(prefix);
+  return CallStele(caller, &Stub::ListSettings, request);
+}
+
+absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& caller,
+                                                             const stelepb::SettingChange& change) {
+  return CallStele(caller, &Stub::ChangeSetting, change, CallKind::kWrite);
+}
+
 absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller) {
   return CallStele(caller, &Stub::Report, stelepb::ReportRequest());
 }

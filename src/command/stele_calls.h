@@ -20,6 +20,10 @@ absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
                                                        const stelepb::ListFolderRequest& request);
 absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
                                                  const etcdserverpb::TxnRequest& request);
+absl::StatusOr<stelepb::ListSettingsResponse> ListSettings(const Caller& caller,
+                                                           const std::string& prefix);
+absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& caller,
+                                                             const stelepb::SettingChange& change);
 
 // These describe the member that answers, so use a client of one endpoint.
 absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller);

@@ -13,6 +13,7 @@
 #include "src/server/api/lock.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/api/reflection.h"
+#include "src/server/api/setting_methods.h"
 
 namespace stele::server {
 
@@ -31,6 +32,7 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
   AddRangeStreamMethod(limits.range_stream, ports, rows);
   AddHistoryMethods(ports, rows);
   AddInspectMethods(ports, sampler, rows);
+  AddSettingMethods(ports, rows);
   AddLeaseMethods(limits.lease, ports, quota, rows);
   AddLockMethods({ports, quota}, rows);
   AddElectionMethods({ports, quota}, rows);

@@ -152,6 +152,8 @@ constexpr auto kRows = std::to_array<MethodRow>({
     {"/stelepb.Stele/RevisionAt", kUser},
     {"/stelepb.Stele/ListFolder", kKeys, OfFolder},
     {"/stelepb.Stele/Commit", kKeys, Of<pb::TxnRequest>},
+    {"/stelepb.Stele/ListSettings", kRoot},
+    {"/stelepb.Stele/ChangeSetting", kRoot},
     {"/stelepb.Stele/Report", kUser},
     {"/stelepb.Stele/Activity", kRoot},
     {"/stelepb.Stele/Watchers", kRoot},

@@ -58,6 +58,10 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
   command->set_request_id(request_id);
   const storage::ApplyRule rule = apply_rule_.load();
   command->set_apply_rule(static_cast<std::uint32_t>(rule));
+  if (command->has_setting() && rule < storage::ApplyRule::kSettings) {
+    refusal = absl::FailedPreconditionError(
+        "stele: this needs Stele 0.3.0 or later on every member; upgrade the other members first");
+  }
   const bool is_stamped = rule >= storage::ApplyRule::kChangesStamped && MayChangeKeys(*command);
   if (is_stamped) command->set_time_ms(clock_->UnixMilliseconds());
   std::string bytes;

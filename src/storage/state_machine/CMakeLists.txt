@@ -46,6 +46,7 @@ stele_library(stele_store
     apply_txn.cc
     command_cost.cc
     refound.cc
+    setting_table.cc
     snapshot_view.cc
     state_digest.cc
     store.cc

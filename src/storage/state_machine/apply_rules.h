@@ -23,9 +23,11 @@ enum class ApplyRule : std::uint32_t {
   kNamesAnnounced = 2,
   // Commands carry a time, and changes are stored with it and their user (store format 3).
   kChangesStamped = 3,
+  // The cluster has settings, and changes may carry a message (store format 4).
+  kSettings = 4,
 };
 // What this program announces.
-inline constexpr auto kNewestApplyRule = ApplyRule::kChangesStamped;
+inline constexpr auto kNewestApplyRule = ApplyRule::kSettings;
 
 // The newest rule that all members know, as far as the member `self` can tell by its view: an older
 // program has not noted what others announced, so this may be too old, never too new. Members that

@@ -17,6 +17,7 @@
 #include "src/storage/mvcc/range.h"
 #include "src/storage/mvcc/revision_times.h"
 #include "src/storage/mvcc/snapshot_source.h"
+#include "src/storage/state_machine/setting_table.h"
 #include "src/storage/state_machine/txn.h"
 #include "src/storage/wal/crc32c.h"
 
@@ -173,6 +174,10 @@ class SnapshotView : public ReadView {
   std::vector<etcdserverpb::AlarmMember> Alarms() const override {
     return ValueOrStop(ReadAlarms(*snapshot_));
   }
+  std::vector<stelepb::Setting> Settings(std::string_view prefix) const override {
+    return ValueOrStop(ReadSettings(*snapshot_, prefix));
+  }
+  StateDigest digest() const override { return state_.digest; }
   absl::StatusOr<KvHash> HashKv(std::int64_t revision) const override {
     return HashKeyValues(*snapshot_, revision, state_.current_revision, state_.compact_revision);
   }
@@ -230,8 +235,8 @@ absl::StatusOr<std::uint32_t> SnapshotView::HashAll() const {
   absl::StatusOr<KvHash> keys = HashKv(0);
   if (!keys.ok()) return keys.status();
   std::uint32_t crc = keys->hash;
-  for (const char table :
-       {kLeaseTable, kMemberTable, kAlarmTable, kUserTable, kRoleTable, kAuthKey.front()}) {
+  for (const char table : {kLeaseTable, kMemberTable, kAlarmTable, kUserTable, kRoleTable,
+                           kAuthKey.front(), kSettingTable}) {
     const std::unique_ptr<Iterator> iterator =
         snapshot_->NewIterator(Family::kMeta, TableEnd(table));
     for (iterator->Seek(std::string(1, table)); iterator->Valid(); iterator->Next()) {

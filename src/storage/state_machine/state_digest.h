@@ -26,6 +26,7 @@ struct EntryEffects {
   std::string_view members;  // the member table, serialised, if the entry changed it
   std::string_view alarms;   // the same of the alarms
   std::string_view auth;     // the records of users and roles that the entry wrote
+  const stelepb::SettingChange* setting = nullptr;
 };
 
 // The digest behind the entry, given the one before it. Pure.

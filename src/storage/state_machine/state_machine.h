@@ -147,6 +147,7 @@ struct ApplyOutput {
   bool auth_changed = false;  // users, roles, or whether they count
   bool members_changed = false;
   bool alarms_changed = false;
+  bool settings_changed = false;
   // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
   bool spilled = false;
   std::vector<StateCheckResult> state_checks;
@@ -277,6 +278,12 @@ class ReadView {
 
   // Raised and not cleared, by kind and member.
   virtual std::vector<etcdserverpb::AlarmMember> Alarms() const { return {}; }
+
+  // The settings whose names begin with `prefix`, by name (setting_table.h).
+  virtual std::vector<stelepb::Setting> Settings(std::string_view /*prefix*/) const { return {}; }
+
+  // Of everything that was applied up to this view (state_digest.h).
+  virtual StateDigest digest() const { return {}; }
 
   // See kv_hash.h; `revision` 0 is the current one. Both hashes read the whole store.
   virtual absl::StatusOr<KvHash> HashKv(std::int64_t /*revision*/) const {

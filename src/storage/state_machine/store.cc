@@ -96,6 +96,7 @@ absl::Status Store::Load() {
   opened = alarms_.Open(*snapshot);
   if (!opened.ok()) return opened;
   opened = auth_.Open(*snapshot);
+  if (opened.ok()) opened = settings_.Open(*snapshot);
   if (!opened.ok()) return opened;
   absl::StatusOr<std::vector<stelepb::MemberRecord>> members = ReadMembers(*snapshot);
   if (!members.ok()) return members.status();
@@ -240,6 +241,7 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
   effects.alarms = alarms;
   const std::string auth = auth_.TakeWritten();
   effects.auth = auth;
+  if (command.has_setting()) effects.setting = &command.setting();
   output->alarms_changed |= alarms_changed_before;
   absl::Status visited;
   effects.visit_large_batch = [&](const auto& visit) {
@@ -355,6 +357,12 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
       return absl::OkStatus();
     case stelepb::Command::kAuth:
       return ApplyAuth(pass, id.index, command->auth());
+    case stelepb::Command::kSetting: {
+      absl::Status changed = settings_.Apply(command->setting(), id.index, batch_.get());
+      output->settings_changed |= changed.ok();
+      state_.needs_format_4 |= changed.ok();
+      return changed;
+    }
     case stelepb::Command::kStateCheck:
       return absl::OkStatus();
     case stelepb::Command::OPERATION_NOT_SET:

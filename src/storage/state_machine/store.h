@@ -11,6 +11,7 @@
 #include "src/storage/mvcc/pending_writes.h"
 #include "src/storage/mvcc/read_memory.h"
 #include "src/storage/state_machine/apply_pass.h"
+#include "src/storage/state_machine/setting_table.h"
 #include "src/storage/state_machine/state_machine.h"
 #include "src/storage/state_machine/stored_state.h"
 
@@ -65,6 +66,7 @@ class Store : public StateMachine {
   stelepb::History terms_;  // with the last applied entry; its id and revision are not kept current
   AlarmTable alarms_;
   AuthTable auth_;
+  SettingTable settings_;
   KeyTotal key_total_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one
   const std::shared_ptr<ReadMemory> memory_;        // the views' too

@@ -11,6 +11,8 @@ namespace {
 // an older release for as long as there may be one.
 constexpr unsigned kFormatWithoutTimes = 2;
 constexpr unsigned kFormatWithTimes = 3;
+// The same state record as format 3. Older releases would ignore or misread the other records.
+constexpr unsigned kFormatWithSettings = 4;
 // Added to the version while a revision is partly written, so that a program which cannot roll it
 // back refuses the store instead of applying the entry to half of its keys.
 constexpr unsigned kPartialRevisionBit = 0x80;
@@ -28,11 +30,13 @@ std::int64_t LoadSigned(const char* bytes) {
 }  // namespace
 
 std::string EncodeStoredState(const StoredState& state) {
-  const bool has_times = state.newest_time != NewestTime{};
+  const bool has_times = state.needs_format_4 || state.newest_time != NewestTime{};
+  unsigned format = has_times ? kFormatWithTimes : kFormatWithoutTimes;
+  if (state.needs_format_4) format = kFormatWithSettings;
   std::string bytes;
   bytes.reserve(kStoredStateBytes + kNewestTimeBytes);
-  bytes.push_back(static_cast<char>((has_times ? kFormatWithTimes : kFormatWithoutTimes) |
-                                    (state.has_partial_revision ? kPartialRevisionBit : 0)));
+  bytes.push_back(
+      static_cast<char>(format | (state.has_partial_revision ? kPartialRevisionBit : 0)));
   AppendBigEndian64(state.applied.index.value, &bytes);
   AppendBigEndian64(state.applied.term.value, &bytes);
   AppendSigned(state.current_revision, &bytes);
@@ -53,18 +57,19 @@ absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("store: state record is empty");
   const unsigned first = static_cast<unsigned char>(bytes[0]);
   const unsigned format = first & ~kPartialRevisionBit;
-  if (format != kFormatWithoutTimes && format != kFormatWithTimes) {
+  if (format < kFormatWithoutTimes || format > kFormatWithSettings) {
     return absl::FailedPreconditionError(
         absl::StrCat("the store has format version ", first, "; this program knows only versions ",
-                     kFormatWithoutTimes, " and ", kFormatWithTimes));
+                     kFormatWithoutTimes, " to ", kFormatWithSettings));
   }
-  const bool has_times = format == kFormatWithTimes;
+  const bool has_times = format >= kFormatWithTimes;
   if (bytes.size() != kStoredStateBytes + (has_times ? kNewestTimeBytes : 0)) {
     return absl::DataLossError("store: state record has a wrong size");
   }
   const char* numbers = bytes.data() + 1;
   StoredState state;
   state.has_partial_revision = (first & kPartialRevisionBit) != 0;
+  state.needs_format_4 = format == kFormatWithSettings;
   state.applied.index.value = LoadBigEndian64(numbers);
   state.applied.term.value = LoadBigEndian64(numbers + 8);
   state.current_revision = LoadSigned(numbers + 16);

@@ -23,6 +23,8 @@ struct StoredState {
   // The engine may hold changes of revision current_revision + 1, which must be rolled back.
   bool has_partial_revision = false;
   NewestTime newest_time = {};
+  // The store holds, or has held, records that releases before 0.3.0 do not know.
+  bool needs_format_4 = false;
 
   friend bool operator==(const StoredState&, const StoredState&) = default;
 };

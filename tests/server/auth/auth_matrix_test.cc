@@ -137,6 +137,8 @@ const std::vector<Cell>& Cells() {
       {"stelepb.Stele/ListFolder", "", Least::kRoot},
       {"stelepb.Stele/Commit", "success { request_put { key: 'ka' } }", Least::kPart},
       {"stelepb.Stele/Commit", "success { request_put { key: 'z' } }", Least::kRoot},
+      {"stelepb.Stele/ListSettings", "", Least::kRoot},
+      {"stelepb.Stele/ChangeSetting", "name: 'a'", Least::kRoot},
       {"stelepb.Stele/Report", "", Least::kUser},
       {"stelepb.Stele/Activity", "", Least::kRoot},
       {"stelepb.Stele/Watchers", "", Least::kRoot},

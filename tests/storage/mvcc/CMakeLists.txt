@@ -13,6 +13,7 @@ stele_test(stele_store_test OPTIMIZED WHOLE SCHEDULE WEIGHT 2 SHORT_SCALE 0.25 T
     random_commands.cc
     read_memory_test.cc
     repeated_lists_test.cc
+    setting_test.cc
     spliced_range_test.cc
     store_model.cc
     store_model_test.cc

@@ -462,10 +462,10 @@ TEST(StoredStateTest, OtherFormatIsRefused) {
   std::string bytes = EncodeStoredState({});
   ASSERT_TRUE(DecodeStoredState(bytes).ok());
   EXPECT_FALSE(DecodeStoredState(bytes + "x").ok());
-  bytes[0] = 4;
+  bytes[0] = 5;
   EXPECT_EQ(DecodeStoredState(bytes).status(),
             absl::FailedPreconditionError(
-                "the store has format version 4; this program knows only versions 2 and 3"));
+                "the store has format version 5; this program knows only versions 2 to 4"));
 }
 
 // The history of a range may be full of records that a compaction has removed.

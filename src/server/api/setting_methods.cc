@@ -1,0 +1,44 @@
+#include "src/server/api/setting_methods.h"
+
+#include <memory>
+#include <utility>
+
+#include "proto/stele.pb.h"
+#include "src/server/rpc/headers.h"
+
+namespace stele::server {
+
+void AddSettingMethods(const ClientPorts& ports, MethodRows* rows) {
+  rows->AddUnary<stelepb::ListSettingsRequest>(
+      "/stelepb.Stele/ListSettings", ports.facts,
+      [facts = ports.facts, reader = ports.reader](
+          const std::shared_ptr<Call>& call,
+          std::unique_ptr<stelepb::ListSettingsRequest> request) {
+        reader->Linearizable(
+            [facts, call, request = std::move(request)](const absl::StatusOr<Reader::View>& view) {
+              if (!view.ok()) return call->Finish(view.status());
+              stelepb::ListSettingsResponse response;
+              for (stelepb::Setting& setting : (*view)->Settings(request->prefix())) {
+                *response.add_settings() = std::move(setting);
+              }
+              FillHeader(*facts, (*view)->current_revision(), response.mutable_header());
+              call->Reply(response.SerializeAsString());
+            });
+      });
+  rows->AddUnary<stelepb::SettingChange>(
+      "/stelepb.Stele/ChangeSetting", ports.facts,
+      [facts = ports.facts, proposer = ports.proposer](
+          const std::shared_ptr<Call>& call, std::unique_ptr<stelepb::SettingChange> request) {
+        stelepb::Command command;
+        command.set_allocated_setting(request.release());
+        proposer->ProposeFor(call, &command, [facts, call](const storage::CommandResult& result) {
+          if (!result.status.ok()) return call->Finish(result.status);
+          stelepb::ChangeSettingResponse response;
+          response.set_version(result.index.value);
+          FillHeader(*facts, result.revision, response.mutable_header());
+          call->Reply(response.SerializeAsString());
+        });
+      });
+}
+
+}  // namespace stele::server

@@ -1,0 +1,11 @@
+// Stele.ListSettings and Stele.ChangeSetting.
+#pragma once
+
+#include "src/server/api/method_rows.h"
+#include "src/server/rpc/ports.h"
+
+namespace stele::server {
+
+void AddSettingMethods(const ClientPorts& ports, MethodRows* rows);
+
+}  // namespace stele::server
