@@ -13,6 +13,8 @@ stele_unity_group(${generated}/health.pb.cc ${generated}/reflection.pb.cc
                   ${generated}/reflection_v1alpha.pb.cc)
 stele_unity_group(${generated}/health.grpc.pb.cc)
 
+stele_proto_library(stele_archive_proto MESSAGES archive)
+
 # etcd's files, and the import of them.
 stele_proto_library(stele_etcd_proto MESSAGES etcd_files etcd_import)
 target_link_libraries(stele_etcd_proto PUBLIC stele_proto)

@@ -30,7 +30,9 @@ ALLOWED = {
     "src/fleet/": ("src/fleet/", "src/http/", *COMMANDS),
     "src/stele/history/": ("src/stele/", *COMMANDS),
     "src/stele/status/": ("src/stele/", *COMMANDS),
-    "src/stele/offline/": ("src/stele/offline/", "src/member/", "src/storage/", *COMMANDS),
+    "src/stele/offline/": ("src/stele/offline/", "src/archive/", "src/member/", "src/storage/",
+                           *COMMANDS),
+    "src/stele/backup/": ("src/stele/", "src/archive/", "src/storage/", *COMMANDS),
     "src/stele/etcd/": ("src/stele/", *COMMANDS),
     "src/stele/": ("src/stele/", "src/fleet/", "src/http/", *COMMANDS),
 }

@@ -478,6 +478,34 @@ tests:
   - eval_time: 80m
     alertname: SteleUnchecked
     exp_alerts: []
+- name: SteleBackupLags, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_backup_lag_seconds{instance="a:2379",job="stele"}
+    values: 300x90
+  - series: stele_backup_interval_seconds{instance="a:2379",job="stele"}
+    values: 10x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleBackupLags
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: critical
+      exp_annotations:
+        summary: 'a:2379: the backup lacks the writes of the last 5m 0s'
+- name: SteleBackupLags, without
+  interval: 1m
+  input_series:
+  - series: stele_backup_lag_seconds{instance="a:2379",job="stele"}
+    values: 8x90
+  - series: stele_backup_interval_seconds{instance="a:2379",job="stele"}
+    values: 10x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleBackupLags
+    exp_alerts: []
 - name: SteleWatcherLags, with its cause
   interval: 1m
   input_series:

@@ -146,6 +146,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: writes go on, but no check has compared its state with the others'"
 
+      - alert: SteleBackupLags
+        expr: stele_backup_lag_seconds > 3 * stele_backup_interval_seconds + 30
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: the backup lacks the writes of the last {{ $value | humanizeDuration }}"
+
       - alert: SteleWatcherLags
         expr: stele_watch_lag_revisions > 100000
         for: 10m

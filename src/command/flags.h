@@ -60,6 +60,7 @@ class FlagSet {
   absl::Status SetDefault(const std::string& name, const std::string& value);
 
   const std::vector<Flag>& flags() const { return flags_; }
+  bool IsGiven(const std::string& name) const { return Find(name) != nullptr && Find(name)->given; }
 
   // How many of the arguments that were parsed last stood before a `--`; none without one.
   std::optional<size_t> arguments_before_dash() const { return arguments_before_dash_; }

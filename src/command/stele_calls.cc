@@ -21,8 +21,10 @@ absl::StatusOr<stelepb::HistoryResponse> History(const Caller& caller,
   return CallStele(caller, &Stub::History, request);
 }
 
-absl::StatusOr<stelepb::RevisionAtResponse> RevisionAt(const Caller& caller, absl::Time time) {
+absl::StatusOr<stelepb::RevisionAtResponse> RevisionAt(const Caller& caller, absl::Time time,
+                                                       bool uses_archive) {
   stelepb::RevisionAtRequest request;
+  request.set_use_archive(uses_archive);
   request.set_time_ms(absl::ToUnixMillis(time));
   return CallStele(caller, &Stub::RevisionAt, request);
 }
@@ -55,6 +57,20 @@ absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller) {
 
 absl::StatusOr<stelepb::ActivityResponse> Activity(const Caller& caller) {
   return CallStele(caller, &Stub::Activity, stelepb::ActivityRequest());
+}
+
+absl::StatusOr<etcdserverpb::RangeResponse> RangeArchive(
+    const Caller& caller, const etcdserverpb::RangeRequest& request) {
+  return CallStele(caller, &Stub::RangeArchive, request);
+}
+
+absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(
+    const Caller& caller, const stelepb::CheckBackupRequest& request) {
+  return CallStele(caller, &Stub::CheckBackup, request);
+}
+
+absl::StatusOr<stelepb::QuotasResponse> Quotas(const Caller& caller) {
+  return CallStele(caller, &Stub::Quotas, stelepb::QuotasRequest());
 }
 
 absl::StatusOr<stelepb::WatchersResponse> Watchers(const Caller& caller,

@@ -15,7 +15,10 @@ struct Caller {
 
 absl::StatusOr<stelepb::HistoryResponse> History(const Caller& caller,
                                                  const stelepb::HistoryRequest& request);
-absl::StatusOr<stelepb::RevisionAtResponse> RevisionAt(const Caller& caller, absl::Time time);
+absl::StatusOr<stelepb::RevisionAtResponse> RevisionAt(const Caller& caller, absl::Time time,
+                                                       bool uses_archive = false);
+absl::StatusOr<etcdserverpb::RangeResponse> RangeArchive(const Caller& caller,
+                                                         const etcdserverpb::RangeRequest& request);
 absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
                                                        const stelepb::ListFolderRequest& request);
 absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
@@ -28,6 +31,9 @@ absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& calle
 // These describe the member that answers, so use a client of one endpoint.
 absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller);
 absl::StatusOr<stelepb::ActivityResponse> Activity(const Caller& caller);
+absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(
+    const Caller& caller, const stelepb::CheckBackupRequest& request);
+absl::StatusOr<stelepb::QuotasResponse> Quotas(const Caller& caller);
 absl::StatusOr<stelepb::WatchersResponse> Watchers(const Caller& caller,
                                                    const stelepb::WatchersRequest& request);
 

@@ -62,26 +62,20 @@ std::string SaltOf(const std::string& hash, const storage::RevisionJump& jump) {
                       jump.compact ? " compacted" : "");
 }
 
-// What became the new store's files.
-struct Unpacked {
-  std::string hash;
-  std::int64_t revision = 0;
-};
-
-absl::StatusOr<Unpacked> Unpack(storage::FileSystem* fs, const RestoreRequest& request,
-                                const std::string& dir,
-                                absl::FunctionRef<void(std::uint64_t)> moved) {
+absl::StatusOr<FilledStore> Unpack(storage::FileSystem* fs, const RestoreRequest& request,
+                                   const std::string& dir,
+                                   absl::FunctionRef<void(std::uint64_t)> moved) {
   Unpacker unpacker(fs, dir);
   absl::StatusOr<std::string> hash =
       storage::ReadBackupFile(fs, request.backup, request.check_hash, &unpacker, moved);
   if (!hash.ok()) return hash.status();
-  return Unpacked{*std::move(hash), unpacker.header().revision()};
+  return FilledStore{*std::move(hash), unpacker.header().revision(), request.jump};
 }
 
 // The file is read twice.
-absl::StatusOr<Unpacked> UnpackEtcd(Disk* disk, const RestoreRequest& request,
-                                    const std::string& dir,
-                                    absl::FunctionRef<void(std::uint64_t)> moved) {
+absl::StatusOr<FilledStore> UnpackEtcd(Disk* disk, const RestoreRequest& request,
+                                       const std::string& dir,
+                                       absl::FunctionRef<void(std::uint64_t)> moved) {
   storage::FileSystem* const fs = disk->files();
   const auto half = [moved](std::uint64_t bytes) { moved(bytes / 2); };
   absl::StatusOr<storage::EtcdSnapshotHash> hash =
@@ -102,25 +96,24 @@ absl::StatusOr<Unpacked> UnpackEtcd(Disk* disk, const RestoreRequest& request,
   const absl::StatusOr<std::int64_t> revision = storage::ImportEtcd(*file, engine->get(), half);
   if (!revision.ok()) return revision.status();
   if (absl::Status flushed = (*engine)->Flush(); !flushed.ok()) return flushed;
-  return Unpacked{std::move(hash->computed), *revision};
+  return FilledStore{std::move(hash->computed), *revision, request.jump};
 }
 
-absl::StatusOr<RestoredMember> Restore(Disk* disk, DataDir* data_dir, const RestoreRequest& request,
-                                       absl::FunctionRef<void(std::uint64_t)> moved) {
+absl::StatusOr<RestoredMember> Restore(
+    Disk* disk, DataDir* data_dir, const RestoreRequest& request,
+    absl::FunctionRef<absl::StatusOr<FilledStore>(const std::string&)> fill) {
   storage::FileSystem* const fs = disk->files();
   const std::string dir = data_dir->restoring();
   absl::Status status = fs->CreateDir(dir);
   if (status.ok()) status = fs->CreateDir(dir + "/store");
   if (status.ok()) status = fs->CreateDir(NewStoreDir(dir));
   if (!status.ok()) return status;
-  const absl::StatusOr<Unpacked> unpacked = storage::BoltFile::IsAt(fs, request.backup)
-                                                ? UnpackEtcd(disk, request, NewStoreDir(dir), moved)
-                                                : Unpack(fs, request, NewStoreDir(dir), moved);
+  const absl::StatusOr<FilledStore> unpacked = fill(NewStoreDir(dir));
   if (!unpacked.ok()) return unpacked.status();
   NewMember member;
-  member.id_salt = SaltOf(unpacked->hash, request.jump);
+  member.id_salt = SaltOf(unpacked->hash, unpacked->jump);
   member.plan = PlanFounding(request.members, request.name, request.token, member.id_salt);
-  member.jump = request.jump;
+  member.jump = unpacked->jump;
   member.wal_dir = SeparateWalDir(request.wal_dir, request.data_dir);
   status = MakeNewMember(disk, dir, member);
   if (status.ok()) status = data_dir->PutRestoredInPlace();
@@ -132,11 +125,21 @@ absl::StatusOr<RestoredMember> Restore(Disk* disk, DataDir* data_dir, const Rest
 
 absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved) {
+  return RestoreStore(disk, request, [&](const std::string& dir) {
+    return storage::BoltFile::IsAt(disk->files(), request.backup)
+               ? UnpackEtcd(disk, request, dir, moved)
+               : Unpack(disk->files(), request, dir, moved);
+  });
+}
+
+absl::StatusOr<RestoredMember> RestoreStore(
+    Disk* disk, const RestoreRequest& request,
+    absl::FunctionRef<absl::StatusOr<FilledStore>(const std::string& dir)> fill) {
   storage::FileSystem* const fs = disk->files();
   const bool was_there = fs->Exists(request.data_dir);
   absl::StatusOr<std::unique_ptr<DataDir>> data_dir = DataDir::OpenEmpty(fs, request.data_dir);
   if (!data_dir.ok()) return data_dir.status();
-  absl::StatusOr<RestoredMember> restored = Restore(disk, data_dir->get(), request, moved);
+  absl::StatusOr<RestoredMember> restored = Restore(disk, data_dir->get(), request, fill);
   if (!restored.ok()) {
     const std::string leftover = (*data_dir)->restoring();
     if (fs->Exists(leftover)) RemoveWithWal(fs, leftover).IgnoreError();

@@ -36,4 +36,16 @@ struct RestoredMember {
 absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved);
 
+// What a restore has put into the directory of the store.
+struct FilledStore {
+  std::string hash;  // tells this state from all others
+  std::int64_t revision = 0;
+  storage::RevisionJump jump;
+};
+
+// The same for a store that `fill` makes in the directory that it is given.
+absl::StatusOr<RestoredMember> RestoreStore(
+    Disk* disk, const RestoreRequest& request,
+    absl::FunctionRef<absl::StatusOr<FilledStore>(const std::string& dir)> fill);
+
 }  // namespace stele::server

@@ -2,11 +2,13 @@
 add_subdirectory(history)
 add_subdirectory(status)
 add_subdirectory(offline)
+add_subdirectory(backup)
 add_subdirectory(etcd)
 add_subdirectory(fleet)
 add_subdirectory(console)
 
 stele_library(stele_extensions SOURCES extensions.cc LIBS stele_console)
+target_link_libraries(stele_extensions PUBLIC stele_backup_commands)
 add_executable(stele main.cc)
 target_link_libraries(stele PRIVATE stele_cli stele_extensions)
 stele_optimize(1 stele stele_extensions)

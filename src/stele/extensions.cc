@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/stele/backup/commands.h"
 #include "src/stele/console/commands.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/history/commands.h"
@@ -16,6 +17,7 @@ std::vector<Command> ExtensionCommands() {
                       console::Commands, fleet::Commands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
+  for (Command& command : backup::Commands()) commands.push_back(std::move(command));
   return commands;
 }
 

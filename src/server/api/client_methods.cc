@@ -30,7 +30,7 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
   AddAuthMethods(limits.auth, ports, rows);
   AddKvMethods(limits.kv, ports, quota, rows);
   AddRangeStreamMethod(limits.range_stream, ports, rows);
-  AddHistoryMethods(ports, rows);
+  AddHistoryMethods(ports, limits.archive, rows);
   AddInspectMethods(ports, sampler, rows);
   AddSettingMethods(ports, rows);
   AddLeaseMethods(limits.lease, ports, quota, rows);

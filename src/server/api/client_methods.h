@@ -13,13 +13,16 @@
 
 namespace stele::server {
 
+class ArchivePort;
+
 struct ClientLimits {
   KvLimits kv;
   LeaseLimits lease;
   RangeStreamLimits range_stream;
   SnapshotLimits snapshot;
   AuthLimits auth;
-  std::int64_t quota_bytes = -1;  // negative: no quota
+  std::int64_t quota_bytes = -1;   // negative: no quota
+  ArchivePort* archive = nullptr;  // outlives the table; null: there never is an archive
 };
 
 // Adds a row for every method of etcd's services, of gRPC's health service, and `watch`. Methods

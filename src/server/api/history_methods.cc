@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "proto/stele.pb.h"
+#include "src/server/api/archive_port.h"
 #include "src/server/api/folders.h"
 #include "src/server/api/large_answers.h"
+#include "src/server/api/validate.h"
 #include "src/server/auth/method_access.h"
 #include "src/server/rpc/headers.h"
 
@@ -52,19 +54,45 @@ void AddSlowRead(const std::string& path, const ClientPorts& ports, MethodRows* 
       });
 }
 
+void AddCheckBackup(const ClientPorts& ports, ArchivePort* archive, MethodRows* rows) {
+  rows->AddUnary<stelepb::CheckBackupRequest>(
+      "/stelepb.Stele/CheckBackup", ports.facts,
+      [archive, facts = ports.facts, in_background = ports.in_background](
+          const std::shared_ptr<Call>& call, std::unique_ptr<stelepb::CheckBackupRequest> request) {
+        if (archive == nullptr) return call->Finish(absl::UnimplementedError("stele: no backup"));
+        in_background([archive, facts, call, request = std::move(request)] {
+          if (call->ended()) return;
+          absl::StatusOr<stelepb::CheckBackupResponse> response = archive->Check(*request);
+          if (!response.ok()) return call->Finish(response.status());
+          ReplyWithHeader(*facts, call.get(), &*response);
+        });
+      });
+}
+
 }  // namespace
 
-void AddHistoryMethods(const ClientPorts& ports, MethodRows* rows) {
+void AddHistoryMethods(const ClientPorts& ports, ArchivePort* archive, MethodRows* rows) {
   AddSlowRead<stelepb::HistoryRequest, stelepb::HistoryResponse>(
       "/stelepb.Stele/History", ports, rows,
-      [](const storage::ReadView& view, const auto& request, auto* response) {
-        return view.ReadChangeLog(request, response);
+      [archive](const storage::ReadView& view, const auto& request, auto* response) {
+        return archive == nullptr ? view.ReadChangeLog(request, response)
+                                  : archive->History(view, request, response);
       });
   AddSlowRead<stelepb::RevisionAtRequest, stelepb::RevisionAtResponse>(
       "/stelepb.Stele/RevisionAt", ports, rows,
-      [](const storage::ReadView& view, const auto& request, auto* response) {
-        return view.RevisionAt(request.time_ms(), response);
+      [archive](const storage::ReadView& view, const auto& request, auto* response) {
+        return archive == nullptr || !request.use_archive()
+                   ? view.RevisionAt(request.time_ms(), response)
+                   : archive->RevisionAt(view, request.time_ms(), response);
       });
+  AddSlowRead<etcdserverpb::RangeRequest, etcdserverpb::RangeResponse>(
+      "/stelepb.Stele/RangeArchive", ports, rows,
+      [archive](const storage::ReadView& view, const auto& request, auto* response) {
+        if (absl::Status invalid = ValidateRange(request); !invalid.ok()) return invalid;
+        return archive == nullptr ? view.Range(request, response)
+                                  : archive->Range(view, request, response);
+      });
+  AddCheckBackup(ports, archive, rows);
   AddSlowRead<stelepb::ListFolderRequest, stelepb::ListFolderResponse>("/stelepb.Stele/ListFolder",
                                                                        ports, rows, &ListFolder);
 }

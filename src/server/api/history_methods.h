@@ -7,6 +7,9 @@
 namespace stele::server {
 
 // Adds History, RevisionAt and ListFolder.
-void AddHistoryMethods(const ClientPorts& ports, MethodRows* rows);
+class ArchivePort;
+
+// `archive` may be null.
+void AddHistoryMethods(const ClientPorts& ports, ArchivePort* archive, MethodRows* rows);
 
 }  // namespace stele::server

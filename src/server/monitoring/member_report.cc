@@ -30,6 +30,9 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_peer_certificate_end_ms(unix_ms(values.peer_certificate_end));
   report->set_client_connections(as_signed(values.client_connections));
   report->set_watchers(values.watch->watchers);
+  if (values.backup != nullptr && values.backup->interval_ms() > 0) {
+    *report->mutable_backup() = *values.backup;
+  }
   report->set_slow_watchers(values.watch->slow_watchers);
 }
 

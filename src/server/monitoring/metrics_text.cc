@@ -3,6 +3,7 @@
 #include "fmt/format.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/metrics/etcd_features.h"
+#include "src/server/monitoring/backup_metrics.h"
 #include "src/server/monitoring/call_metrics.h"
 #include "src/server/monitoring/families.h"
 #include "src/server/monitoring/process_metrics.h"
@@ -342,6 +343,7 @@ std::string MetricsText(const MetricValues& values) {
   AddDisk(values, &families);
   AddPeers(values, &families);
   AddOwn(values, &families);
+  AddBackupMetrics(values.backup ? *values.backup : stelepb::BackupReport(), &families);
   AddProcessMetrics(&families);
   AddCallMetrics(*values.methods, values.fronts, values.extensive, &families);
   return families.Text();

@@ -17,6 +17,10 @@
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watcher_table.h"
 
+namespace stelepb {
+class BackupReport;
+}  // namespace stelepb
+
 namespace stele::server {
 
 // The checks of /livez and /readyz, in the order of their answers.
@@ -70,6 +74,7 @@ struct MetricValues {
   std::uint64_t space_alarms = 0;
   std::uint64_t corrupt_alarms = 0;
   std::uint64_t state_checks_agreed = 0;
+  std::shared_ptr<stelepb::BackupReport> backup;  // empty or null if backup is off
   std::uint64_t scrub_rounds = 0;
   std::uint64_t scrub_bytes = 0;
   std::uint64_t audit_lost = 0;

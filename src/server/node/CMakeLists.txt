@@ -3,5 +3,7 @@ stele_library(stele_node
   SOURCES apply_stage.cc client_services.cc cluster_join.cc cluster_member.cc conflict_watch.cc
           etcd_import.cc leadership.cc listeners.cc maintenance.cc node.cc peers.cc replica.cc security.cc threads.cc
   LIBS stele_gateway stele_membership stele_monitoring stele_recovery stele_watch)
+target_sources(stele_node PRIVATE backup.cc)
+target_link_libraries(stele_node PUBLIC stele_server_backup)
 stele_unity_group(cluster_join.cc)
 stele_unity_group(etcd_import.cc)

@@ -105,7 +105,8 @@ void ClientServices::MakeMethods(const Surroundings& around) {
                                     auto task) { return hashes->Post(std::move(task)); },
                 .signer = around.security->token_signer(),
                 .failures = std::make_shared<FailedLogins>(options.failed_login_rate)},
-       .quota_bytes = QuotaBytes(options)},
+       .quota_bytes = QuotaBytes(options),
+       .archive = around.archive},
       watch_service_->WatchMethod(), &client_methods_);
 }
 

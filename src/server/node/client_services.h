@@ -18,6 +18,8 @@
 
 namespace stele::server {
 
+class ArchivePort;
+
 class ClientServices {
  public:
   // All outlive this object.
@@ -30,6 +32,7 @@ class ClientServices {
     Leadership* leadership;
     Maintenance* maintenance;
     std::function<MetricValues()> metrics;
+    ArchivePort* archive;
   };
 
   explicit ClientServices(const Surroundings& around);

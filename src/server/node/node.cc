@@ -4,6 +4,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/server/flags/tls_options.h"
+#include "src/server/node/backup.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/recovery/node_parts.h"
 
@@ -25,17 +26,24 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   }
   if (!status.ok()) return status;
   network_ = std::make_unique<GrpcPeerNetwork>(security_.dialer());
-  member_ = std::make_unique<ClusterMember>(ClusterMember::Surroundings{
-      &common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
-      [this](const storage::ApplyOutput& output) { security_.OnAuthOutput(output); },
-      [this] { security_.OnStoreReplaced(); }});
+  member_ = std::make_unique<ClusterMember>(
+      ClusterMember::Surroundings{&common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
+                                  [this](const storage::ApplyOutput& output) {
+                                    security_.OnAuthOutput(output);
+                                    if (output.settings_changed) OnSettings();
+                                  },
+                                  [this] {
+                                    security_.OnStoreReplaced();
+                                    OnSettings();
+                                  }});
   status = member_->Recover(give_up);
   if (!status.ok()) return status;
   security_.MakeAuth(&member_->replica());
-  services_ = std::make_unique<ClientServices>(
-      ClientServices::Surroundings{&common_, &member_->threads(), &member_->replica(), &security_,
-                                   &member_->peers().membership(), &member_->leadership(),
-                                   &member_->maintenance(), [this] { return Metrics(); }});
+  backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get());
+  services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
+      &common_, &member_->threads(), &member_->replica(), &security_,
+      &member_->peers().membership(), &member_->leadership(), &member_->maintenance(),
+      [this] { return Metrics(); }, &backup_->reader()});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
   status = listeners_->BindFronts(member_->peers().methods());
   if (status.ok()) status = listeners_->ServePeers();
@@ -72,9 +80,12 @@ absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
 void Node::Stop() {
   if (stopped_ || listeners_ == nullptr) return;
   stopped_ = true;
+  backup_->Stop();
   member_->Stop([this] { listeners_->CloseClientPorts(kDrainPatience); },
                 [this] { listeners_->CloseOtherPorts(); });
 }
+
+void Node::OnSettings() { backup_->archiver().OnSettings(); }
 
 MetricValues Node::Metrics() const {
   const Replica& replica = member_->replica();
@@ -106,6 +117,8 @@ MetricValues Node::Metrics() const {
     ++(alarm.alarm() == etcdserverpb::NOSPACE ? values.space_alarms : values.corrupt_alarms);
   }
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
+  values.backup = std::make_shared<stelepb::BackupReport>();
+  backup_->archiver().Report(values.backup.get());
   values.scrub_rounds = member_->maintenance().scrub().rounds();
   values.scrub_bytes = member_->maintenance().scrub().bytes();
   values.limit_hits = common_.limit_hits.get();

@@ -22,6 +22,8 @@
 
 namespace stele::server {
 
+class Backup;
+
 class Node {
  public:
   // The options outlive the node.
@@ -52,6 +54,7 @@ class Node {
  private:
   absl::Status Open();
   MetricValues Metrics() const;
+  void OnSettings();  // on the apply thread
 
   // A part uses those above it, and is destroyed before them.
   SystemHost host_;
@@ -63,6 +66,7 @@ class Node {
   Security security_;  // its audit log outlives every call
   std::unique_ptr<GrpcPeerNetwork> network_;
   std::unique_ptr<ClusterMember> member_;
+  std::unique_ptr<Backup> backup_;
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;
   bool stopped_ = false;

@@ -62,7 +62,9 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
     refusal = absl::FailedPreconditionError(
         "stele: this needs Stele 0.3.0 or later on every member; upgrade the other members first");
   }
-  const bool is_stamped = rule >= storage::ApplyRule::kChangesStamped && MayChangeKeys(*command);
+  // A restore to a point in time needs the times of all commands.
+  const bool is_stamped = rule >= storage::ApplyRule::kSettings ||
+                          (rule == storage::ApplyRule::kChangesStamped && MayChangeKeys(*command));
   if (is_stamped) command->set_time_ms(clock_->UnixMilliseconds());
   std::string bytes;
   std::size_t size = 0;

@@ -266,8 +266,9 @@ void RaftLoop::Handle(ReleaseInput input) {
   const std::uint64_t bytes_kept =
       input.makes_room ? std::min(options_.catch_up_bytes, options_.log_room_min / 4)
                        : options_.catch_up_bytes;
-  const absl::Status status =
-      log_->Release(*meta, HeldBack(CatchUpStart(input.durable.index, bytes_kept)));
+  raft::Index release_to = HeldBack(CatchUpStart(input.durable.index, bytes_kept));
+  if (!input.makes_room) release_to = HeldForArchive(release_to);
+  const absl::Status status = log_->Release(*meta, release_to);
   if (!status.ok()) outputs_.fail_stop(status);
   LookAtClock();  // this syncs, too
 }
@@ -305,6 +306,15 @@ raft::Index RaftLoop::HeldBack(raft::Index release_to) {
   });
   for (const auto& [peer, hold] : holds_) release_to = std::min(release_to, hold.last);
   return std::max(release_to, log_->first_index().Previous());
+}
+
+raft::Index RaftLoop::HeldForArchive(raft::Index release_to) const {
+  constexpr std::uint64_t kEntryOverheadBytes = 128;
+  const raft::Index last = archive_hold_.last;
+  if (last >= release_to || last.Next() < log_->first_index()) return release_to;
+  const std::uint64_t bytes =
+      log_->DataBytes(last, release_to) + (release_to.value - last.value) * kEntryOverheadBytes;
+  return bytes <= archive_hold_.bytes_max ? last : release_to;
 }
 
 bool RaftLoop::IsOver(raft::NodeId peer, const Hold& hold, raft::Role role,

@@ -92,9 +92,20 @@ struct ConfChangeInput {
 struct NodeInput {
   std::function<void(const raft::RawNode&)> question;
 };
+// Runs `question` on the loop's thread.
+struct LogInput {
+  std::function<void(const storage::LogStore&)> question;
+};
+// The backup archive ends at `last`. The log keeps what follows, unless that is more than
+// `bytes_max` or the disk is full.
+struct ArchiveHoldInput {
+  raft::Index last;
+  std::uint64_t bytes_max = 0;
+};
 using RaftInput = std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
                                SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
-                               ConfChangeInput, NodeInput, ReturnedInput, CampaignInput>;
+                               ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
+                               ArchiveHoldInput>;
 
 // What a pass hands on to apply: a snapshot to install before the entries, and the entries.
 struct ApplyWork {
@@ -197,6 +208,9 @@ class RaftLoop final : public Pump {
   void Handle(CampaignInput input);
   void Handle(const ConfChangeInput& input);
   void Handle(const NodeInput& input);
+  void Handle(const LogInput& input) { input.question(*log_); }
+  void Handle(ArchiveHoldInput input) { archive_hold_ = input; }
+  raft::Index HeldForArchive(raft::Index release_to) const;
   void Handle(ReturnedInput input);
 
   // Takes the inputs into `batch_`, unless a brief pass has left some there.
@@ -255,6 +269,7 @@ class RaftLoop final : public Pump {
   absl::Duration next_tick_;
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through
   bool log_is_full_ = false;
+  ArchiveHoldInput archive_hold_;
   bool full_ = false;  // see log_room_min
   absl::Duration reserve_at_ = -absl::InfiniteDuration();
   // What it takes for the next segment, the less room there is in this one.

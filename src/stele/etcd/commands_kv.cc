@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "src/command/archive_reads.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
@@ -54,6 +55,9 @@ absl::Status Get(const GetFlags& flags, Session& session, const Arguments& argum
   }
   auto response = flags.stream ? StreamRange(**client, *request, session.call_options())
                                : (*client)->Range(*request, session.call_options());
+  if (absl::IsOutOfRange(response.status()) && !flags.at.empty()) {
+    response = client::RangeWithArchive(caller, *request);
+  }
   if (!response.ok() && !flags.at.empty()) {
     response = client::ExplainRevisionError(caller, KeyRange::One(request->key()),
                                             request->revision(), response.status());

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/command/archive_reads.h"
 #include "src/command/json_message.h"
 #include "src/command/listing.h"
 #include "src/stele/history/command_parts.h"
@@ -73,9 +74,13 @@ class HistoryCommand {
     std::vector<text::Words> rows = {{"REVISION", "TIME", "USER", "CHANGE", "KEY", "VALUE"}};
     std::int64_t shown = 0;
     std::int64_t compact_revision = 0;
+    // Without --since, the search of a long archive could take hours.
+    const absl::Time give_up =
+        since_.empty() ? absl::Now() + absl::Seconds(10) : absl::InfiniteFuture();
     do {
       request->set_limit(limit_ <= 0 ? 1000 : limit_ - shown);
-      const absl::StatusOr<stelepb::HistoryResponse> page = client::History(caller, *request);
+      const absl::StatusOr<stelepb::HistoryResponse> page =
+          client::HistoryWithArchive(caller, *request, give_up);
       if (absl::IsUnimplemented(page.status())) {
         return absl::UnimplementedError(
             "this server does not list history; `stele diff` and `stele get --rev` work with it");
@@ -96,6 +101,7 @@ class HistoryCommand {
                           ChangeText(change), change.kv().key(), ValueText(change)});
         }
       }
+      if (!page->archive_note().empty()) std::cerr << text::Printable(page->archive_note()) << "\n";
       shown += page->changes_size();
       compact_revision = page->compact_revision();
       request->set_page(page->next_page());

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "src/command/archive_reads.h"
 #include "src/stele/history/point.h"
 
 namespace stele::client {
@@ -25,8 +26,7 @@ RangeReader::RangeReader(const Caller& caller, const KeyRange& range, std::int64
 mvccpb::KeyValue* RangeReader::Peek() {
   if (position_ < page_.kvs_size()) return page_.mutable_kvs(position_);
   if (!status_.ok() || (has_begun_ && !page_.more())) return nullptr;
-  absl::StatusOr<etcdserverpb::RangeResponse> page =
-      caller_.client->Range(request_, caller_.options);
+  absl::StatusOr<etcdserverpb::RangeResponse> page = RangeWithArchive(caller_, request_);
   if (!page.ok()) {
     status_ = ExplainRevisionError(caller_, range_, request_.revision(), page.status());
     return nullptr;

@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/command/archive_reads.h"
 #include "src/command/runner.h"
 
 namespace stele::client {
@@ -24,7 +25,7 @@ std::int64_t TimeOfRevision(const Caller& caller, const KeyRange& range, std::in
     request.set_min_revision(revision);
     request.set_max_revision(revision);
     request.set_limit(1);
-    const absl::StatusOr<stelepb::HistoryResponse> found = History(caller, request);
+    const absl::StatusOr<stelepb::HistoryResponse> found = HistoryWithArchive(caller, request);
     if (found.ok() && !found->changes().empty()) return found->changes(0).time_ms();
   }
   return 0;
@@ -55,7 +56,7 @@ absl::StatusOr<std::int64_t> RevisionOf(const Caller& caller, const Point& point
                                         absl::TimeZone zone) {
   if (const auto* revision = std::get_if<std::int64_t>(&point)) return *revision;
   const absl::Time time = std::get<absl::Time>(point);
-  const absl::StatusOr<stelepb::RevisionAtResponse> found = RevisionAt(caller, time);
+  const absl::StatusOr<stelepb::RevisionAtResponse> found = RevisionAtWithArchive(caller, time);
   if (absl::IsUnimplemented(found.status())) {
     return absl::FailedPreconditionError(
         "this server does not record when keys change; name a revision instead of a time");

@@ -12,6 +12,7 @@
 #include "src/command/runner.h"
 #include "src/member/listed_urls.h"
 #include "src/member/restore_backup.h"
+#include "src/stele/offline/restore_archive.h"
 #include "src/stele/offline/snapshot_download.h"
 #include "src/stele/offline/snapshot_file.h"
 #include "src/stele/offline/snapshot_offline.h"
@@ -126,6 +127,8 @@ struct RestoreFlags {
   int64_t bump_revision = 0;
   bool mark_compacted = false;
   int64_t initial_memory_map_size = 0;
+  ArchiveRestore archive;
+  bool is_bump_given = false;
 
   void Register(FlagSet& set) {
     set.Add("name", &name, "This member's name");
@@ -142,6 +145,7 @@ struct RestoreFlags {
             "Mark all history up to the new revision as compacted (with --bump-revision)");
     set.Add("initial-memory-map-size", &initial_memory_map_size,
             "Accepted for compatibility with etcdutl; ignored");
+    archive.Register(set);
   }
 
   absl::Status Check() const {
@@ -179,20 +183,28 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   return request;
 }
 
+absl::StatusOr<server::RestoredMember> RestoreFile(const RestoreFlags& flags,
+                                                   const server::RestoreRequest& request) {
+  if (absl::Status unused = flags.archive.CheckUnused(); !unused.ok()) return unused;
+  storage::PosixFileSystem fs;
+  const absl::StatusOr<uint64_t> size = fs.FileSize(request.backup);
+  if (!size.ok()) return size.status();
+  Progress progress("restoring snapshot", static_cast<int64_t>(*size), Progress::Unit::kBytes);
+  server::LocalDisk disk(&fs);
+  return server::RestoreBackup(
+      &disk, request, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
+}
+
 absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
   if (arguments.size() != 1) {
     return Failure(kExitBadArguments, "snapshot restore requires exactly one argument");
   }
   const absl::StatusOr<server::RestoreRequest> request = RequestOf(flags, arguments[0]);
   if (!request.ok()) return request.status();
-  storage::PosixFileSystem fs;
-  const absl::StatusOr<uint64_t> size = fs.FileSize(request->backup);
-  if (!size.ok()) return size.status();
-  Progress progress("restoring snapshot", static_cast<int64_t>(*size), Progress::Unit::kBytes);
-  server::LocalDisk disk(&fs);
-  const absl::StatusOr<server::RestoredMember> restored = server::RestoreBackup(
-      &disk, *request, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
-  progress.Clear();
+  const absl::StatusOr<server::RestoredMember> restored =
+      archive::IsArchiveUrl(arguments[0])
+          ? flags.archive.Run(arguments[0], *request, !flags.is_bump_given)
+          : RestoreFile(flags, *request);
   if (!restored.ok()) return restored.status();
   // Scripts look for etcd's words.
   for (const server::InitialMember& member : request->members) {
@@ -209,7 +221,8 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
 Runner PrepareRestore(FlagSet& set) {
   auto flags = std::make_shared<RestoreFlags>();
   flags->Register(set);
-  return [flags](Session& session, const Arguments& arguments) {
+  return [flags, &set](Session& session, const Arguments& arguments) {
+    flags->is_bump_given = set.IsGiven("bump-revision");
     if (flags->data_dir.empty()) {
       flags->data_dir = flags->name + std::string(session.behavior().data_dir_suffix);
     }
@@ -235,13 +248,16 @@ std::vector<Command> SnapshotCommands() {
        "  HASH is the result of Maintenance/Hash at that revision; TOTAL KEYS counts versions,\n"
        "  including deletions.\n",
        [](FlagSet&) -> Runner { return Status; }, /*is_local=*/true},
-      {"snapshot restore", "<file>",
+      {"snapshot restore", "<file or url>",
        "Restores a backup into the data directory of a new cluster's member",
        "  stele snapshot restore monday.snapshot --name m1 --data-dir /var/lib/stele/m1 \\\n"
        "    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380 \\\n"
        "    --initial-advertise-peer-urls http://10.0.0.1:2380\n"
        "  Every member of the new cluster is restored from the same file with the same members,\n"
-       "  token and bump; then each is started with --name, --data-dir and its URLs.\n",
+       "  token and bump; then each is started with --name, --data-dir and its URLs.\n"
+       "  stele snapshot restore s3://bucket/prod --to 2026-12-24T14:00:00Z --name m1 ...\n"
+       "  This restores a point of a continuous backup, and bumps the revision unless\n"
+       "  --bump-revision is given.\n",
        PrepareRestore, /*is_local=*/true},
       {"snapshot export", "<backup> <file>", "Converts a backup to a snapshot that etcd restores",
        "  stele snapshot export monday.snapshot monday.db\n"

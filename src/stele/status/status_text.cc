@@ -9,6 +9,7 @@
 #include "src/command/go_text.h"
 #include "src/command/listing.h"
 #include "src/stele/history/point.h"
+#include "src/stele/status/backup_text.h"
 
 namespace stele::status {
 namespace {
@@ -96,6 +97,7 @@ std::string StatusText(const Survey& survey, const Verdict& verdict) {
                                       "STORE (OF QUOTA)", "DISK FREE", "CERT EXPIRES"}};
     for (const MemberState& member : survey.members) rows.push_back(MemberRow(survey, member));
     absl::StrAppend(&text, "\n", text::Columns(rows), "\n", Totals(survey));
+    if (const auto backup = BackupOf(survey)) text += BackupLine(*backup);
   }
   for (const Finding& finding : verdict.findings) {
     absl::StrAppend(&text, finding.is_problem ? "\nProblem: " : "\nNote: ", finding.text,
@@ -114,6 +116,7 @@ nlohmann::json StatusJson(const Survey& survey, const Verdict& verdict) {
   for (const MemberState& member : survey.members) {
     json["members"].push_back(MemberJson(survey, member));
   }
+  if (const auto backup = BackupOf(survey)) json["backup"] = BackupJson(*backup);
   for (const Finding& finding : verdict.findings) {
     json["findings"].push_back(
         {{"is_problem", finding.is_problem}, {"text", finding.text}, {"fix", finding.fix}});

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/command/go_text.h"
+#include "src/stele/status/backup_text.h"
 #include "src/text/printable.h"
 
 namespace stele::status {
@@ -66,6 +67,10 @@ class Findings {
         Note(absl::StrCat(NameOf(member), " has ", Counted(slow, "slow watcher")),
              "stele watchers");
       }
+    }
+    if (const auto backup = BackupOf(survey_); backup && !BackupProblem(*backup).empty()) {
+      Problem(BackupProblem(*backup),
+              "repair the storage or the access to it; uploads then resume");
     }
     if (versions.size() > 1) {
       Note("the members run different versions: " + absl::StrJoin(versions, ", "),

@@ -54,6 +54,14 @@ const memberTable = (members) => card('Members', table(
     member.certificate_end_ms
       ? el('span', {title: time(member.certificate_end_ms)}, time(member.certificate_end_ms).slice(0, 10)) : '–'])));
 
+/** @param {any} backup @returns {HTMLElement} */
+const backupTable = (backup) => card('Backup', backup.oldest_revision > 0
+  ? table(['Restorable from', 'To', '#Gaps', '#Lag'], [[
+    `${time(backup.oldest_time_ms)}, revision ${backup.oldest_revision}`,
+    `${time(backup.newest_time_ms)}, revision ${backup.newest_revision}`,
+    number(backup.gaps), backup.lag_ms === undefined ? '–' : `${Math.ceil(backup.lag_ms / 1000)} s`]])
+  : el('p.padded.muted', 'The first checkpoint is not complete.'));
+
 /** @param {string} title @param {any[]} rows @returns {HTMLElement} */
 const busiest = (title, rows) => el('section.card', table([title, '#Per second', '#p99'],
   rows.slice(0, BUSIEST_ROWS).map((row) =>
@@ -71,10 +79,10 @@ function addSample(status, activity) {
 
 /** @param {import('./main.js').Visit} visit */
 export function showOverview({root, signal}) {
-  const [errors, head, findings, charts, members, load] =
-    ['div', 'div', 'div.stack', 'div.grid', 'div', 'div.grid'].map((selector) => el(selector));
+  const [errors, head, findings, charts, members, backup, load] =
+    ['div', 'div', 'div.stack', 'div.grid', 'div', 'div', 'div.grid'].map((selector) => el(selector));
   fill(head, el('p.muted', 'Asking the members…'));
-  fill(root, el('div.stack', errors, head, findings, charts, members, load));
+  fill(root, el('div.stack', errors, head, findings, charts, members, backup, load));
   async function refresh() {
     const {status, activity, activity_error: activityError} = await call('overview');
     addSample(status, activity);
@@ -82,6 +90,7 @@ export function showOverview({root, signal}) {
     fill(head, verdict(status));
     redraw(findings, status.findings, () => problems(status.findings));
     redraw(members, status.members, () => isReached && memberTable(status.members));
+    fill(backup, status.backup && backupTable(status.backup));
     fill(charts, activity && [
       chart('Requests', samples, [{field: 'rate', label: 'per second', tone: 'accent'}], number),
       chart('Latency', samples, [{field: 'p50', label: 'p50', tone: 'good'},

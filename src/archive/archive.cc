@@ -1,0 +1,160 @@
+#include "src/archive/archive.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "google/protobuf/io/coded_stream.h"
+#include "google/protobuf/wire_format_lite.h"
+
+namespace stele::archive {
+namespace {
+
+using google::protobuf::internal::WireFormatLite;
+using google::protobuf::io::CodedOutputStream;
+
+// An ArchivedSegment, written without a message for each entry.
+std::string Encoded(const SegmentContent& content) {
+  stelepb::ArchivedSegment head;
+  head.set_closed_ms(content.closed_ms);
+  if (content.digest) *head.mutable_digest() = ToProto(*content.digest);
+  std::size_t size = 64;
+  for (const raft::Entry& entry : content.entries) size += entry.data.size() + 32;
+  std::string bytes(size, '\0');
+  auto* const begin = reinterpret_cast<std::uint8_t*>(bytes.data());
+  std::uint8_t* out = std::ranges::copy(head.SerializeAsString(), begin).out;
+  const auto write_length = [&out](int field, std::size_t length) {
+    out = WireFormatLite::WriteTagToArray(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED, out);
+    out = CodedOutputStream::WriteVarint64ToArray(length, out);
+  };
+  using Entry = stelepb::ArchivedEntry;
+  for (const raft::Entry& entry : content.entries) {
+    const std::string_view data = entry.data.view();
+    write_length(stelepb::ArchivedSegment::kEntriesFieldNumber,
+                 1 + CodedOutputStream::VarintSize64(entry.id.term.value) + 2 + 1 +
+                     CodedOutputStream::VarintSize64(data.size()) + data.size());
+    out = WireFormatLite::WriteUInt64ToArray(Entry::kTermFieldNumber, entry.id.term.value, out);
+    out = WireFormatLite::WriteBoolToArray(Entry::kIsConfChangeFieldNumber,
+                                           entry.type == raft::EntryType::kConfChange, out);
+    write_length(Entry::kDataFieldNumber, data.size());
+    out = std::ranges::copy(data, out).out;
+  }
+  bytes.resize(static_cast<std::size_t>(out - begin));
+  return bytes;
+}
+
+bool IsPlainFileName(const std::string& name) {
+  return !name.empty() && name[0] != '.' &&
+         name.find_first_of(std::string("/\0", 2)) == std::string::npos;
+}
+
+}  // namespace
+
+stelepb::ArchivedDigest ToProto(const storage::StateDigest& digest) {
+  stelepb::ArchivedDigest proto;
+  proto.set_low(digest.low);
+  proto.set_high(digest.high);
+  return proto;
+}
+
+storage::StateDigest FromProto(const stelepb::ArchivedDigest& digest) {
+  return {digest.low(), digest.high()};
+}
+
+absl::StatusOr<std::vector<std::string>> ListArchives(const Location& location) {
+  absl::StatusOr<std::vector<std::string>> ids = location.storage->ListFolders();
+  if (!ids.ok()) return ids;
+  std::erase_if(*ids, [](const std::string& name) {
+    return name.size() != 16 || !std::ranges::all_of(name, absl::ascii_isxdigit);
+  });
+  return ids;
+}
+
+Archive::Archive(Location location, std::string id)
+    : location_(std::move(location)), id_(std::move(id)) {}
+
+absl::StatusOr<Catalog> Archive::List(const std::string& prefix) const {
+  const absl::StatusOr<std::vector<std::string>> names =
+      location_.storage->List(absl::StrCat(id_, "/", prefix));
+  if (!names.ok()) return names.status();
+  Catalog catalog;
+  for (const std::string& name : *names) catalog.Add(name.substr(name.find('/') + 1));
+  return catalog;
+}
+
+absl::Status Archive::Put(const Segment& segment, const SegmentContent& content) const {
+  return Write(NameOf(segment), Encoded(content), /*compresses=*/true);
+}
+
+absl::Status Archive::Put(const Checkpoint& checkpoint,
+                          const stelepb::ArchivedCheckpoint& manifest) const {
+  return Write(NameOf(checkpoint), manifest.SerializeAsString(), /*compresses=*/false);
+}
+
+// Table files are compressed already.
+absl::Status Archive::PutChunk(const std::string& sha256, std::string_view bytes) const {
+  return Write(ChunkName(sha256), bytes, /*compresses=*/false);
+}
+
+absl::StatusOr<SegmentContent> Archive::Get(const Segment& segment) const {
+  const absl::StatusOr<std::string> bytes = Read(NameOf(segment));
+  if (!bytes.ok()) return bytes.status();
+  stelepb::ArchivedSegment parsed;
+  if (!parsed.ParseFromString(*bytes) ||
+      std::cmp_not_equal(parsed.entries_size(), segment.last.index + 1 - segment.first_index)) {
+    return Damaged(NameOf(segment));
+  }
+  SegmentContent content;
+  content.closed_ms = parsed.closed_ms();
+  if (parsed.has_digest()) content.digest = FromProto(parsed.digest());
+  content.entries.reserve(static_cast<std::size_t>(parsed.entries_size()));
+  for (stelepb::ArchivedEntry& entry : *parsed.mutable_entries()) {
+    content.entries.push_back(
+        {{raft::Index{segment.first_index + content.entries.size()}, raft::Term{entry.term()}},
+         entry.is_conf_change() ? raft::EntryType::kConfChange : raft::EntryType::kNormal,
+         std::move(*entry.mutable_data())});
+  }
+  return content;
+}
+
+absl::StatusOr<stelepb::ArchivedCheckpoint> Archive::Get(const Checkpoint& checkpoint) const {
+  const absl::StatusOr<std::string> bytes = Read(NameOf(checkpoint));
+  if (!bytes.ok()) return bytes.status();
+  stelepb::ArchivedCheckpoint manifest;
+  if (!manifest.ParseFromString(*bytes) ||
+      !std::ranges::all_of(manifest.files(), IsPlainFileName, &stelepb::ArchivedFile::name)) {
+    return Damaged(NameOf(checkpoint));
+  }
+  return manifest;
+}
+
+absl::StatusOr<std::string> Archive::GetChunk(const std::string& sha256) const {
+  absl::StatusOr<std::string> bytes = Read(ChunkName(sha256));
+  if (bytes.ok() && Sha256Of(*bytes) != sha256) return Damaged(ChunkName(sha256));
+  return bytes;
+}
+
+absl::Status Archive::Remove(const std::string& name) const {
+  return location_.storage->Remove(absl::StrCat(id_, "/", name));
+}
+
+absl::Status Archive::Write(const std::string& name, std::string_view content,
+                            bool compresses) const {
+  const std::string path = absl::StrCat(id_, "/", name);
+  const absl::StatusOr<std::string> sealed = Seal(path, content, compresses, location_.key);
+  return sealed.ok() ? location_.storage->Put(path, *sealed) : sealed.status();
+}
+
+absl::StatusOr<std::string> Archive::Read(const std::string& name) const {
+  const std::string path = absl::StrCat(id_, "/", name);
+  absl::StatusOr<std::string> sealed = location_.storage->Get(path);
+  if (absl::IsNotFound(sealed.status())) return absl::DataLossError(path + " is missing");
+  return sealed.ok() ? Unseal(path, *std::move(sealed), location_.key) : sealed;
+}
+
+absl::Status Archive::Damaged(const std::string& name) const {
+  return absl::DataLossError(absl::StrCat(id_, "/", name, " is damaged"));
+}
+
+}  // namespace stele::archive

@@ -1,0 +1,40 @@
+// The outer format of every object: its version, compression, and a checksum or encryption.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/statusor.h"
+
+namespace stele::archive {
+
+std::string Sha256Of(std::string_view bytes);
+
+class ArchiveKey {
+ public:
+  // The file has at least 32 random characters. Space around them does not count.
+  static absl::StatusOr<ArchiveKey> Read(const std::string& path);
+  static ArchiveKey FromText(const std::string& text);
+
+  const std::string& bytes() const { return bytes_; }
+  // 8 bytes that tell keys apart, and reveal nothing of them.
+  std::string id() const;
+
+ private:
+  explicit ArchiveKey(std::string bytes) : bytes_(std::move(bytes)) {}
+
+  std::string bytes_;
+};
+
+// The object's name is part of the checksum, so an object cannot stand in for another.
+absl::StatusOr<std::string> Seal(const std::string& name, std::string_view content, bool compresses,
+                                 const std::optional<ArchiveKey>& key);
+
+// DataLoss: damaged. PermissionDenied: the key is wrong, missing or superfluous. Unimplemented: a
+// newer release wrote it.
+absl::StatusOr<std::string> Unseal(const std::string& name, std::string sealed,
+                                   const std::optional<ArchiveKey>& key);
+
+}  // namespace stele::archive

@@ -1,0 +1,100 @@
+#include "src/archive/s3_credentials.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "src/text/text_file.h"
+
+namespace stele::archive {
+namespace {
+
+using Profiles = std::map<std::string, S3Credentials>;
+
+std::string ValueOf(absl::string_view text) {
+  text = absl::StripAsciiWhitespace(text.substr(0, std::min(text.find(" #"), text.find(" ;"))));
+  const bool is_quoted =
+      text.size() >= 2 && text.front() == text.back() && (text[0] == '"' || text[0] == '\'');
+  return std::string(is_quoted ? text.substr(1, text.size() - 2) : text);
+}
+
+Profiles ParseProfiles(const std::string& text) {
+  Profiles profiles;
+  std::string section = "default";
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    line = absl::StripAsciiWhitespace(line);
+    if (absl::ConsumePrefix(&line, "[")) {
+      section = ValueOf(absl::StripPrefix(line.substr(0, line.find(']')), "profile "));
+      continue;
+    }
+    absl::ConsumePrefix(&line, "export ");
+    const std::size_t separator = line.find_first_of("=:");
+    if (separator == absl::string_view::npos) continue;
+    const std::string name = absl::AsciiStrToLower(ValueOf(line.substr(0, separator)));
+    const std::string value = ValueOf(line.substr(separator + 1));
+    if (name == "aws_access_key_id") profiles[section].access_key = value;
+    if (name == "aws_secret_access_key") profiles[section].secret_key = value;
+    if (name == "aws_session_token") profiles[section].session_token = value;
+  }
+  return profiles;
+}
+
+// The values go into HTTP headers.
+absl::StatusOr<S3Credentials> Checked(S3Credentials found) {
+  if (found.access_key.empty() || found.secret_key.empty()) {
+    return absl::InvalidArgumentError("needs aws_access_key_id and aws_secret_access_key");
+  }
+  const auto is_plain = [](unsigned char c) { return c > ' ' && c < 0x7f; };
+  if (!std::ranges::all_of(found.access_key + found.secret_key + found.session_token, is_plain)) {
+    return absl::InvalidArgumentError("has a space or a character that is not ASCII in a key");
+  }
+  return found;
+}
+
+absl::StatusOr<S3Credentials> From(const std::string& source, absl::StatusOr<S3Credentials> found) {
+  if (found.ok()) return found;
+  return absl::FailedPreconditionError(
+      absl::StrCat("S3 credentials: ", source, " ", found.status().message()));
+}
+
+}  // namespace
+
+absl::StatusOr<S3Credentials> ParseS3Credentials(const std::string& text,
+                                                 const std::string& profile) {
+  Profiles profiles = ParseProfiles(text);
+  const std::string name = profile.empty() ? "default" : profile;
+  if (profiles.size() == 1 && profile.empty()) return Checked(profiles.begin()->second);
+  if (profiles.empty() || profiles.contains(name)) return Checked(profiles[name]);
+  return absl::InvalidArgumentError(
+      absl::StrCat("has no profile [", name, "]; set AWS_PROFILE to another"));
+}
+
+absl::StatusOr<S3Credentials> ReadS3Credentials(const std::string& path) {
+  if (path.empty() && !Environment("AWS_ACCESS_KEY_ID").empty()) {
+    return From("the environment", Checked({ValueOf(Environment("AWS_ACCESS_KEY_ID")),
+                                            ValueOf(Environment("AWS_SECRET_ACCESS_KEY")),
+                                            ValueOf(Environment("AWS_SESSION_TOKEN"))}));
+  }
+  std::string file = path.empty() ? Environment("AWS_SHARED_CREDENTIALS_FILE") : path;
+  const bool is_default = file.empty();
+  if (is_default) file = Environment("HOME") + "/.aws/credentials";
+  const absl::StatusOr<std::string> content = text::ReadTextFile(file);
+  if (is_default && !content.ok()) {
+    return absl::FailedPreconditionError(
+        "no S3 credentials were found; name a file with --s3-credentials-file, or set "
+        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  }
+  if (!content.ok()) return From(file, content.status());
+  return From(file, ParseS3Credentials(*content, Environment("AWS_PROFILE")));
+}
+
+std::string Environment(const char* name) {
+  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nothing sets it
+  return value == nullptr ? "" : value;
+}
+
+}  // namespace stele::archive

@@ -1,0 +1,27 @@
+// Objects in a bucket of S3 or a compatible service.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "src/archive/object_storage.h"
+
+namespace stele::archive {
+
+struct S3Options {
+  std::string bucket;
+  std::string prefix;    // empty, or ends with `/`
+  std::string endpoint;  // without a final `/`; empty for AWS
+  std::string region;
+  std::string credentials_file;  // read for each request, so that keys can be rotated
+  std::string ca_file;
+  // Of a request that fails for a reason that may pass.
+  int attempts = 1;
+  // Ends running requests within a second.
+  std::function<bool()> is_cancelled = [] { return false; };
+};
+
+absl::StatusOr<std::unique_ptr<ObjectStorage>> OpenS3Storage(S3Options options);
+
+}  // namespace stele::archive

@@ -1,0 +1,159 @@
+#include "src/server/backup/archive_reader.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "absl/strings/str_cat.h"
+#include "src/base/archive_wait.h"
+#include "src/base/monotonic_time.h"
+#include "src/server/backup/backup_settings.h"
+#include "src/server/backup/check_method.h"
+#include "src/storage/mvcc/key_codec.h"
+
+namespace stele::server {
+namespace {
+
+constexpr std::size_t kPastRangeBytesMax = std::size_t{256} << 20U;
+constexpr absl::Duration kCheckTime = absl::Seconds(20);
+
+// The revision of the archive's oldest checkpoint, or 0 without one.
+std::int64_t OldestArchived(const storage::ReadView& live) {
+  const BackupSettings settings = BackupSettings::Of(live);
+  return settings.is_progress_current ? settings.progress.oldest_revision() : 0;
+}
+
+// The newest revision that the request may list.
+std::int64_t NewestAsked(const stelepb::HistoryRequest& request) {
+  std::int64_t newest = request.max_revision() > 0 ? request.max_revision()
+                                                   : std::numeric_limits<std::int64_t>::max();
+  storage::Revision page;
+  if (storage::DecodeRevisionKey(request.page(), &page)) newest = std::min(newest, page.main);
+  return newest;
+}
+
+bool AsksForCompacted(const storage::ReadView& view, const stelepb::HistoryRequest& request) {
+  if (view.compact_revision() <= 1 || request.min_revision() > view.compact_revision()) {
+    return false;
+  }
+  stelepb::RevisionAtResponse since;
+  return request.since_ms() <= 0 || !view.RevisionAt(request.since_ms() - 1, &since).ok() ||
+         since.outcome() != stelepb::RevisionAtResponse::FOUND;
+}
+
+// Ends the page where the view's history ends, and points to the rest.
+void CutAtCompaction(std::int64_t compact_revision, std::int64_t oldest_archived, bool is_one_key,
+                     stelepb::HistoryResponse* response) {
+  auto& changes = *response->mutable_changes();
+  const auto compacted = std::ranges::find_if(changes, [&](const stelepb::Change& change) {
+    return change.kv().mod_revision() <= compact_revision;
+  });
+  storage::Revision next;
+  if (compacted == changes.end() && storage::DecodeRevisionKey(response->next_page(), &next) &&
+      next.main > compact_revision) {
+    return;
+  }
+  next = {compact_revision, storage::kSubMax};
+  if (is_one_key && compacted != changes.end()) {
+    // The key did not change between its last version and the compaction.
+    next.main = compacted->kv().mod_revision();
+    if (next.main <= oldest_archived) return;
+  }
+  changes.erase(compacted, changes.end());
+  storage::EncodeRevisionKey(next, response->mutable_next_page());
+}
+
+// Of the revisions after `gap_after`, only the versions that outlived the compaction are known.
+absl::Status ListGap(const storage::ReadView& live, stelepb::HistoryRequest request,
+                     std::int64_t gap_after, stelepb::HistoryResponse* response) {
+  const bool goes_on = request.min_revision() <= gap_after;
+  request.set_min_revision(std::max(request.min_revision(), gap_after + 1));
+  absl::Status status = live.ReadChangeLog(request, response);
+  if (!status.ok() || !response->next_page().empty()) return status;
+  response->set_archive_note(absl::StrCat("The archive has a gap after revision ", gap_after,
+                                          ", so changes may be missing there."));
+  if (goes_on) storage::EncodeRevisionKey({gap_after, storage::kSubMax}, response->mutable_next_page());
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<Reader::View> ArchiveReader::Find(const PastStores::Question& question) {
+  absl::StatusOr<Reader::View> view = stores_.Find(question);
+  if (view.ok() || IsArchiveWait(view.status())) return view;
+  return ArchiveReadError(view.status().message());
+}
+
+absl::Status ArchiveReader::History(const storage::ReadView& live,
+                                    const stelepb::HistoryRequest& request,
+                                    stelepb::HistoryResponse* response) {
+  const std::int64_t oldest = live.compact_revision() > 0 ? OldestArchived(live) : 0;
+  const auto has_older = [&](const storage::ReadView& view) {
+    return oldest > 0 && oldest < view.compact_revision() && AsksForCompacted(view, request);
+  };
+  const std::int64_t newest = NewestAsked(request);
+  Reader::View past;
+  if (request.use_archive() && newest <= live.compact_revision() && has_older(live)) {
+    absl::StatusOr<Reader::View> found =
+        Find({{archive::Point::Kind::kRevision, std::max(newest, oldest)}, /*lists_changes=*/true});
+    if (!found.ok()) return found.status();
+    past = *std::move(found);
+    if (past->current_revision() < newest) {
+      return ListGap(live, request, past->current_revision(), response);
+    }
+  }
+  const storage::ReadView& view = past == nullptr ? live : *past;
+  absl::Status status = view.ReadChangeLog(request, response);
+  if (!status.ok() || !has_older(view)) return status;
+  if (!request.use_archive()) {
+    response->set_has_archive(true);
+  } else if (view.compact_revision() < newest) {
+    CutAtCompaction(view.compact_revision(), oldest, request.range_end().empty(), response);
+  }
+  return status;
+}
+
+absl::Status ArchiveReader::RevisionAt(const storage::ReadView& live, std::int64_t time_ms,
+                                       stelepb::RevisionAtResponse* response) {
+  absl::Status status = live.RevisionAt(time_ms, response);
+  if (!status.ok() || response->outcome() != stelepb::RevisionAtResponse::COMPACTED ||
+      OldestArchived(live) == 0) {
+    return status;
+  }
+  const absl::StatusOr<Reader::View> past = Find({{archive::Point::Kind::kTime, time_ms}});
+  return past.ok() ? (*past)->RevisionAt(time_ms, response) : past.status();
+}
+
+absl::Status ArchiveReader::Range(const storage::ReadView& live,
+                                  const etcdserverpb::RangeRequest& request,
+                                  etcdserverpb::RangeResponse* response) {
+  Reader::View past;
+  if (request.revision() > 0 && request.revision() < live.compact_revision() &&
+      OldestArchived(live) > 0) {
+    absl::StatusOr<Reader::View> found =
+        Find({{archive::Point::Kind::kRevision, request.revision()}});
+    if (!found.ok()) return found.status();
+    past = *std::move(found);
+  }
+  std::string bytes;
+  absl::Status status = (past == nullptr ? live : *past)
+                            .EncodeRange(request, {.bytes_max = kPastRangeBytesMax}, &bytes);
+  if (absl::IsCancelled(status)) {
+    return absl::InvalidArgumentError("stele: the range is larger than 256 MiB; set a limit");
+  }
+  if (status.ok() && !response->ParseFromString(bytes)) return absl::InternalError("a bad range");
+  return status;
+}
+
+absl::StatusOr<stelepb::CheckBackupResponse> ArchiveReader::Check(
+    const stelepb::CheckBackupRequest& request) {
+  return CheckBackup(request, member_.data_dir, [this, until = MonotonicNow() + kCheckTime] {
+    return is_stopping_ || MonotonicNow() > until;
+  });
+}
+
+void ArchiveReader::Stop() {
+  is_stopping_ = true;
+  stores_.Stop();
+}
+
+}  // namespace stele::server

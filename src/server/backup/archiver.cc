@@ -1,0 +1,155 @@
+#include "src/server/backup/archiver.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/time/clock.h"
+#include "proto/stele.pb.h"
+#include "spdlog/spdlog.h"
+#include "src/base/monotonic_time.h"
+#include "src/server/backup/leader_source.h"
+#include "src/text/printable.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
+constexpr absl::Duration kRetryPauseMax = absl::Seconds(5);
+constexpr absl::Duration kLastUploadTime = absl::Seconds(2);
+
+std::int64_t MonotonicNanoseconds() { return absl::ToUnixNanos(MonotonicNow()); }
+
+}  // namespace
+
+void Archiver::OnSettings() {
+  const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
+  const std::uint64_t index = settings.is_progress_current ? settings.progress.index() : 0;
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(held_index_, index) != index) {
+    member_.raft->Post(ArchiveHoldInput{raft::Index{index}, index == 0 ? 0 : member_.hold_bytes});
+  }
+  if (config_version_.exchange(settings.config_version) == settings.config_version) return;
+  if (!thread_.joinable() && give_up_at_ns_ == 0) thread_ = std::thread([this] { Run(); });
+  changed_.notify_all();
+}
+
+void Archiver::Stop() {
+  std::thread thread;
+  {
+    const std::lock_guard lock(mutex_);
+    give_up_at_ns_ = MonotonicNanoseconds() + absl::ToInt64Nanoseconds(kLastUploadTime);
+    thread = std::move(thread_);
+  }
+  changed_.notify_all();
+  if (thread.joinable()) thread.join();
+}
+
+bool Archiver::IsCancelled() const {
+  return give_up_at_ns_ != 0 && MonotonicNanoseconds() >= give_up_at_ns_;
+}
+
+void Archiver::Pause(absl::Duration duration) {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t version = config_version_;
+  const auto has_changed = [&] { return give_up_at_ns_ != 0 || config_version_ != version; };
+  if (version == 0) return changed_.wait(lock, has_changed);
+  changed_.wait_for(lock, absl::ToChronoNanoseconds(duration), has_changed);
+}
+
+void Archiver::Run() {
+  pthread_setname_np(pthread_self(), "backup");
+  for (bool is_last = false; !is_last;) {
+    is_last = give_up_at_ns_ != 0;
+    if (config_version_ != 0 && member_.raft->facts().is_leader) {
+      const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
+      if (settings.config) Lead(settings);
+    }
+    if (config_version_ == 0 || !member_.raft->facts().is_leader) {
+      const std::lock_guard lock(mutex_);
+      leads_ = false;
+      covered_ms_ = 0;
+      error_.clear();
+    }
+    Pause(kPollInterval);
+  }
+}
+
+void Archiver::Lead(const BackupSettings& settings) {
+  LeaderSource source(
+      &member_, [this] { return IsCancelled(); }, settings.progress_version);
+  const auto is_over = [&] {
+    return IsCancelled() || !source.Leads() || config_version_ != settings.config_version;
+  };
+  {
+    const std::lock_guard lock(mutex_);
+    if (!std::exchange(leads_, true)) leads_since_ms_ = source.NowMs();
+    if (!settings.is_progress_current) covered_ms_ = 0;
+  }
+  std::optional<archive::Uploader> uploader;
+  const auto step = [&](bool hurries) -> absl::StatusOr<bool> {
+    if (!uploader) {
+      absl::StatusOr<archive::Location> location = archive::OpenLocation(
+          *settings.config, {.is_cancelled = is_over, .data_dir = member_.data_dir});
+      if (!location.ok()) return location.status();
+      uploader.emplace(&source, *std::move(location), *settings.config, settings.progress);
+    }
+    return uploader->Step(hurries);
+  };
+  const absl::Duration interval = absl::Milliseconds(settings.config->interval_ms());
+  absl::Duration retry_pause = absl::Milliseconds(50);
+  while (!is_over()) {
+    const bool is_stopping = give_up_at_ns_ != 0;
+    const absl::StatusOr<bool> more = step(is_stopping);
+    if (absl::IsAborted(more.status()) || is_over()) return;
+    Note(more.status(), uploader ? uploader->covered_ms() : 0);
+    if (is_stopping && !more.value_or(false)) return;
+    if (more.ok()) {
+      retry_pause = absl::Milliseconds(50);
+      if (!*more) Pause(std::min(kPollInterval, interval / 10));
+    } else {
+      Pause(retry_pause);
+      retry_pause = std::min({2 * retry_pause, kRetryPauseMax, interval});
+    }
+  }
+}
+
+// An error stands until the archive has caught up, because a retry begins with steps that succeed.
+void Archiver::Note(const absl::Status& status, std::int64_t covered_ms) {
+  const std::lock_guard lock(mutex_);
+  const bool has_advanced = covered_ms > covered_ms_;
+  covered_ms_ = covered_ms == 0 ? covered_ms_ : covered_ms;
+  if (status.ok()) {
+    if (has_advanced && !std::exchange(error_, "").empty()) spdlog::info("backup: works again");
+    return;
+  }
+  ++failures_;
+  const bool is_first = error_.empty();
+  error_ = text::Printable(std::string(status.message()));
+  if (is_first || failures_ % 100 == 0) spdlog::warn("backup: {}; retrying", error_);
+}
+
+void Archiver::Report(stelepb::BackupReport* report) const {
+  const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
+  if (!settings.config) return;
+  report->set_interval_ms(settings.config->interval_ms());
+  if (settings.is_progress_current) {
+    report->set_archive_id(settings.progress.archive_id());
+    report->set_oldest_revision(settings.progress.oldest_revision());
+    report->set_oldest_time_ms(settings.progress.oldest_time_ms());
+    report->set_newest_revision(settings.progress.newest_revision());
+    report->set_newest_time_ms(settings.progress.newest_time_ms());
+    report->set_gaps(settings.progress.gaps());
+  }
+  const std::lock_guard lock(mutex_);
+  report->set_failures(failures_);
+  if (!leads_) return;
+  report->set_uploads(true);
+  report->set_error(error_);
+  // Until its first attempt has ended, a new leader of an idle cluster would report hours.
+  const bool is_known = covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !error_.empty());
+  const std::int64_t since_ms = is_known ? covered_ms_ : leads_since_ms_;
+  report->set_lag_ms(std::max<std::int64_t>(absl::ToUnixMillis(absl::Now()) - since_ms, 0));
+}
+
+}  // namespace stele::server

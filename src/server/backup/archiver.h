@@ -1,0 +1,62 @@
+// Continuous backup on one member. Every member keeps the entries that the archive lacks in its
+// WAL, and the leader uploads them on a thread of its own. Without the setting there is no thread.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "absl/time/time.h"
+#include "src/server/backup/backup_member.h"
+#include "src/server/backup/backup_settings.h"
+
+namespace stelepb {
+class BackupReport;
+}  // namespace stelepb
+
+namespace stele::server {
+
+// Thread-safe.
+class Archiver {
+ public:
+  // `member` outlives the archiver.
+  explicit Archiver(const BackupMember* member) : member_(*member) {}
+  ~Archiver() { Stop(); }
+  Archiver(const Archiver&) = delete;
+  Archiver& operator=(const Archiver&) = delete;
+
+  // Call it before Raft runs, and whenever the settings may have changed.
+  void OnSettings();
+  // Uploads the newest entries if that takes no more than two seconds. REQUIRES: Raft still runs.
+  void Stop();
+
+  // Leaves `report` empty if backup is off.
+  void Report(stelepb::BackupReport* report) const;
+
+ private:
+  void Run();
+  // Until the term, the configuration or the member ends.
+  void Lead(const BackupSettings& settings);
+  void Note(const absl::Status& status, std::int64_t covered_ms);
+  void Pause(absl::Duration duration);
+  bool IsCancelled() const;
+
+  const BackupMember& member_;
+  std::atomic<std::uint64_t> config_version_ = 0;  // 0: off
+  std::atomic<std::int64_t> give_up_at_ns_ = 0;    // of the monotonic clock; 0 until Stop
+
+  mutable std::mutex mutex_;  // guards what follows
+  std::condition_variable changed_;
+  std::thread thread_;
+  std::uint64_t held_index_ = 0;
+  bool leads_ = false;
+  std::int64_t covered_ms_ = 0;
+  std::int64_t leads_since_ms_ = 0;
+  std::int64_t failures_ = 0;
+  std::string error_;
+};
+
+}  // namespace stele::server

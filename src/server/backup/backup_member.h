@@ -1,0 +1,30 @@
+// What continuous backup uses of its member.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "src/member/disk.h"
+#include "src/server/replication/apply_loop.h"
+#include "src/server/replication/raft_loop.h"
+#include "src/server/rpc/ports.h"
+
+namespace stele::server {
+
+// All pointers outlive whoever gets this.
+struct BackupMember {
+  RaftLoop* raft = nullptr;
+  ApplyLoop* apply = nullptr;
+  Proposer* proposer = nullptr;
+  Reader* reader = nullptr;
+  Disk* disk = nullptr;
+  std::string data_dir;
+  // For temporary directories. The next start removes what is left in it.
+  std::string store_dir;
+  std::function<bool()> is_disk_short;
+  // How much of the log, which is in memory, may wait for the archive.
+  std::uint64_t hold_bytes = 0;
+};
+
+}  // namespace stele::server

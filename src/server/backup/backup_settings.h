@@ -1,0 +1,22 @@
+// The two settings of continuous backup, as a view has them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "proto/archive.pb.h"
+#include "src/storage/state_machine/state_machine.h"
+
+namespace stele::server {
+
+struct BackupSettings {
+  static BackupSettings Of(const storage::ReadView& view);
+
+  std::optional<stelepb::BackupConfig> config;  // none: backup is off
+  std::uint64_t config_version = 0;
+  stelepb::BackupProgress progress;
+  std::uint64_t progress_version = 0;
+  bool is_progress_current = false;  // not of another cluster, URL or key
+};
+
+}  // namespace stele::server

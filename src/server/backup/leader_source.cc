@@ -1,0 +1,113 @@
+#include "src/server/backup/leader_source.h"
+
+#include <chrono>
+#include <future>
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "spdlog/spdlog.h"
+
+namespace stele::server {
+
+template <class Result, class Start>
+absl::StatusOr<Result> LeaderSource::Await(Start start) {
+  const auto promise = std::make_shared<std::promise<absl::StatusOr<Result>>>();
+  std::future<absl::StatusOr<Result>> result = promise->get_future();
+  start([promise](absl::StatusOr<Result> value) { promise->set_value(std::move(value)); });
+  while (result.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+    if (is_cancelled_()) return absl::CancelledError("the member is stopping");
+  }
+  return result.get();
+}
+
+std::int64_t LeaderSource::NowMs() { return absl::ToUnixMillis(absl::Now()); }
+
+bool LeaderSource::Leads() const {
+  return member_.raft->facts().is_leader && member_.raft->facts().term == term_;
+}
+
+absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
+  const absl::StatusOr<Reader::View> view =
+      Await<Reader::View>([this](auto done) { member_.reader->Linearizable(std::move(done)); });
+  if (!Leads()) return absl::AbortedError("this member no longer leads");
+  if (!view.ok()) return view.status();
+  if ((*view)->history_id() == 0) return absl::AbortedError("the cluster has no history ID yet");
+  return State{{(*view)->applied_index().value, NowMs(), (*view)->current_revision()},
+               (*view)->digest(),
+               (*view)->history_id()};
+}
+
+absl::StatusOr<std::vector<raft::Entry>> LeaderSource::Entries(std::uint64_t first,
+                                                               std::uint64_t last,
+                                                               std::uint64_t bytes_max) {
+  return Await<std::vector<raft::Entry>>([&](auto done) {
+    member_.raft->Post(LogInput{[=](const storage::LogStore& log) {
+      std::vector<raft::Entry> entries;
+      if (first < log.first_index().value || first > last || last > log.last_index().value ||
+          log.Entries({first}, {last + 1}, bytes_max, &entries) != raft::LogReadStatus::kOk) {
+        return done(absl::OutOfRangeError(absl::StrCat("the WAL lacks entry ", first)));
+      }
+      done(std::move(entries));
+    }});
+  });
+}
+
+std::uint64_t LeaderSource::BytesAfter(std::uint64_t index) {
+  const raft::Index applied{member_.apply->applied_index()};
+  const auto ask = [&](auto done) {
+    member_.raft->Post(
+        LogInput{[=](const storage::LogStore& log) { done(log.DataBytes({index}, applied)); }});
+  };
+  // The last entry is usually the progress record.
+  return applied.value <= index + 1 ? 0 : Await<std::uint64_t>(ask).value_or(0);
+}
+
+absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
+  if (member_.is_disk_short()) {
+    return absl::UnavailableError("the leader has too little disk space for a checkpoint");
+  }
+  const std::string dir = absl::StrCat(member_.store_dir, "/archive-", archive::RandomId());
+  absl::StatusOr<archive::LocalCheckpoint> made = Await<archive::LocalCheckpoint>([&](auto done) {
+    // The callback runs on the apply thread, so the view is the checkpoint's.
+    member_.apply->MakeSnapshot(dir, [done, dir, reader = member_.reader](
+                                         const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
+      if (!copy.ok()) return done(copy.status());
+      const Reader::View view = reader->Serializable();
+      archive::LocalCheckpoint local;
+      local.dir = dir;
+      local.checkpoint = {{copy->last.index.value, absl::ToUnixMillis(absl::Now()), copy->revision},
+                          std::max<std::int64_t>(view->compact_revision(), 0)};
+      local.digest = view->digest();
+      for (const stelepb::MemberRecord& each : view->Members()) {
+        local.members.push_back(
+            absl::StrCat(each.name(), "=", absl::StrJoin(each.peer_urls(), " ")));
+      }
+      done(std::move(local));
+    });
+  });
+  if (!made.ok() && !absl::IsCancelled(made.status())) files()->RemoveTree(dir).IgnoreError();
+  return made;
+}
+
+absl::Status LeaderSource::Record(const stelepb::BackupProgress& progress) {
+  stelepb::Command command;
+  command.mutable_caller()->set_server(true);
+  stelepb::SettingChange& change = *command.mutable_setting();
+  change.set_name(archive::kProgressSetting);
+  change.set_value(progress.SerializeAsString());
+  change.set_check_version(true);
+  change.set_if_version(progress_version_);
+  const absl::StatusOr<std::uint64_t> version = Await<std::uint64_t>([&](auto done) {
+    member_.proposer->Propose(&command, [done](const storage::CommandResult& result) {
+      result.status.ok() ? done(result.index.value) : done(result.status);
+    });
+  });
+  progress_version_ = version.value_or(progress_version_);
+  return version.status();
+}
+
+void LeaderSource::Warn(const std::string& text) { spdlog::warn("backup: {}", text); }
+
+}  // namespace stele::server

@@ -1,0 +1,26 @@
+#include "src/server/node/backup.h"
+
+namespace stele::server {
+
+Backup::Backup(const Common* common, Disk* disk, ClusterMember* member)
+    : member_{.raft = &member->replica().raft_loop(),
+              .apply = &member->replica().apply_loop(),
+              .proposer = &member->replica().proposals(),
+              .reader = &member->replica().reads(),
+              .disk = disk,
+              .data_dir = common->options.data_dir,
+              .store_dir = member->storage().data_dir().store(),
+              .is_disk_short =
+                  [space = member->storage().disk_space()] {
+                    return space->level() != DiskSpace::Level::kEnough;
+                  },
+              .hold_bytes = common->memory_budget.cache_bytes()} {
+  archiver_.OnSettings();
+}
+
+void Backup::Stop() {
+  reader_.Stop();
+  archiver_.Stop();
+}
+
+}  // namespace stele::server

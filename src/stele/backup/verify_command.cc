@@ -1,0 +1,136 @@
+// stele backup verify.
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <set>
+#include <string>
+#include <system_error>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "src/archive/retention.h"
+#include "src/command/runner.h"
+#include "src/stele/backup/commands.h"
+#include "src/stele/backup/stored_config.h"
+#include "src/stele/offline/archive_flags.h"
+#include "src/storage/posix_file_system.h"
+
+namespace stele::backup {
+namespace {
+
+// Restores from the checkpoint to the index, and reads the whole result.
+absl::Status VerifyReplay(const archive::ChosenArchive& from, const archive::Checkpoint& start,
+                          std::uint64_t index, const std::string& dir) {
+  storage::PosixFileSystem fs;
+  server::LocalDisk disk(&fs);
+  cli::ReplayProgress progress;
+  const auto replay =
+      archive::Replay::Open(from.archive, {&start, 1}, &disk, dir, progress.Options());
+  if (!replay.ok()) return replay.status();
+  absl::Status status = (*replay)->AdvanceTo(
+      {archive::Point::Kind::kIndex, static_cast<std::int64_t>(index)}, from.catalog);
+  if (!status.ok()) return status;
+  const absl::StatusOr<storage::KvHash> hash = (*replay)->View()->HashKv(0);
+  if (!hash.ok()) return hash.status();
+  progress.Clear();
+  cli::Session::Write(
+      absl::StrFormat("Restored %s from revision %d: %d state digests match, HashKV %d\n",
+                      archive::Describe((*replay)->position()), start.at.revision,
+                      (*replay)->digests_compared(), hash->hash));
+  return absl::OkStatus();
+}
+
+absl::Status CheckIsWhole(const archive::ChosenArchive& from,
+                          const stelepb::BackupProgress& progress) {
+  for (const archive::Checkpoint& checkpoint : from.catalog.checkpoints) {
+    std::set<std::string> chunks;
+    absl::Status status = archive::CheckCheckpoint(from.archive, from.catalog, checkpoint, &chunks);
+    if (!status.ok()) return status;
+  }
+  const std::vector<archive::Interval> intervals = from.catalog.Intervals();
+  if (intervals.size() > 1) {
+    return absl::DataLossError(absl::StrCat("the archive has a gap from ",
+                                            archive::Describe(intervals[0].last), " to ",
+                                            archive::Describe(intervals[1].first)));
+  }
+  if (intervals.back().last.index < std::max(progress.index(), from.catalog.Newest().index)) {
+    return absl::DataLossError(
+        absl::StrCat("the archive lacks entries that were uploaded; the last good point is ",
+                     archive::Describe(intervals.back().last)));
+  }
+  return absl::OkStatus();
+}
+
+class VerifyCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("all", &reads_all_, "Restore every checkpoint and replay the whole log");
+    flags.Add("archive-id", &archive_id_, "Which archive, if several clusters use the URL");
+    access_.Register(flags);
+  }
+
+  absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
+    if (arguments.size() > 1) return cli::Failure(cli::kExitBadArguments, "name at most one URL");
+    StoredConfig stored;
+    if (arguments.empty()) {
+      absl::StatusOr<StoredConfig> read = ReadStoredConfig(caller);
+      if (!read.ok()) return read.status();
+      stored = *std::move(read);
+    } else {
+      stored.config.emplace().set_url(arguments[0]);
+    }
+    if (!stored.config) {
+      return cli::Failure(cli::kExitError, "backup is off; name the URL of an archive");
+    }
+    if (absl::Status valid = access_.Fill(&*stored.config); !valid.ok()) return valid;
+    if (!archive_id_.empty()) {
+      stored.progress.Clear();
+      stored.progress.set_archive_id(archive_id_);
+    }
+    const absl::Status status = Verify(*stored.config, stored.progress);
+    // The archive's errors are not those of a call to the cluster.
+    if (!status.ok()) return cli::Failure(cli::kExitError, std::string(status.message()));
+    cli::Session::Write("The archive is intact.\n");
+    return status;
+  }
+
+ private:
+  absl::Status Verify(const stelepb::BackupConfig& config,
+                      const stelepb::BackupProgress& progress) const {
+    const absl::StatusOr<archive::ChosenArchive> from =
+        cli::OpenArchive(config, progress.archive_id());
+    if (!from.ok()) return from.status();
+    std::error_code error;
+    std::string dir = std::filesystem::temp_directory_path(error) / "stele-verify-XXXXXX";
+    if (error || mkdtemp(dir.data()) == nullptr) {
+      return absl::FailedPreconditionError("cannot make a temporary directory; set TMPDIR");
+    }
+    const absl::Cleanup remove = [&] { std::filesystem::remove_all(dir, error); };
+    const absl::Status whole = CheckIsWhole(*from, progress);
+    const std::set<archive::Checkpoint>& checkpoints = from->catalog.checkpoints;
+    const std::vector<archive::Interval> intervals = from->catalog.Intervals();
+    for (auto start = reads_all_ ? checkpoints.begin() : std::prev(checkpoints.end());
+         start != checkpoints.end(); ++start) {
+      std::uint64_t end = std::ranges::find_if(intervals, [&](const archive::Interval& each) {
+                            return each.last.index >= start->at.index;
+                          })->last.index;
+      if (std::next(start) != checkpoints.end()) end = std::min(end, std::next(start)->at.index);
+      if (absl::Status status = VerifyReplay(*from, *start, end, dir + "/store"); !status.ok()) {
+        return status;
+      }
+    }
+    return whole;
+  }
+
+  cli::ArchiveFlags access_;
+  std::string archive_id_;
+  bool reads_all_ = false;
+};
+
+}  // namespace
+
+cli::Runner PrepareVerify(cli::FlagSet& flags) { return cli::Prepare<VerifyCommand>(flags); }
+
+}  // namespace stele::backup

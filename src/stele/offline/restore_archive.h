@@ -1,0 +1,29 @@
+// `snapshot restore` from the URL of a backup archive.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/member/restore_backup.h"
+#include "src/stele/offline/archive_flags.h"
+
+namespace stele::cli {
+
+class ArchiveRestore {
+ public:
+  void Register(FlagSet& flags);
+  // Fails if a flag for archives was given, which a snapshot file would silently ignore.
+  absl::Status CheckUnused() const;
+
+  // `bumps`: the user has not chosen a revision bump.
+  absl::StatusOr<server::RestoredMember> Run(const std::string& url,
+                                             const server::RestoreRequest& request,
+                                             bool bumps) const;
+
+ private:
+  ArchiveFlags access_;
+  std::string to_ = "latest";
+  std::string archive_id_;
+};
+
+}  // namespace stele::cli

@@ -1,0 +1,66 @@
+#include "src/stele/status/backup_text.h"
+
+#include "absl/strings/str_cat.h"
+#include "nlohmann/json.hpp"
+#include "src/text/printable.h"
+#include "src/text/time_text.h"
+
+namespace stele::status {
+namespace {
+
+std::string LagText(const stelepb::BackupReport& report) {
+  return absl::FormatDuration(absl::Seconds((report.lag_ms() + 999) / 1000));
+}
+
+}  // namespace
+
+std::optional<stelepb::BackupReport> BackupOf(const Survey& survey) {
+  std::optional<stelepb::BackupReport> found;
+  for (const MemberState& member : survey.members) {
+    if (!member.report || !member.report->has_backup()) continue;
+    const bool leads = member.report->backup().uploads() && member.report->leader() == member.id;
+    if (!found || leads) found = member.report->backup();
+  }
+  return found;
+}
+
+std::string BackupLine(const stelepb::BackupReport& report) {
+  if (report.oldest_revision() == 0) return "Backup: the first checkpoint is not complete\n";
+  const auto point = [](std::int64_t revision, std::int64_t time_ms) {
+    return absl::StrCat(text::TimeText(absl::FromUnixMillis(time_ms)), " (revision ", revision,
+                        ")");
+  };
+  std::string line = absl::StrCat("Backup: restorable from ",
+                                  point(report.oldest_revision(), report.oldest_time_ms()), " to ",
+                                  point(report.newest_revision(), report.newest_time_ms()));
+  if (report.gaps() > 0) absl::StrAppend(&line, ", gaps: ", report.gaps());
+  if (report.uploads()) absl::StrAppend(&line, ", lag ", LagText(report));
+  return line + "\n";
+}
+
+nlohmann::json BackupJson(const stelepb::BackupReport& report) {
+  nlohmann::json json = {{"archive_id", report.archive_id()},
+                         {"interval_ms", report.interval_ms()},
+                         {"oldest_revision", report.oldest_revision()},
+                         {"oldest_time_ms", report.oldest_time_ms()},
+                         {"newest_revision", report.newest_revision()},
+                         {"newest_time_ms", report.newest_time_ms()},
+                         {"gaps", report.gaps()}};
+  if (report.uploads()) json["lag_ms"] = report.lag_ms();
+  if (!report.error().empty()) json["error"] = report.error();
+  return json;
+}
+
+std::string BackupProblem(const stelepb::BackupReport& report) {
+  constexpr std::int64_t kIntervalsMissed = 3;
+  constexpr std::int64_t kSlackMs = 2000;
+  const bool is_starting = report.oldest_revision() == 0 && report.error().empty();
+  if (is_starting || report.lag_ms() <= kIntervalsMissed * report.interval_ms() + kSlackMs) {
+    return "";
+  }
+  return absl::StrCat(
+      "the backup lags by ", LagText(report), ": ",
+      report.error().empty() ? "the storage is slow" : text::Printable(report.error()));
+}
+
+}  // namespace stele::status

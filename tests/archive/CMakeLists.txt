@@ -1,0 +1,1 @@
+stele_test(stele_archive_test SOURCES catalog_test.cc format_test.cc LIBS stele_archive)

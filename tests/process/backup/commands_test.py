@@ -1,0 +1,270 @@
+"""stele backup and stele snapshot restore, with their users' mistakes.
+
+usage: commands_test.py --server STELED
+"""
+
+import datetime
+import re
+import shutil
+import sys
+import time
+import unittest
+
+from archive_case import ArchiveCase, compact, contents, put, revision_of
+from gateway_client import b64
+from members import EARLY_SNAPSHOTS
+from storages import ACCESS_KEY, SECRET_KEY, Directory, MockS3
+
+
+def now():
+    """A time that no write shares."""
+    time.sleep(0.01)
+    moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    time.sleep(0.01)
+    return moment
+
+
+def flip_a_bit(path):
+    data = bytearray(path.read_bytes())
+    data[len(data) // 2] ^= 1
+    path.write_bytes(data)
+
+
+class RestoreTest(ArchiveCase):
+    def test_a_time_restores_keys_stamps_and_users_and_bumps_the_revision(self):
+        (member,) = self.bootstrap(1)
+        put(member, "before", "1")
+        self.enable(member)
+        put(member, "a", "good")
+        member.call("auth/role/add", name="kept")
+        good = now()
+        member.call("auth/role/delete", role="kept")
+        put(member, "a", "bad")
+        self.await_archived(member)
+        restored = self.restore("--to", good)
+        self.assertEqual(contents(restored), {"before": "1", "a": "good"})
+        self.assertEqual(restored.call("auth/role/list")["roles"], ["kept"])
+        self.assertEqual(revision_of(restored), 2_000_000_000)
+        self.assertIsNone(restored.try_call("kv/range", key=b64("a"), revision=3))
+        stamps = [each.call("stele/history", key=b64("a"), max_revision=3)["changes"][0]["time_ms"]
+                  for each in (member, restored)]
+        self.assertEqual(stamps[0], stamps[1])
+
+        restored.wait_until("began its own archive", lambda: self.status(restored).get(
+            "newest_revision") == 2_000_000_000)
+        listed = self.assert_restore_fails("several clusters")
+        self.assertIn(member.peer_url, listed)
+        again = self.restore("--archive-id", self.status(member)["archive_id"])
+        self.assertEqual(contents(again)["a"], "bad")
+
+    def test_three_members_restore_one_point_while_the_archive_grows(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member)
+        put(member, "a", "1")
+        self.await_archived(member)
+        first, *others = self.prepare(3)
+        hint = re.search("other members with: (.*)", self.try_restore(first).stderr)[1].split()
+        put(member, "a", "2")
+        self.await_archived(member)
+        for other in others:
+            self.assertEqual(self.try_restore(other, *hint).returncode, 0)
+        for each in (first, *others):
+            each.start()
+        for each in (first, *others):
+            self.assertEqual(contents(each), {"a": "1"})
+        self.assert_fails(self.try_restore(member), "")
+        self.assertEqual(contents(member), {"a": "2"})
+
+    def test_damage_and_gaps_name_the_last_good_point(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member)
+        for value in "123":
+            put(member, "a", value)
+            self.await_archived(member)
+        self.assertIn("intact", self.ask_ok(member, "backup", "verify", "--all").stdout)
+        self.assert_restore_fails("after the end of the archive", "--to", "99")
+        self.assert_restore_fails("before the archive", "--to", "3d")
+        middle, last = self.storage.objects("log")[-2:]
+        last.rename(self.root / "last")
+        self.assert_fails(self.ask(member, "backup", "verify"), "lacks entries")
+        (self.root / "last").rename(last)
+        flip_a_bit(middle)
+        self.assert_restore_fails("is damaged; the last good point is revision 2 ")
+        self.assert_fails(self.ask(member, "backup", "verify"), "is damaged")
+        middle.unlink()
+        text = self.assert_restore_fails("gap before its newest entries; the last good point is")
+        self.assertEqual(contents(self.restore("--to", re.search(r"index:\d+", text)[0])),
+                         {"a": "1"})
+
+    def test_a_damaged_checkpoint_is_replaced_by_an_earlier_one(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member, "--checkpoint-bytes=1")
+        put(member, "a", "1")
+        member.wait_until("made a checkpoint", lambda: len(self.storage.objects("checkpoints")) > 1)
+        member.stop()
+        flip_a_bit(self.storage.objects("checkpoints")[-1])
+        self.assert_fails(self.stele("backup", "verify", self.storage.url), "is damaged")
+        self.assertEqual(contents(self.restore()), {"a": "1"})
+
+    def test_a_stop_uploads_the_last_writes_and_a_crash_leaves_no_gap(self):
+        (member,) = self.bootstrap(1, EARLY_SNAPSHOTS)
+        self.enable(member, "--interval=1h")
+        member.fill("crash", 300)
+        member.end()
+        member.start()
+        member.fill("stop", 5)
+        member.stop()
+        self.assertEqual(len(contents(self.restore("--to", "306"))), 305)
+
+
+class EnableTest(ArchiveCase):
+    def test_s3_with_encryption_shows_no_secret_and_uploads_a_table_once(self):
+        s3 = self.use(MockS3(self.root))
+        key = self.root / "key"
+        key.write_text("0123456789abcdef" * 2 + "\n")
+        (member,) = self.bootstrap(1, ["--log-level=debug"])
+        put(member, "plain-key", "plain-value")
+        self.enable(member, f"--key-file={key}")
+        self.enable(member, "--checkpoint-bytes=1")
+        self.assertTrue(self.status(member)["encrypted"], "a forgotten flag changes nothing")
+        for i in range(3):
+            put(member, "plain-key", f"plain-value-{i}")
+            member.wait_until("made a checkpoint", lambda count=i + 2: sum(
+                "/checkpoints/" in name for name in list(s3.objects)) >= count)
+        chunks = [name for name in s3.puts if "/chunks/" in name]
+        self.assertEqual(len(chunks), len(set(chunks)))
+        self.assertFalse(any(b"plain-" in data for data in list(s3.objects.values())))
+
+        uploads = len(s3.puts)
+        time.sleep(1)  # five intervals
+        self.assertEqual(len(s3.puts), uploads, "an idle cluster uploads nothing")
+        self.assertLess(self.status(member)["lag_ms"], 3000)
+
+        self.assert_restore_fails("the archive is encrypted")
+        (self.root / "other").write_text("x" * 32)
+        self.assert_restore_fails("another key", f"--key-file={self.root}/other")
+        (self.root / "copy").write_bytes(key.read_text().replace("\n", "\r\n").encode("utf-16"))
+        member.stop()
+        restored = self.restore(f"--key-file={self.root}/copy")
+        self.assertEqual(contents(restored), {"plain-key": "plain-value-2"})
+        for path in [member.log_path, *member.data_dir.glob("**/*")]:
+            for secret in (ACCESS_KEY, SECRET_KEY, "0123456789abcdef" * 2):
+                self.assertFalse(path.is_file() and secret.encode() in path.read_bytes(), path)
+
+    def test_mistakes_are_refused_and_change_nothing(self):
+        s3 = self.use(MockS3(self.root))
+        (member,) = self.bootstrap(1)
+        (self.root / "wrong").write_text(f"AWS_ACCESS_KEY_ID={ACCESS_KEY}\nAWS_SECRET_ACCESS_KEY=x")
+        for words, text in [
+                (["s3://missing/a", *s3.flags], "create the bucket"),
+                ([s3.url, *s3.flags, f"--s3-credentials-file={self.root}/wrong"], "credentials"),
+                ([f"s3://{ACCESS_KEY}:secret@bucket", *s3.flags], "--s3-credentials-file"),
+                (["file://relative"], "three slashes"),
+                ([f"file://{self.root}/no/parent"], "No such file"),
+                ([f"file://{member.data_dir}/member/store/a"], "inside the data directory"),
+                ([s3.url, *s3.flags, "--key-file=/nonexistent"], "cannot be read"),
+                ([s3.url, *s3.flags, "--keep=7"], "keep")]:
+            with self.subTest(words[0]):
+                done = self.ask(member, "backup", "enable", *words)
+                self.assert_fails(done, text)
+                self.assertNotIn(ACCESS_KEY, done.stderr)
+        self.assert_fails(self.ask(member, "backup", "status"), "backup is off")
+
+    def test_members_that_see_different_directories_are_refused(self):
+        members = self.prepare(2)
+        for member in members:
+            (self.root / f"{member.name}-home").mkdir()
+            member.wrap = lambda words, name=member.name: [
+                "env", "-C", self.root / f"{name}-home", *words]
+            member.start()
+        members[0].count("nothing")
+        members[1].count("nothing")
+        self.assert_fails(self.ask(members[0], "backup", "enable", "file:///proc/self/cwd/archive"),
+                          "all members need the same storage")
+
+    def test_a_copy_of_the_cluster_does_not_touch_its_archive(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member)
+        put(member, "a", "1")
+        member.stop()
+        shutil.copytree(member.data_dir, self.root / "copy", symlinks=True)
+        member.start()
+        put(member, "a", "original")
+        self.await_archived(member)
+        original = self.status(member)["archive_id"]
+        member.stop()
+        before = {path: path.read_bytes() for path in self.storage.objects("*")}
+        shutil.rmtree(member.data_dir)
+        (self.root / "copy").rename(member.data_dir)
+        member.start()
+        put(member, "a", "copy")
+        member.wait_for_log("another copy of this cluster")
+        self.await_archived(member)
+        self.assertEqual({path: path.read_bytes() for path in self.storage.objects("*")
+                          if original in str(path)}, before)
+        for archive, value in [(original, "original"), (self.status(member)["archive_id"], "copy")]:
+            self.assertEqual(contents(self.restore("--archive-id", archive)), {"a": value})
+
+
+class OutageTest(ArchiveCase):
+    def test_a_dead_bucket_stops_no_write_and_is_reported(self):
+        s3 = self.use(MockS3(self.root))
+        (member,) = self.bootstrap(1, [*EARLY_SNAPSHOTS, f"--stele-cache-bytes={16 << 20}"])
+        self.enable(member)
+        put(member, "a", "1")
+        self.await_archived(member)
+        s3.fail()
+        for _ in range(160):
+            put(member, "large", "x" * (512 << 10))
+        lost = put(member, "a", "in the gap")
+        member.wait_until("reported the lag", lambda: self.ask(member, "status").returncode == 1)
+        self.assertIn("the backup lags", self.ask(member, "status").stdout)
+        self.assert_fails(self.ask(member, "backup", "status"), "the backup lags")
+        self.assertGreater(member.metric("stele_backup_lag_seconds"), 2)
+        put(member, "a", "2")
+        put(member, "b", "1")
+        compact(member)
+        s3.recover()
+        self.await_archived(member)
+        self.assertEqual(self.status(member)["gaps"], 1, "the WAL is held only up to a limit")
+        self.assert_restore_fails("is in a gap of the archive; the last good", "--to", str(lost))
+        listed = self.ask_ok(member, "history", "a", "--since=1h")
+        self.assertRegex(listed.stdout, r"changed +a +2\n.*created +a +1")
+        self.assertIn("The archive has a gap", listed.stderr)
+        member.stop()
+        self.assertEqual(contents(self.restore())["a"], "2")
+
+    def test_a_missing_mount_is_not_written_to(self):
+        directory = self.use(Directory(self.root))
+        (member,) = self.bootstrap(1)
+        self.enable(member)
+        directory.fail()
+        put(member, "a", "1")
+        member.wait_for_log("mount it")
+        self.assertEqual(list(directory.path.iterdir()), [])
+        directory.recover()
+        self.await_archived(member)
+        self.assertEqual(self.status(member)["gaps"], 0)
+
+    def test_retention_keeps_the_promised_interval(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member, "--keep=2s")
+        (first,) = self.storage.objects("checkpoints")
+        written = {}
+
+        def write():
+            written[time.time()] = put(member, "a", str(len(written)))
+            return not first.exists() and len(written) > 150
+
+        member.wait_until("removed the first checkpoint", write)
+        self.await_archived(member)
+        self.assert_fails(self.ask(member, "backup", "enable", self.storage.url, "--keep=1s"),
+                          "would delete")
+        member.stop()
+        self.run_ok("backup", "verify", "--all", self.storage.url)
+        oldest = max(revision for at, revision in written.items() if at <= max(written) - 1.9)
+        self.assertEqual(contents(self.restore("--to", str(oldest))), {"a": str(oldest - 2)})
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
