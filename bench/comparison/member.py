@@ -49,7 +49,7 @@ class Member:
     """One process and its directory; it can be ended and started again with the same data."""
 
     def __init__(self, binary, directory, name, client_port, peer_port, initial_cluster, prefix,
-                 tls=None):
+                 tls=None, flags=()):
         self._directory = directory
         self._process = None
         self.endpoint = f"127.0.0.1:{client_port}"
@@ -68,6 +68,7 @@ class Member:
             "--initial-cluster", initial_cluster,
             "--log-level", "error",
             *(tls.member_flags() if tls else ()),
+            *flags,
         ]
 
     @property
@@ -114,13 +115,14 @@ class Cluster:
     text, or certificates.Certificates.
     """
 
-    def __init__(self, binary, work_dir, answers, members=1, prefix=(), tls=None):
+    def __init__(self, binary, work_dir, answers, members=1, prefix=(), tls=None, flags=()):
         self._binary = binary
         self._work_dir = work_dir
         self._answers = answers
         self._size = members
         self._prefix = list(prefix)
         self._tls = tls
+        self._flags = flags
         self._directory = None
         self.members = []
 
@@ -200,7 +202,7 @@ class Cluster:
                  for i, name in enumerate(names)]
         self.members = [
             Member(self._binary, os.path.join(self._directory, name), name, ports[2 * i],
-                   ports[2 * i + 1], ",".join(peers), self._prefix, self._tls)
+                   ports[2 * i + 1], ",".join(peers), self._prefix, self._tls, self._flags)
             for i, name in enumerate(names)
         ]
 

@@ -78,7 +78,7 @@ def verdict_line(records, table=targets.TARGETS):
 
 def groups(records):
     """The records of small values, of the part kube and of the part growth."""
-    return ([r for r in records if not r["case"].startswith(("kube", "growth"))],
+    return ([r for r in records if not r["case"].startswith(("kube", "growth", "nodes"))],
             [r for r in records if r["case"].startswith("kube")],
             [r for r in records if r["case"].startswith("growth")])
 
@@ -93,6 +93,9 @@ def summaries(records):
                verdict_line(kube, targets.KUBE_TARGETS))
     if grown:
         yield "Growth of lists", growth.table_rows(grown), GROWTH_NOTE
+    if any(record["case"].startswith("nodes") for record in records):
+        yield ("Capacity", target_rows(records, targets.CAPACITY_TARGETS),
+               verdict_line(records, targets.CAPACITY_TARGETS))
 
 
 def sections(records):
@@ -106,6 +109,8 @@ def sections(records):
     if grown:
         measured = [row[:-1] for row in growth.table_rows(grown)]  # without the column "required"
         yield from ("## Growth of lists\n", markdown_table(measured), GROWTH_NOTE + "\n")
+    if any(record["case"].startswith("nodes") for record in records):
+        yield from ("## Capacity\n", markdown_table(ratio_rows(records, targets.CAPACITY_TARGETS)))
 
 
 def case_rows(records):

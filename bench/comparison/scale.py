@@ -28,6 +28,9 @@ class Scale:
     kube_updates: int = 1500
     kube_puts: int = 700  # of one client, to each of three members
     etcd_benchmark_puts: int = 50_000
+    capacity_s: int = 30
+    capacity_nodes: int = 5000  # where the search begins on one member
+    capacity_runs: int = 8
 
 
 SHORT = Scale(
@@ -41,7 +44,7 @@ FULL = Scale(
     keys=1_000_000, overwrites=300_000, compaction_probe_s=20, defragment_probe_s=8, failovers=1,
     idle_s=8, curve_rounds=1, curve_s=3, curve_clients=(1, 3, 10, 30, 100, 300, 1000, 3000, 10_000),
     curve_value_sizes=(16, 256, 1024, 4096, 16_384, 65_536, 262_144, 1 << 20),
-    curve_members=(1, 3, 5), curve_keys=(10_000, 100_000, 1_000_000),
+    curve_members=(1, 3, 5), curve_keys=(10_000, 100_000, 1_000_000), capacity_s=60,
 )
 # For tests of the scripts: every case, as little of it as possible. The figures mean nothing.
 TINY = Scale(
@@ -50,5 +53,6 @@ TINY = Scale(
     idle_s=1, curve_rounds=1, curve_s=0.6, curve_clients=(1, 100), curve_value_sizes=(16,),
     curve_members=(1,), curve_keys=(1000,),
     kube_objects=600, kube_lists=2, kube_updates=20, kube_puts=20, etcd_benchmark_puts=2000,
+    capacity_s=1, capacity_nodes=250, capacity_runs=1,
 )
 SCALES = {scale.name: scale for scale in (SHORT, FULL, TINY)}

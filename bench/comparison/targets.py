@@ -97,6 +97,18 @@ KUBE_TARGETS = [
     Target("one client's put, server CPU", "kube-put-1", 3, "server_us", "us", 1,
            at_most(0.4), at_most(0.25)),
 ]
+CAPACITY_TARGETS = [
+    Target("Kubernetes nodes carried", "nodes-carried", 1, "nodes", "nodes", 1,
+           at_least(4), at_least(5)),
+    Target("Kubernetes nodes carried", "nodes-carried", 3, "nodes", "nodes", 1,
+           at_least(2), at_least(4)),
+    Target("server CPU at 5,000 nodes", "nodes-cost", 1, "cpu_s", "s", 1, at_most(0.45), at_most(0.3)),
+    Target("server CPU at 2,000 nodes", "nodes-cost", 3, "cpu_s", "s", 1, at_most(0.6), at_most(0.4)),
+    Target("written to disk at 5,000 nodes", "nodes-cost", 1, "written_bytes", "MiB", MIB,
+           at_most(0.9), at_most(0.6)),
+    Target("peak memory at 5,000 nodes", "nodes-cost", 1, "peak_rss_bytes", "MiB", MIB,
+           at_most(0.55), at_most(0.4)),
+]
 KUBERNETES = Target("Kubernetes creating pods, CPU of all members", "kubernetes", 3, "cpu_s", "s", 1,
                     at_most(0.4), at_most(0.25))
 

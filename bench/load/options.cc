@@ -6,6 +6,7 @@
 
 #include "bench/load/fan_out.h"
 #include "bench/load/kube_run.h"
+#include "bench/load/nodes_run.h"
 #include "bench/load/workload_table.h"
 #include "fmt/format.h"
 
@@ -131,6 +132,9 @@ void AddKubeFlags(CLI::App* app, Options* options) {
   app->add_option("--objects", options->objects, "Objects that kube writes and lists")
       ->check(CLI::Range(std::uint64_t{1}, kObjectsMax))
       ->capture_default_str();
+  app->add_option("--nodes", options->nodes, "Kubernetes nodes whose traffic `nodes` sends")
+      ->check(CLI::Range(10, 1'000'000))
+      ->capture_default_str();
   app->add_option("--lists", options->lists, "Lists in each list step of kube")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
@@ -159,6 +163,17 @@ absl::Status CompleteKube(const CLI::App& app, Options* options) {
   return absl::OkStatus();
 }
 
+absl::Status CompleteNodes(const CLI::App& app, Options* options) {
+  for (const char* flag :
+       {"--conns", "--clients", "--threads", "--total", "--rate", "--value-size"}) {
+    if (app.count(flag) == 0) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("nodes does not take {}; --nodes and --duration set its size", flag));
+  }
+  if (options->duration == absl::ZeroDuration()) options->duration = absl::Minutes(1);
+  return absl::OkStatus();
+}
+
 absl::Status CompleteFanOut(Options* options) {
   if (options->streams == 0) options->streams = options->conns;
   if (options->threads != 1) {
@@ -173,6 +188,7 @@ absl::Status CompleteFanOut(Options* options) {
 
 absl::Status Complete(const CLI::App& app, Options* options) {
   if (options->workload == kKubeWorkload) return CompleteKube(app, options);
+  if (options->workload == kNodesWorkload) return CompleteNodes(app, options);
   if (options->total == 0 && options->duration == absl::ZeroDuration()) {
     options->total = kDefaultTotal;
   }

@@ -53,6 +53,8 @@ struct Options {
   std::uint64_t updates = 1500;
   std::vector<std::string> steps = {"fill", "list", "pages", "stream", "update"};
 
+  std::uint64_t nodes = 5000;  // of "nodes"
+
   bool json = false;
 };
 

@@ -11,6 +11,7 @@
 #include "bench/load/kube_run.h"
 #include "bench/load/leader.h"
 #include "bench/load/monotonic_clock.h"
+#include "bench/load/nodes_run.h"
 #include "bench/load/preparation.h"
 #include "src/raft/check.h"
 
@@ -65,6 +66,12 @@ absl::StatusOr<RunResult> Run(const Options& options, const std::atomic<bool>& s
   if (options.workload == kKubeWorkload) {
     absl::StatusOr<RunResult> result = RunKube(options, endpoints->front(), stop, on_progress);
     if (result.ok()) result->endpoints = {endpoints->front().authority};
+    return result;
+  }
+  if (options.workload == kNodesWorkload) {
+    absl::StatusOr<RunResult> result = RunNodes(options, *endpoints, stop, on_progress);
+    if (!result.ok()) return result;
+    for (const Endpoint& endpoint : *endpoints) result->endpoints.push_back(endpoint.authority);
     return result;
   }
   const std::int64_t begin_ns = MonotonicNs();

@@ -7,6 +7,7 @@
 #include "bench/load/kube_run.h"
 #include "bench/load/lease_workload.h"
 #include "bench/load/mixed_workload.h"
+#include "bench/load/nodes_run.h"
 #include "bench/load/put_workload.h"
 #include "bench/load/range_workload.h"
 #include "bench/load/span_workload.h"
@@ -106,7 +107,7 @@ std::unique_ptr<Workload> MakeLeaseKeepAlive(const Options& options, const Prepa
 
 using Kind = Preparation::Kind;
 
-constexpr std::array<WorkloadRow, 12> kTable = {{
+constexpr std::array<WorkloadRow, 13> kTable = {{
     {"put", "Write one key an operation", Kind::kKeys, MakePut},
     {"range", "Read one key an operation", Kind::kKeys, MakeRange},
     {"list", "Read --list-keys neighbouring keys an operation", Kind::kKeys, MakeList},
@@ -124,6 +125,8 @@ constexpr std::array<WorkloadRow, 12> kTable = {{
      Kind::kLeases, MakeLeaseKeepAlive},
     {kKubeWorkload, "Write, list and update --objects objects as a Kubernetes API server does",
      Kind::kKeys, nullptr},
+    {kNodesWorkload, "The storage traffic of a Kubernetes cluster of --nodes nodes", Kind::kKeys,
+     nullptr},
 }};
 
 }  // namespace

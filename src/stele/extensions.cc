@@ -6,6 +6,7 @@
 #include "src/stele/console/commands.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/history/commands.h"
+#include "src/stele/quota/commands.h"
 #include "src/stele/status/commands.h"
 
 namespace stele::cli {
@@ -18,6 +19,7 @@ std::vector<Command> ExtensionCommands() {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   for (Command& command : backup::Commands()) commands.push_back(std::move(command));
+  for (Command& command : quota::Commands()) commands.push_back(std::move(command));
   return commands;
 }
 

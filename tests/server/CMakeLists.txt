@@ -15,6 +15,7 @@ stele_test(stele_server_test
     metrics/meters_test.cc
     peer/admission_test.cc peer/codec_test.cc peer/history_conflict_test.cc peer/peer_gate_test.cc
     recovery/import_plan_test.cc recovery/join_plan_test.cc
+    quota/user_turns_test.cc
     replication/proposals_test.cc replication/reads_test.cc
     rpc/parse_request_test.cc rpc/queue_keys_test.cc
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc

@@ -22,6 +22,7 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
   const auto quota =
       std::make_shared<const Quota>(limits.quota_bytes, ports.facts, ports.proposer, ports.reader);
   rows->set_guard(ports.guard);
+  rows->set_quotas(limits.quotas);
   rows->set_audit(ports.audit);
   const auto sampler =
       std::make_shared<RequestSampler>(ports.now ? ports.now : [] { return absl::ZeroDuration(); });
@@ -32,7 +33,7 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
   AddRangeStreamMethod(limits.range_stream, ports, rows);
   AddHistoryMethods(ports, limits.archive, rows);
   AddInspectMethods(ports, sampler, rows);
-  AddSettingMethods(ports, rows);
+  AddSettingMethods(ports, limits.quotas, rows);
   AddLeaseMethods(limits.lease, ports, quota, rows);
   AddLockMethods({ports, quota}, rows);
   AddElectionMethods({ports, quota}, rows);

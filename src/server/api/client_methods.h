@@ -21,7 +21,8 @@ struct ClientLimits {
   RangeStreamLimits range_stream;
   SnapshotLimits snapshot;
   AuthLimits auth;
-  std::int64_t quota_bytes = -1;   // negative: no quota
+  std::int64_t quota_bytes = -1;  // negative: no quota
+  std::shared_ptr<QuotaGate> quotas = nullptr;
   ArchivePort* archive = nullptr;  // outlives the table; null: there never is an archive
 };
 

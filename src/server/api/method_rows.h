@@ -14,6 +14,7 @@
 #include "google/protobuf/descriptor.h"
 #include "src/server/api/request_sampler.h"
 #include "src/server/audit/audited_call.h"
+#include "src/server/quota/quota_gate.h"
 #include "src/server/rpc/call.h"
 #include "src/server/rpc/guard.h"
 #include "src/server/rpc/headers.h"
@@ -39,6 +40,9 @@ class MethodRows final : public MethodTable {
 
   // What samples the unary requests of rows added later; may be null.
   void set_sampler(std::shared_ptr<RequestSampler> sampler) { sampler_ = std::move(sampler); }
+
+  // What limits the requests of rows added later; may be null.
+  void set_quotas(std::shared_ptr<QuotaGate> quotas) { quotas_ = std::move(quotas); }
 
   // A unary method with parsed messages. `handler(call, request)` owns both; it answers with
   // call->Reply or call->Finish.
@@ -67,12 +71,23 @@ class MethodRows final : public MethodTable {
 
  private:
   template <class Request, class Handler>
+  static void ServeInTurn(QuotaGate* quotas, const std::shared_ptr<const Handler>& handler,
+                          std::shared_ptr<Call> call, std::unique_ptr<Request> request) {
+    if (quotas == nullptr) return (*handler)(std::move(call), std::move(request));
+    const Request& asked = *request;
+    quotas->Admit(std::move(call), asked,
+                  [handler, request = std::move(request)](std::shared_ptr<Call> admitted) mutable {
+                    (*handler)(std::move(admitted), std::move(request));
+                  });
+  }
+
+  template <class Request, class Handler>
   void AddRequest(std::string path, MethodKind kind, const NodeFacts* facts, Handler handler) {
     Method row;
     row.path = path;
     row.kind = kind;
     row.on_request = [path = std::move(path), facts, guard = guard_, audit = audit_,
-                      sampler = kind == MethodKind::kUnary ? sampler_ : nullptr,
+                      quotas = quotas_, sampler = kind == MethodKind::kUnary ? sampler_ : nullptr,
                       handler = std::make_shared<const Handler>(std::move(handler))](
                          std::shared_ptr<Call> call, std::string_view bytes) {
       if (absl::Status refused = CheckLeaderWish(*call, *facts); !refused.ok()) {
@@ -89,20 +104,25 @@ class MethodRows final : public MethodTable {
       if (absl::Status refused = CheckLearner(*request, *facts); !refused.ok()) {
         return call->Finish(refused);
       }
-      if (guard == nullptr || guard->open()) return (*handler)(std::move(call), std::move(request));
+      if (guard == nullptr || guard->open()) {
+        const bool is_limited = quotas != nullptr && quotas->has_quotas();
+        if (!is_limited) return (*handler)(std::move(call), std::move(request));
+        return ServeInTurn(quotas.get(), handler, std::move(call), std::move(request));
+      }
       const Request& asked = *request;
-      guard->Check(
-          path, call, asked,
-          [handler, call, request = std::move(request)](const absl::Status& refused) mutable {
-            if (!refused.ok()) return call->Finish(refused);
-            (*handler)(std::move(call), std::move(request));
-          });
+      guard->Check(path, call, asked,
+                   [handler, quotas, call,
+                    request = std::move(request)](const absl::Status& refused) mutable {
+                     if (!refused.ok()) return call->Finish(refused);
+                     ServeInTurn(quotas.get(), handler, std::move(call), std::move(request));
+                   });
     };
     Add(std::move(row));
   }
 
   CallGuard* guard_ = nullptr;
   NoteAudit audit_;
+  std::shared_ptr<QuotaGate> quotas_;
   std::shared_ptr<RequestSampler> sampler_;
   absl::flat_hash_map<std::string, Method> rows_;
   absl::flat_hash_set<std::string> services_;

@@ -8,7 +8,20 @@
 
 namespace stele::server {
 
-void AddSettingMethods(const ClientPorts& ports, MethodRows* rows) {
+void AddSettingMethods(const ClientPorts& ports, const std::shared_ptr<QuotaGate>& quotas,
+                       MethodRows* rows) {
+  rows->AddUnary<stelepb::QuotasRequest>(
+      "/stelepb.Stele/Quotas", ports.facts,
+      [facts = ports.facts, reader = ports.reader, quotas](
+          const std::shared_ptr<Call>& call, std::unique_ptr<stelepb::QuotasRequest> /*request*/) {
+        const Reader::View view = reader->Serializable();
+        stelepb::QuotasResponse response;
+        if (quotas != nullptr) {
+          for (stelepb::QuotaUse& use : quotas->Use(*view)) *response.add_quotas() = std::move(use);
+        }
+        FillHeader(*facts, view->current_revision(), response.mutable_header());
+        call->Reply(response.SerializeAsString());
+      });
   rows->AddUnary<stelepb::ListSettingsRequest>(
       "/stelepb.Stele/ListSettings", ports.facts,
       [facts = ports.facts, reader = ports.reader](

@@ -7,6 +7,7 @@
 // the members is gone say, soon no longer counts: nobody must wait for it.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -19,7 +20,7 @@ class RunningCalls {
   class Client {
    public:
     virtual ~Client() = default;
-    // Read on, at leisure, and then call AdmitNext, also if there was nothing to read.
+    // Read on, at leisure, and then call EndTurn, also if there was nothing to read.
     virtual void OnRoom() = 0;
   };
   using Place = std::list<Client*>::iterator;
@@ -47,25 +48,39 @@ class RunningCalls {
   }
 
   bool full() const { return begun_[0] + begun_[1] >= most_; }
-  // Whether a client that has `own` running, and was read to the end before, must not wait.
-  bool HasShareLeft(std::size_t own) const { return own == 0 || own < most_ / callers_; }
+  // Whether a client must queue for more calls, unless it is its turn or it has its share left.
+  bool is_contended() const { return full() || !waiting_.empty() || admitted_ != nullptr; }
+  // Whether a client that was read to the end before need not wait. `own` is how many calls it has
+  // running, or had after it was last read: a client that sends bursts is idle between them.
+  bool HasShareLeft(std::size_t own) const {
+    return own <= 1 || own < most_ / std::max<std::size_t>(callers_ + waiting_.size(), 1);
+  }
+  // The client may read once, however many calls others have begun since it was admitted.
+  bool HasTurn(const Client* client) const { return client == admitted_; }
 
   Place Wait(Client* client) { return waiting_.insert(waiting_.end(), client); }
   void StopWaiting(Place place) { waiting_.erase(place); }
-  // To be called whenever a client that was let in is done, or gone.
-  void AdmitNext() {
-    if (full() || waiting_.empty()) return;
-    Client* const next = waiting_.front();
-    waiting_.pop_front();
-    next->OnRoom();
+  // Admits the next client, if it was this one's turn.
+  void EndTurn(const Client* client) {
+    if (HasTurn(client)) admitted_ = nullptr;
+    AdmitNext();
   }
 
  private:
+  // One at a time, because nobody knows how many calls it will bring.
+  void AdmitNext() {
+    if (full() || waiting_.empty() || admitted_ != nullptr) return;
+    admitted_ = waiting_.front();
+    waiting_.pop_front();
+    admitted_->OnRoom();
+  }
+
   const std::size_t most_;
   Period period_ = 1;
   std::array<std::size_t, 2> begun_{};  // and not ended, in this period and the one before
   std::size_t callers_ = 0;             // that have any
   std::list<Client*> waiting_;
+  Client* admitted_ = nullptr;
 };
 
 }  // namespace stele::server

@@ -42,7 +42,7 @@ ServerConnection::~ServerConnection() {
   state_->loop.CancelTimer(&rest_timer_);
   if (stream_ != nullptr) state_->loop.Unwatch(stream_->fd(), this);
   if (pass_end_asked_) state_->loop.ForgetPassEnd(this);
-  state_->running_calls.AdmitNext();  // we may have been let in
+  state_->running_calls.EndTurn(this);  // we may have been let in
 }
 
 bool ServerConnection::Start() {
@@ -182,9 +182,9 @@ void ServerConnection::OnPassEnd() {
     if (!pass_end_asked_) owner_->OnConnectionClosed(this);  // destroys this
     return;
   }
-  if (at_leisure) {
+  if (at_leisure || state_->running_calls.HasTurn(this)) {
     if (readable_) Read(Turn::kAtLeisure);
-    state_->running_calls.AdmitNext();
+    state_->running_calls.EndTurn(this);
   } else if (readable_) {
     WakeAtLeisure();
   }
@@ -198,8 +198,9 @@ void ServerConnection::OnRoom() {
 bool ServerConnection::MayCallMore(Turn turn) {
   RunningCalls& calls = state_->running_calls;
   if (awaits_room_) return false;
-  if (phase_ != Phase::kOpen || !calls.full()) return true;
-  if (turn == Turn::kFirst && calls.HasShareLeft(protocol_->running_calls())) return true;
+  if (phase_ != Phase::kOpen || !calls.is_contended() || calls.HasTurn(this)) return true;
+  const std::size_t own = std::max(protocol_->running_calls(), calls_after_read_);
+  if (turn == Turn::kFirst && calls.HasShareLeft(own)) return true;
   state_->options.hits->Note(Limit::kRunningCalls);
   awaits_room_ = calls.Wait(this);
   return false;
@@ -221,6 +222,7 @@ void ServerConnection::ReadSome() {
   }
   const bool is_heard = phase_ == Phase::kOpen || phase_ == Phase::kFlushing;
   if (is_heard && protocol_ != nullptr) protocol_->OnReadEnd();
+  if (is_heard && protocol_ != nullptr) calls_after_read_ = protocol_->running_calls();
   if (!has_more) return;
   if (IsWasteful()) return Rest();
   if (state_->open_calls.crowded_out() == crowded_out) {

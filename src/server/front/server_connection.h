@@ -111,6 +111,7 @@ class ServerConnection final : public EventLoop::FdEvents,
   bool pass_end_asked_ = false;
   bool at_leisure_ = false;  // how
   std::optional<RunningCalls::Place> awaits_room_;
+  std::size_t calls_after_read_ = 0;
   bool draining_ = false;
   const std::int64_t accepted_ns_;
   // What the client's kernel has not taken of what ours has: how much when it was last asked, since

@@ -64,6 +64,7 @@ constexpr auto kStelePaths = std::to_array<GatewayPath>({
     {"/v3/stele/revision-at", "stelepb.Stele.RevisionAt"},
     {"/v3/stele/range-archive", "stelepb.Stele.RangeArchive"},
     {"/v3/stele/check-backup", "stelepb.Stele.CheckBackup"},
+    {"/v3/stele/quotas", "stelepb.Stele.Quotas"},
     {"/v3/stele/folder", "stelepb.Stele.ListFolder"},
     {"/v3/stele/commit", "stelepb.Stele.Commit"},
     {"/v3/stele/settings", "stelepb.Stele.ListSettings"},

@@ -7,6 +7,7 @@
 #include "src/server/monitoring/call_metrics.h"
 #include "src/server/monitoring/families.h"
 #include "src/server/monitoring/process_metrics.h"
+#include "src/server/monitoring/quota_metrics.h"
 
 namespace stele::server {
 namespace {
@@ -344,6 +345,7 @@ std::string MetricsText(const MetricValues& values) {
   AddPeers(values, &families);
   AddOwn(values, &families);
   AddBackupMetrics(values.backup ? *values.backup : stelepb::BackupReport(), &families);
+  if (values.quotas != nullptr) AddQuotaMetrics(*values.quotas, &families);
   AddProcessMetrics(&families);
   AddCallMetrics(*values.methods, values.fronts, values.extensive, &families);
   return families.Text();

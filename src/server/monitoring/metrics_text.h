@@ -19,6 +19,7 @@
 
 namespace stelepb {
 class BackupReport;
+class QuotaUse;
 }  // namespace stelepb
 
 namespace stele::server {
@@ -74,7 +75,8 @@ struct MetricValues {
   std::uint64_t space_alarms = 0;
   std::uint64_t corrupt_alarms = 0;
   std::uint64_t state_checks_agreed = 0;
-  std::shared_ptr<stelepb::BackupReport> backup;  // empty or null if backup is off
+  std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off
+  std::shared_ptr<std::vector<stelepb::QuotaUse>> quotas;  // may be null
   std::uint64_t scrub_rounds = 0;
   std::uint64_t scrub_bytes = 0;
   std::uint64_t audit_lost = 0;

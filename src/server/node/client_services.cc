@@ -16,7 +16,13 @@
 
 namespace stele::server {
 
-ClientServices::ClientServices(const Surroundings& around) {
+ClientServices::ClientServices(const Surroundings& around)
+    : quotas_(std::make_shared<QuotaGate>(QuotaGate::Surroundings{
+          [common = around.common] { return common->clock.Now(); },
+          [threads = around.threads](absl::Duration delay, std::function<void()> task) {
+            threads->peer_loop().RunAfter(delay, std::move(task));
+          }})) {
+  quotas_->OnSettings(*around.replica->View());
   MakeWatchService(around);
   http_ = std::make_unique<HttpEndpoints>(around.replica, &around.replica->reads(), around.metrics);
   internal_watches_ = std::make_unique<HubWatchSource>(&around.replica->watch_hub());
@@ -38,7 +44,8 @@ void ClientServices::MakeWatchService(const Surroundings& around) {
       [replica = around.replica] {
         return replica->is_learner() ? NotSupportedForLearnerError() : absl::OkStatus();
       },
-      around.security->gate_keeper(), std::move(note));
+      around.security->gate_keeper(), std::move(note),
+      [quotas = quotas_](const Call::CallerPtr& caller) { return quotas->AdmitWatch(caller); });
 }
 
 ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
@@ -106,6 +113,7 @@ void ClientServices::MakeMethods(const Surroundings& around) {
                 .signer = around.security->token_signer(),
                 .failures = std::make_shared<FailedLogins>(options.failed_login_rate)},
        .quota_bytes = QuotaBytes(options),
+       .quotas = quotas_,
        .archive = around.archive},
       watch_service_->WatchMethod(), &client_methods_);
 }

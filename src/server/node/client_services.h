@@ -42,12 +42,15 @@ class ClientServices {
   // None with --enable-grpc-gateway=false.
   const std::shared_ptr<JsonGateway>& gateway() const { return gateway_; }
 
+  QuotaGate& quotas() const { return *quotas_; }
+
  private:
   void MakeWatchService(const Surroundings& around);
   ClientPorts MakePorts(const Surroundings& around) const;
   void MakeMethods(const Surroundings& around);
   void MakeGateway(const Surroundings& around);
 
+  const std::shared_ptr<QuotaGate> quotas_;
   std::unique_ptr<WatchService> watch_service_;
   std::unique_ptr<HubWatchSource> internal_watches_;
   std::unique_ptr<HttpEndpoints> http_;

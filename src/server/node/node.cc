@@ -85,7 +85,10 @@ void Node::Stop() {
                 [this] { listeners_->CloseOtherPorts(); });
 }
 
-void Node::OnSettings() { backup_->archiver().OnSettings(); }
+void Node::OnSettings() {
+  backup_->archiver().OnSettings();
+  services_->quotas().OnSettings(*member_->replica().View());
+}
 
 MetricValues Node::Metrics() const {
   const Replica& replica = member_->replica();
@@ -119,6 +122,7 @@ MetricValues Node::Metrics() const {
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
   values.backup = std::make_shared<stelepb::BackupReport>();
   backup_->archiver().Report(values.backup.get());
+  values.quotas = std::make_shared<std::vector<stelepb::QuotaUse>>(services_->quotas().Use(*view));
   values.scrub_rounds = member_->maintenance().scrub().rounds();
   values.scrub_bytes = member_->maintenance().scrub().bytes();
   values.limit_hits = common_.limit_hits.get();

@@ -13,8 +13,13 @@ constexpr std::size_t kWaitingBytesMax = std::size_t{8} << 20U;
 }  // namespace
 
 WatchRequests::WatchRequests(WatchHub* hub, CallGuard* guard, Note note, std::shared_ptr<Call> call,
-                             WatchStreamId stream)
-    : hub_(hub), guard_(guard), note_(std::move(note)), call_(std::move(call)), stream_(stream) {}
+                             WatchStreamId stream, Count count)
+    : hub_(hub),
+      guard_(guard),
+      note_(std::move(note)),
+      call_(std::move(call)),
+      stream_(stream),
+      count_(std::move(count)) {}
 
 void WatchRequests::Take(std::unique_ptr<etcdserverpb::WatchRequest> request) {
   {
@@ -98,9 +103,12 @@ bool WatchRequests::Create(const RequestPtr& request) {
 }
 
 void WatchRequests::Conclude(const RequestPtr& request, const absl::Status& refused) {
-  if (note_) note_(*call_, request->create_request(), refused);
-  if (!refused.ok()) return hub_->RefuseCreate(stream_, refused);
-  hub_->Create(stream_, std::move(*request->mutable_create_request()), call_->caller());
+  absl::StatusOr<Call::CallerPtr> caller = call_->caller();
+  if (!refused.ok()) caller = refused;
+  if (caller.ok() && count_) caller = count_(*caller);
+  if (note_) note_(*call_, request->create_request(), caller.status());
+  if (!caller.ok()) return hub_->RefuseCreate(stream_, caller.status());
+  hub_->Create(stream_, std::move(*request->mutable_create_request()), *std::move(caller));
 }
 
 }  // namespace stele::server

@@ -23,9 +23,12 @@ class WatchRequests : public std::enable_shared_from_this<WatchRequests> {
   using Note = std::function<void(const Call&, const etcdserverpb::WatchCreateRequest&,
                                   const absl::Status& outcome)>;
 
+  // Returns the caller that the watch keeps, or why there may be no more watches.
+  using Count = std::function<absl::StatusOr<Call::CallerPtr>(const Call::CallerPtr&)>;
+
   // The hub and the guard outlive this; without a guard everybody may watch. `note` may be empty.
   WatchRequests(WatchHub* hub, CallGuard* guard, Note note, std::shared_ptr<Call> call,
-                WatchStreamId stream);
+                WatchStreamId stream, Count count = nullptr);
 
   void Take(std::unique_ptr<etcdserverpb::WatchRequest> request);
   // No more will come.
@@ -46,6 +49,7 @@ class WatchRequests : public std::enable_shared_from_this<WatchRequests> {
   const Note note_;
   const std::shared_ptr<Call> call_;
   const WatchStreamId stream_;
+  const Count count_;
 
   // Belongs to whoever is in Work.
   std::shared_ptr<std::atomic<bool>> progress_waits_;

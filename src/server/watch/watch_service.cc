@@ -16,10 +16,11 @@ namespace {
 class WatchStreamHandler : public CallHandler {
  public:
   WatchStreamHandler(WatchHub* hub, CallGuard* guard, WatchRequests::Note note,
-                     const std::shared_ptr<Call>& call)
+                     WatchRequests::Count count, const std::shared_ptr<Call>& call)
       : hub_(hub),
         stream_(hub->OpenStream(call, call->Metadata("hasleader") == "true")),
-        requests_(std::make_shared<WatchRequests>(hub, guard, std::move(note), call, stream_)) {}
+        requests_(std::make_shared<WatchRequests>(hub, guard, std::move(note), call, stream_,
+                                                  std::move(count))) {}
 
   // The call may have ended in a way that no event reported.
   ~WatchStreamHandler() override { Close(absl::CancelledError()); }
@@ -55,8 +56,12 @@ class RefusedStream : public CallHandler {
 }  // namespace
 
 WatchService::WatchService(WatchHub* hub, std::function<absl::Status()> admit, CallGuard* guard,
-                           WatchRequests::Note note)
-    : hub_(hub), admit_(std::move(admit)), guard_(guard), note_(std::move(note)) {}
+                           WatchRequests::Note note, WatchRequests::Count count)
+    : hub_(hub),
+      admit_(std::move(admit)),
+      guard_(guard),
+      note_(std::move(note)),
+      count_(std::move(count)) {}
 
 Method WatchService::WatchMethod() {
   Method method;
@@ -67,7 +72,7 @@ Method WatchService::WatchMethod() {
       call->Finish(status);
       return std::make_unique<RefusedStream>();
     }
-    return std::make_unique<WatchStreamHandler>(hub_, guard_, note_, call);
+    return std::make_unique<WatchStreamHandler>(hub_, guard_, note_, count_, call);
   };
   return method;
 }

@@ -19,7 +19,8 @@ class WatchService {
   // example, serves no watches). May be null. `guard` decides about every watch, if there is one,
   // and `note` hears of it, if there is one.
   explicit WatchService(WatchHub* hub, std::function<absl::Status()> admit = nullptr,
-                        CallGuard* guard = nullptr, WatchRequests::Note note = nullptr);
+                        CallGuard* guard = nullptr, WatchRequests::Note note = nullptr,
+                        WatchRequests::Count count = nullptr);
 
   Method WatchMethod();
 
@@ -28,6 +29,7 @@ class WatchService {
   const std::function<absl::Status()> admit_;
   CallGuard* const guard_;
   const WatchRequests::Note note_;
+  const WatchRequests::Count count_;
 };
 
 }  // namespace stele::server

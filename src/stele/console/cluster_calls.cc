@@ -14,6 +14,7 @@
 #include "src/stele/fleet/listing_json.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/list_json.h"
+#include "src/stele/status/quota_use.h"
 #include "src/stele/status/status_text.h"
 
 namespace stele::console {
@@ -35,6 +36,11 @@ Answer Members::Overview() {
     overview["activity"] = status::ActivityJson(*activity);
   } else {
     overview["activity_error"] = std::string(activity.status().message());
+  }
+  overview["quotas"] = Json::array();
+  if (const auto quotas = status::ClusterQuotas(surveyor_, survey); quotas.ok()) {
+    for (const stelepb::QuotaUse& use : *quotas)
+      overview["quotas"].push_back(status::QuotaJson(use));
   }
   return overview;
 }

@@ -12,6 +12,7 @@
 #include "src/stele/history/command_parts.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/commands.h"
+#include "src/stele/status/quota_use.h"
 #include "src/stele/status/verdict.h"
 #include "src/text/json_fields.h"
 #include "src/text/time_text.h"
@@ -30,20 +31,23 @@ std::string Rate(double per_second) {
 }
 
 // Three tables and their headings share the terminal's height.
-int RowsPerTable() {
+int RowsPerTable(int quota_lines) {
   constexpr int kOtherLines = 9;
   constexpr int kRowsWithoutTerminal = 10;
   winsize size{};
   if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0) {
     return kRowsWithoutTerminal;
   }
-  return std::max(1, (size.ws_row - kOtherLines) / 3);
+  return std::max(1, (size.ws_row - kOtherLines - quota_lines) / 3);
 }
 
-std::string Screen(const Verdict& verdict, const stelepb::ActivityResponse& activity) {
+std::string Screen(const Verdict& verdict, const stelepb::ActivityResponse& activity,
+                   const std::vector<stelepb::QuotaUse>& quotas) {
+  const int quota_lines = quotas.empty() ? 0 : static_cast<int>(quotas.size()) + 2;
   constexpr std::size_t kNameBytesMax = 48;
   std::vector<text::Words> lines;
-  const auto add_table = [&lines, most = RowsPerTable()](const char* title, const Rows& rows) {
+  const auto add_table = [&lines, most = RowsPerTable(quota_lines)](const char* title,
+                                                                    const Rows& rows) {
     lines.insert(lines.end(), {{}, {title, "PER SECOND", "P50", "P99"}});
     for (int i = 0; i < std::min(rows.size(), most); ++i) {
       lines.push_back({rows[i].name().substr(0, kNameBytesMax), Rate(rows[i].per_second()),
@@ -58,7 +62,8 @@ std::string Screen(const Verdict& verdict, const stelepb::ActivityResponse& acti
                                        absl::Now(), text::LocalZone()),
                       verdict.headline, "\n", Rate(total.per_second()),
                       " requests per second, p50 ", Milliseconds(total.p50_us()), ", p99 ",
-                      Milliseconds(total.p99_us()), "\n", text::Columns(lines));
+                      Milliseconds(total.p99_us()), "\n", text::Columns(lines),
+                      quotas.empty() ? "" : "\n" + QuotaTable(quotas));
 }
 
 class TopCommand {
@@ -91,8 +96,10 @@ class TopCommand {
       if (round > 0 && is_json) {
         cli::Session::Write(text::JsonText(ActivityJson(shown)) + "\n");
       } else if (round > 0 || redraws) {
-        cli::Session::Write((redraws ? "\x1b[H\x1b[2J" : "") +
-                            Screen(Judge(survey, absl::Now()), shown));
+        cli::Session::Write(
+            (redraws ? "\x1b[H\x1b[2J" : "") +
+            Screen(Judge(survey, absl::Now()), shown,
+                   ClusterQuotas(surveyor, survey).value_or(std::vector<stelepb::QuotaUse>())));
       }
       if (round == count) return absl::OkStatus();
       absl::SleepFor(interval_);

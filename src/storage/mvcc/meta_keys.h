@@ -18,6 +18,7 @@ inline constexpr char kAlarmTable = 'N';              // kind (4), member id (8)
 inline constexpr char kUserTable = 'U';               // name -> authpb::User
 inline constexpr char kRoleTable = 'O';               // name -> authpb::Role
 inline constexpr char kSettingTable = 'C';            // name -> stelepb::Setting
+inline constexpr char kLeaseOwnerTable = 'W';         // lease id (8) -> user, quota_table.h
 inline constexpr std::string_view kAuthKey = "E";     // stelepb::AuthRecord
 inline constexpr std::string_view kHistoryKey = "H";  // the history's id (8)
 inline constexpr std::string_view kTermsKey = "T";    // stelepb::History, its terms only

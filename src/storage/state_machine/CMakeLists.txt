@@ -45,6 +45,8 @@ stele_library(stele_store
     apply_lease.cc
     apply_txn.cc
     command_cost.cc
+    quota_record.cc
+    quota_table.cc
     refound.cc
     setting_table.cc
     snapshot_view.cc
@@ -52,4 +54,4 @@ stele_library(stele_store
     store.cc
     stored_state.cc
     txn.cc
-  LIBS stele_crc32c stele_raft stele_proto absl::status absl::statusor absl::strings absl::btree absl::flat_hash_map)
+  LIBS stele_crc32c stele_raft stele_proto absl::status absl::statusor absl::strings absl::cord absl::btree absl::flat_hash_map)

@@ -84,6 +84,8 @@ absl::Status ApplyPut(ApplyPass& pass, PutPlace place, etcdserverpb::PutRequest*
   std::string value;
   value.swap(request->ignore_value() ? *before_kv.mutable_value() : *request->mutable_value());
   const std::int64_t lease = request->ignore_lease() ? (*before)->lease : request->lease();
+  checked = pass.quotas.NoteChange(pass.writes, request->key(), *before, value.size());
+  if (!checked.ok()) return checked;
   pass.writes.Put(request->key(), std::move(value), lease, *before);
   response->mutable_header()->set_revision(pass.writes.RevisionNow());
   return absl::OkStatus();
@@ -103,7 +105,8 @@ absl::Status ApplyDeleteRange(ApplyPass& pass, const etcdserverpb::DeleteRangeRe
         absl::Status loaded = pass.writes.Load(key.key, key.meta, response->add_prev_kvs());
         if (!loaded.ok()) return loaded;
       }
-      absl::Status deleted = pass.writes.Delete(key.key, key.meta);
+      absl::Status deleted = pass.quotas.NoteChange(pass.writes, key.key, key.meta, std::nullopt);
+      if (deleted.ok()) deleted = pass.writes.Delete(key.key, key.meta);
       if (!deleted.ok()) return deleted;
     }
     response->set_deleted(response->deleted() + std::ssize(*doomed));

@@ -48,7 +48,8 @@ absl::Status ApplyLeaseRevoke(ApplyPass& pass, raft::Term entry_term,
       if (!meta.ok()) return meta.status();
       STELE_CHECK(meta->has_value());
       STELE_CHECK((*meta)->lease == revoke.id());
-      absl::Status deleted = pass.writes.Delete(key, **meta);
+      absl::Status deleted = pass.quotas.NoteChange(pass.writes, key, *meta, std::nullopt);
+      if (deleted.ok()) deleted = pass.writes.Delete(key, **meta);
       if (!deleted.ok()) return deleted;
       ++pass.output.counts.deletes;
     }
@@ -56,6 +57,7 @@ absl::Status ApplyLeaseRevoke(ApplyPass& pass, raft::Term entry_term,
   }
   // After the keys: a spill writes the batch, and a rollback restores only keys.
   pass.leases.Revoke(revoke.id(), &pass.batch);
+  pass.quotas.NoteRevoke(revoke.id(), &pass.batch);
   pass.output.lease_changes.push_back({LeaseChange::Kind::kRevoked, revoke.id(), 0});
   return absl::OkStatus();
 }

@@ -12,6 +12,7 @@
 #include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/pending_writes.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/state_machine/quota_table.h"
 #include "src/storage/state_machine/state_machine.h"
 #include "src/storage/state_machine/stored_state.h"
 
@@ -27,6 +28,7 @@ struct ApplyPass {
   std::uint64_t& history_id;
   AlarmTable& alarms;
   AuthTable& auth;
+  QuotaTable& quotas;
   WriteBatch& batch;
   ApplyOutput& output;
   ApplyRule apply_rule = ApplyRule::kFirst;  // the command's

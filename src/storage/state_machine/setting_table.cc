@@ -7,11 +7,8 @@
 #include "src/storage/mvcc/record_codec.h"
 
 namespace stele::storage {
-namespace {
 
 std::string SettingKey(std::string_view name) { return kSettingTable + std::string(name); }
-
-}  // namespace
 
 absl::Status SettingChangedError() {
   return absl::AbortedError("stele: the setting was changed by another request; try again");
@@ -21,7 +18,10 @@ absl::Status SettingTable::Open(const EngineSnapshot& snapshot) {
   const absl::StatusOr<std::vector<stelepb::Setting>> settings = ReadSettings(snapshot, "");
   if (!settings.ok()) return settings.status();
   versions_.clear();
-  for (const stelepb::Setting& setting : *settings) versions_[setting.name()] = setting.version();
+  for (const stelepb::Setting& setting : *settings) {
+    // The records of version 0 are those in which quota_table.h keeps its counts.
+    if (setting.version() != 0) versions_[setting.name()] = setting.version();
+  }
   return absl::OkStatus();
 }
 

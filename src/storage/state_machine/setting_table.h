@@ -21,6 +21,9 @@ inline constexpr std::size_t kSettingNameBytesMax = 1024;
 inline constexpr std::size_t kSettingValueBytesMax = std::size_t{64} << 10U;
 inline constexpr std::size_t kSettingsMax = 10'000;
 
+// In Family::kMeta.
+std::string SettingKey(std::string_view name);
+
 // The answer to a change whose `if_version` does not match.
 absl::Status SettingChangedError();
 

@@ -97,6 +97,7 @@ absl::Status Store::Load() {
   if (!opened.ok()) return opened;
   opened = auth_.Open(*snapshot);
   if (opened.ok()) opened = settings_.Open(*snapshot);
+  if (opened.ok()) opened = quotas_.Open(*snapshot);
   if (!opened.ok()) return opened;
   absl::StatusOr<std::vector<stelepb::MemberRecord>> members = ReadMembers(*snapshot);
   if (!members.ok()) return members.status();
@@ -167,7 +168,8 @@ absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries,
 }
 
 ApplyPass Store::MakePass(ApplyOutput* output) {
-  return {state_, *writes_, leases_, members_, history_id_, alarms_, auth_, *batch_, *output};
+  return {state_,  *writes_, leases_, members_, history_id_,
+          alarms_, auth_,    quotas_, *batch_,  *output};
 }
 
 void Store::BeginPass(ApplyOutput* output) {
@@ -247,7 +249,9 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
   effects.visit_large_batch = [&](const auto& visit) {
     visited = writes_->VisitSpilledEvents(visit);
   };
+  effects.quota_counts = quota_counts_;
   state_.digest = Extend(state_.digest, effects);
+  quota_counts_.clear();
   if (!visited.ok()) return visited;
   state_.applied = entry.id;
   if (Advance(entry, &terms_)) WriteTerms(terms_, batch_.get());
@@ -273,9 +277,21 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     result.status = RefusedByAuth(MakePass(output), *command);
     if (IsEngineFailure(result.status)) return result.status;
   }
+  const bool counts_lease = !quotas_.empty() && command->has_lease_grant();
+  if (result.status.ok() && counts_lease) {
+    result.status = quotas_.CheckGrant(command->caller().user());
+  }
   if (result.status.ok()) {
     result.status = ApplyCommand(id, command, output, &result);
     if (IsEngineFailure(result.status)) return result.status;
+  }
+  if (!quotas_.empty()) {
+    if (result.status.ok() && counts_lease) {
+      quotas_.NoteGrant(command->lease_grant().id(), command->caller().user(), batch_.get());
+    }
+    if (result.status.ok()) result.status = quotas_.CheckDraft();
+    if (!result.status.ok()) quotas_.Drop();
+    quota_counts_ = quotas_.Keep();
   }
   if (result.status.ok() || Planted(Mutation::kFailedTxnKept)) {
     writes_->Keep();
@@ -357,12 +373,8 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
       return absl::OkStatus();
     case stelepb::Command::kAuth:
       return ApplyAuth(pass, id.index, command->auth());
-    case stelepb::Command::kSetting: {
-      absl::Status changed = settings_.Apply(command->setting(), id.index, batch_.get());
-      output->settings_changed |= changed.ok();
-      state_.needs_format_4 |= changed.ok();
-      return changed;
-    }
+    case stelepb::Command::kSetting:
+      return ApplySetting(command->setting(), id.index, output);
     case stelepb::Command::kStateCheck:
       return absl::OkStatus();
     case stelepb::Command::OPERATION_NOT_SET:
@@ -371,7 +383,18 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
   STELE_CHECK(false);
 }
 
+absl::Status Store::ApplySetting(const stelepb::SettingChange& change, raft::Index index,
+                                 ApplyOutput* output) {
+  absl::Status status = quotas_.CheckSetting(change);
+  if (status.ok()) status = settings_.Apply(change, index, batch_.get());
+  if (!status.ok()) return status;
+  output->settings_changed = true;
+  state_.needs_format_4 = true;
+  return quotas_.OnSetting(change, *writes_, batch_.get());
+}
+
 absl::Status Store::WriteState(WriteBatch* batch) {
+  quotas_.Write(batch);
   STELE_CHECK(state_.compact_revision <= state_.current_revision);
   batch->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
   return engine_->Write(batch);
@@ -380,6 +403,7 @@ absl::Status Store::WriteState(WriteBatch* batch) {
 absl::Status Store::WritePartial() {
   StoredState partial = state_;
   partial.has_partial_revision = true;
+  quotas_.Write(batch_.get());
   batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(partial));
   absl::Status written = engine_->Write(batch_.get());
   batch_->Clear();

@@ -46,6 +46,8 @@ class Store : public StateMachine {
   void ApplyConfEntry(const raft::Entry& entry, stelepb::Command* change, ApplyOutput* output);
   absl::Status ApplyCommand(const raft::EntryId& id, stelepb::Command* command, ApplyOutput* output,
                             CommandResult* result);
+  absl::Status ApplySetting(const stelepb::SettingChange& change, raft::Index index,
+                            ApplyOutput* output);
   ApplyPass MakePass(ApplyOutput* output);
   void BeginPass(ApplyOutput* output);
   absl::Status CommitPass();
@@ -70,6 +72,8 @@ class Store : public StateMachine {
   KeyTotal key_total_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one
   const std::shared_ptr<ReadMemory> memory_;        // the views' too
+  QuotaTable quotas_{&memory_->written};
+  std::string quota_counts_;  // that the current entry has changed, for the digest
   std::unique_ptr<WriteBatch> batch_;
   std::unique_ptr<PendingWrites> writes_;  // null outside Apply
 

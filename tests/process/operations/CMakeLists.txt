@@ -7,3 +7,4 @@ stele_python_test(stele_monitoring_test monitoring_test.py TIMEOUT 480 SHARDS 2
   SHORT_ARGS -k ClusterTest -k test_promtool_accepts -k test_every_alert)
 stele_python_test(stele_service_manager_test service_manager_test.py TIMEOUT 180)
 stele_python_test(stele_store_size_test store_size_test.py TIMEOUT 120 WEIGHT 2)
+stele_python_test(stele_quota_process_test quota_test.py TIMEOUT 480 SERIAL SHORT_ARGS CommandsTest)

@@ -54,9 +54,16 @@ TEST_F(RunningCallsTest, WaitingClientsAreAdmittedInTurnWhileThereIsRoom) {
   End(&flood_);
   EXPECT_EQ(admitted_, std::vector({1}));
   calls_.StopWaiting(place);
-  calls_.AdmitNext();  // the first had nothing to say
+  End(&flood_);
+  EXPECT_EQ(admitted_, std::vector({1})) << "one at a time";
+  Begin(&quiet_, 2);
+  EXPECT_TRUE(calls_.full() && calls_.HasTurn(&flood_)) << "a turn is not lost to others";
+  End(&quiet_);
+  EXPECT_TRUE(calls_.is_contended()) << "nobody passes those who wait";
+  calls_.EndTurn(&flood_);  // the first had nothing to say
   EXPECT_EQ(admitted_, std::vector({1, 2}));
-  calls_.AdmitNext();
+  calls_.EndTurn(&busy_);
+  EXPECT_FALSE(calls_.is_contended());
   EXPECT_EQ(admitted_.size(), 2);
 }
 

@@ -142,6 +142,13 @@ void DaemonRooms::MakeStage() {
   stage_->apply_loop().set_wake([this] { process_.wake_apply(); });
 }
 
+void DaemonRooms::ChangeSetting(const stelepb::SettingChange& change) {
+  stelepb::Command command;
+  *command.mutable_setting() = change;
+  process_.proposals->set_apply_rule(storage::kNewestApplyRule);
+  process_.proposals->Propose(&command, [](const storage::CommandResult&) {});
+}
+
 void DaemonRooms::MakeMethods() {
   methods_ = std::make_unique<server::MethodRows>();
   server::ClientPorts ports;

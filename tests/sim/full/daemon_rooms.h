@@ -68,6 +68,9 @@ class DaemonRooms final : public Application,
   std::weak_ptr<server::CallHandler> OpenStream(std::string_view path,
                                                 const std::shared_ptr<SimCall>& call);
 
+  // Proposes the change, and does not wait for it.
+  void ChangeSetting(const stelepb::SettingChange& change);
+
   server::LeaseKeeper* leases() { return stage_ == nullptr ? nullptr : &stage_->lease_keeper(); }
   const server::WatchCounters& watch_counters() const { return stage_->watch_hub().counters(); }
   // Everything that is replicated, once compaction has finished; equal on members at rest.

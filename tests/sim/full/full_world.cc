@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
 #include "src/raft/describe.h"
+#include "src/storage/state_machine/quota_record.h"
 #include "tests/history/history_checks.h"
 #include "tests/sim/cluster_history.h"
 #include "tests/sim/full/client_port.h"
@@ -49,6 +50,7 @@ class FullWorld {
   void OnUnreachable(raft::NodeId from, raft::NodeId to);
   void AskLease(raft::NodeId from, raft::NodeId to, std::int64_t lease, bool renew,
                 server::LeaseClock::Done done);
+  void ChangeQuotas();
   void RunUntil(Micros time);
   std::string WhyNotAtRest();
   std::string WhyRoomsNotAtRest();
@@ -212,6 +214,20 @@ void FullWorld::OnUnreachable(raft::NodeId from, raft::NodeId to) {
   if (sender->is_up()) sender->Post(server::UnreachableInput{to});
 }
 
+void FullWorld::ChangeQuotas() {
+  if (port_.calm) return;
+  stelepb::QuotaLimits limits;
+  limits.set_warn_only(true);
+  stelepb::SettingChange change;
+  change.set_name(QuotaSetting({false, std::string("k01").substr(0, questions_.Below(4))}));
+  change.set_value(limits.SerializeAsString());
+  change.set_remove(questions_.Chance(0.2));
+  port_.Reach(
+      port_.AnyMember(&questions_), port_.DrawDelay(&questions_),
+      [change](Member* member) { ClientPort::RoomsOf(member)->ChangeSetting(change); }, [] {});
+  queue_.After(kSecond, [this] { ChangeQuotas(); });
+}
+
 void FullWorld::RunUntil(Micros time) {
   while (queue_.RunNext(time)) {
   }
@@ -223,6 +239,7 @@ void FullWorld::RunFaulty() {
   kv_.Start();
   leases_.Start();
   watches_.Start();
+  if (options_.has_quotas) ChangeQuotas();
   if (!options_.faults) nemesis_->Start();
   RunUntil(options_.faulty_time);
 }
@@ -292,6 +309,7 @@ void FullWorld::Judge() {
   const std::uint64_t first = ClientPort::RoomsOf(members_.front().get())->StateHash();
   journal_.Mix(first);
   for (const auto& member : members_) {
+    witness_.OnState(member->id(), *ClientPort::RoomsOf(member.get())->View());
     if (ClientPort::RoomsOf(member.get())->StateHash() != first) {
       throw Violation(absl::StrCat("members-differ: the stores of member 1 and member ",
                                    member->id().value, " differ at rest"));
@@ -351,6 +369,7 @@ FullRunResult FullWorld::Result(std::string violation) {
   }
   result.events = queue_.executed();
   result.judged = port_.noted.operations.size();
+  result.quota_scans = witness_.quota_scans();
   result.simulated = queue_.now();
   for (const auto& member : members_) {
     result.disk_operations.push_back(member->disk()->files()->operation_count());

@@ -20,7 +20,8 @@ struct FullRunOptions {
   std::uint64_t seed = 1;
   int members = 3;
   Micros faulty_time = 60 * kSecond;
-  bool tells = false;  // every event as a line on stdout
+  bool tells = false;       // every event as a line on stdout
+  bool has_quotas = false;  // quotas that only warn come and go
   // Instead of what the seed would draw.
   std::optional<Swarm> swarm;
   std::optional<FullSwarm> full_swarm;
@@ -34,7 +35,8 @@ struct FullRunResult {
   FullMarkCounts full_counts{};
   std::uint64_t hash = 0;  // equal for equal runs
   std::uint64_t events = 0;
-  std::uint64_t judged = 0;  // operations
+  std::uint64_t judged = 0;       // operations
+  std::uint64_t quota_scans = 0;  // of recovered or received stores that had a quota
   Micros simulated = 0;
   // How many operations each member's disk saw, by member - 1.
   std::vector<std::uint64_t> disk_operations;

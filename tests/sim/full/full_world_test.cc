@@ -26,6 +26,18 @@ TEST(FullWorldTest, KeepsItsPromises) {
   }
 }
 
+TEST(FullWorldTest, QuotaCountsEqualAScanAfterEveryCrashAndSnapshot) {
+  std::uint64_t scans = 0;
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    FullRunOptions options = Options(seed, 40 * kSecond);
+    options.has_quotas = true;
+    const FullRunResult result = RunFullSeed(options);
+    ASSERT_EQ(result.violation, "") << "seed " << seed << ": " << result.swarm;
+    scans += result.quota_scans;
+  }
+  EXPECT_GT(scans, 60U);
+}
+
 TEST(FullWorldTest, IsAFunctionOfTheSeed) {
   for (const std::uint64_t seed : {3U, 14U, 15U, 92U}) {
     const FullRunResult first = RunFullSeed(Options(seed, 20 * kSecond));

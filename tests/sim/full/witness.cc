@@ -6,6 +6,7 @@
 #include "tests/history/describe.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/random_stream.h"
+#include "tests/storage/mvcc/quota_scan.h"
 
 namespace stele::sim {
 namespace {
@@ -91,6 +92,10 @@ void Witness::CheckPoint(raft::NodeId member, raft::Index index, const Point& po
 
 void Witness::OnState(raft::NodeId member, const storage::ReadView& view) {
   if (view.applied_index().value == 0) return;
+  quota_scans_ += view.Settings("quota/").empty() ? 0 : 1;
+  if (const std::string wrong = storage::QuotaMiscount(view); !wrong.empty()) {
+    throw Violation(absl::StrCat("quota-miscount: member ", member.value, " has ", wrong));
+  }
   CheckPoint(member, view.applied_index(), {view.current_revision(), view.compact_revision()});
 }
 

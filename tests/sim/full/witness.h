@@ -28,6 +28,7 @@ class Witness {
   void OnState(raft::NodeId member, const storage::ReadView& view);
 
   std::int64_t current_revision() const { return static_cast<std::int64_t>(revisions_.size()) + 1; }
+  std::uint64_t quota_scans() const { return quota_scans_; }
   std::size_t living_leases() const { return living_; }
   void TakeHistory(history::History* history);
 
@@ -51,6 +52,7 @@ class Witness {
   std::map<std::int64_t, history::LeaseLife> leases_;
   std::map<std::string, std::int64_t> lease_of_key_;
   std::size_t living_ = 0;
+  std::uint64_t quota_scans_ = 0;
   std::map<raft::NodeId, std::vector<storage::LeaseChange>> unnamed_;  // whose results come next
 };
 

@@ -62,6 +62,10 @@ const backupTable = (backup) => card('Backup', backup.oldest_revision > 0
     number(backup.gaps), backup.lag_ms === undefined ? '–' : `${Math.ceil(backup.lag_ms / 1000)} s`]])
   : el('p.padded.muted', 'The first checkpoint is not complete.'));
 
+/** @param {any[]} quotas @returns {HTMLElement} */
+const quotaTable = (quotas) => card('Quotas', table(['Quota', 'Use', 'Rates per member', '#Refused'],
+  quotas.map(({summary: [name, ...rest]}) => [mono(name), ...rest])));
+
 /** @param {string} title @param {any[]} rows @returns {HTMLElement} */
 const busiest = (title, rows) => el('section.card', table([title, '#Per second', '#p99'],
   rows.slice(0, BUSIEST_ROWS).map((row) =>
@@ -79,18 +83,19 @@ function addSample(status, activity) {
 
 /** @param {import('./main.js').Visit} visit */
 export function showOverview({root, signal}) {
-  const [errors, head, findings, charts, members, backup, load] =
-    ['div', 'div', 'div.stack', 'div.grid', 'div', 'div', 'div.grid'].map((selector) => el(selector));
+  const [errors, head, findings, charts, members, backup, limits, load] =
+    ['div', 'div', 'div.stack', 'div.grid', 'div', 'div', 'div', 'div.grid'].map((selector) => el(selector));
   fill(head, el('p.muted', 'Asking the members…'));
-  fill(root, el('div.stack', errors, head, findings, charts, members, backup, load));
+  fill(root, el('div.stack', errors, head, findings, charts, members, backup, limits, load));
   async function refresh() {
-    const {status, activity, activity_error: activityError} = await call('overview');
+    const {status, quotas, activity, activity_error: activityError} = await call('overview');
     addSample(status, activity);
     const isReached = status.members.length > 0;
     fill(head, verdict(status));
     redraw(findings, status.findings, () => problems(status.findings));
     redraw(members, status.members, () => isReached && memberTable(status.members));
     fill(backup, status.backup && backupTable(status.backup));
+    redraw(limits, quotas, () => quotas.length > 0 && quotaTable(quotas));
     fill(charts, activity && [
       chart('Requests', samples, [{field: 'rate', label: 'per second', tone: 'accent'}], number),
       chart('Latency', samples, [{field: 'p50', label: 'p50', tone: 'good'},

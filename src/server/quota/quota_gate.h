@@ -1,0 +1,65 @@
+// The quotas that a member enforces itself, before a request is proposed: rates and watches. It
+// also makes users take turns, and counts refusals. Apply enforces the rest (quota_table.h).
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "google/protobuf/message.h"
+#include "src/server/rpc/call.h"
+#include "src/storage/state_machine/state_machine.h"
+
+namespace stelepb {
+class QuotaUse;
+}  // namespace stelepb
+
+namespace stele::server {
+
+// Thread-safe. Calls and watches keep it alive.
+class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
+ public:
+  struct Surroundings {
+    std::function<absl::Duration()> now;
+    std::function<void(absl::Duration, std::function<void()>)> after;
+  };
+  // Gets the call to answer, which may stand in for the one that was admitted.
+  using Serve = absl::AnyInvocable<void(std::shared_ptr<Call>)>;
+
+  explicit QuotaGate(Surroundings around);
+  ~QuotaGate();
+  QuotaGate(const QuotaGate&) = delete;
+  QuotaGate& operator=(const QuotaGate&) = delete;
+
+  void OnSettings(const storage::ReadView& view);
+  bool has_quotas() const { return has_quotas_.load(std::memory_order_relaxed); }
+
+  // Calls `serve` now or later, or refuses the call. `serve` owns `request`.
+  void Admit(std::shared_ptr<Call> call, const google::protobuf::Message& request, Serve serve);
+  // A copy of `caller` that counts as one watch for as long as it lives.
+  absl::StatusOr<Call::CallerPtr> AdmitWatch(const Call::CallerPtr& caller);
+
+  std::vector<stelepb::QuotaUse> Use(const storage::ReadView& view);
+
+ private:
+  struct State;
+  class ObservedCall;
+
+  void TakeTurn(std::shared_ptr<Call> call, bool is_write, Serve serve);
+  void OnEnd(const absl::Status& status, const std::string* user, absl::Duration began);
+
+  const Surroundings around_;
+  std::atomic<bool> has_quotas_ = false;
+  std::mutex mutex_;
+  const std::unique_ptr<State> state_;  // guarded by mutex_
+};
+
+}  // namespace stele::server
