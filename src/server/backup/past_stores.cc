@@ -66,7 +66,8 @@ absl::StatusOr<PastPlan> PlanFor(const PastStores::Question& question,
       within = {Point::Kind::kIndex, static_cast<std::int64_t>(interval.last.index)};
       plan.needs_own_log = true;
     } else if (plan.point.value > end_of(interval) && question.lists_changes &&
-               plan.point.value < (&interval + 1)->first.revision) {
+               plan.point.value < std::max((&interval + 1)->first.revision,
+                                           (&interval + 1)->compact_revision + 1)) {
       within = plan.point = {Point::Kind::kRevision, interval.last.revision};
     } else if (is_time && plan.point.value < interval.first.time_ms &&
                (&interval == intervals.data() || plan.point.value > end_of(*(&interval - 1)))) {

@@ -10,6 +10,7 @@
 #include "rocksdb/file_checksum.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/rate_limiter.h"
+#include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "src/raft/check.h"
 #include "src/storage/transfer_pace.h"
@@ -165,7 +166,12 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
     // read all of it.
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
+    // An insert then searches from the place of the last one. The keys of a transaction are often
+    // neighbours.
+    result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(0));
   }
+  // Each compaction rewrites what overlaps, and few reads look here.
+  if (family == Family::kHistory) result.level0_file_num_compaction_trigger = 8;
   if (family == Family::kKey) {
     // Every put asks for the key's previous version, and often it is not in the place asked.
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));

@@ -21,8 +21,9 @@ class WrittenValues {
  public:
   using Version = std::shared_ptr<const mvccpb::KeyValue>;
 
-  // For smaller values, the upkeep would cost writes more than it saves reads.
-  static constexpr std::size_t kValueBytesMin = 1024;
+  // For smaller values, the upkeep would cost writes more than it saves reads. The Leases of
+  // Kubernetes, its commonest writes, are larger.
+  static constexpr std::size_t kValueBytesMin = 512;
 
   explicit WrittenValues(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 

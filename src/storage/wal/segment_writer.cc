@@ -64,7 +64,7 @@ absl::Status SegmentWriter::Repair(std::uint64_t last_batch_begin, std::string_v
 
 absl::Status SegmentWriter::WriteZeros(std::uint64_t begin, std::uint64_t end) {
   // Linux caches a large write in one large folio, and every later sync would walk all its blocks.
-  static constexpr std::array<std::byte, std::size_t{16} << 10> kZeros{};
+  static constexpr std::array<std::byte, std::size_t{4} << 10> kZeros{};
   while (begin < end) {
     const std::uint64_t size = std::min<std::uint64_t>(end - begin, kZeros.size());
     absl::Status written = file_->WriteAt(begin, std::span(kZeros).first(size));

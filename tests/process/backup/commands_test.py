@@ -216,7 +216,7 @@ class OutageTest(ArchiveCase):
         s3.fail()
         for _ in range(160):
             put(member, "large", "x" * (512 << 10))
-        lost = put(member, "a", "in the gap")
+            compact(member)
         member.wait_until("reported the lag", lambda: self.ask(member, "status").returncode == 1)
         self.assertIn("the backup lags", self.ask(member, "status").stdout)
         self.assert_fails(self.ask(member, "backup", "status"), "the backup lags")
@@ -227,8 +227,10 @@ class OutageTest(ArchiveCase):
         s3.recover()
         self.await_archived(member)
         self.assertEqual(self.status(member)["gaps"], 1, "the WAL is held only up to a limit")
-        self.assert_restore_fails("is in a gap of the archive; the last good", "--to", str(lost))
-        listed = self.ask_ok(member, "history", "a", "--since=1h")
+        good = int(re.search(r"gap from revision (\d+)", self.ask(member, "backup", "verify").stderr)[1])
+        self.assert_restore_fails(f"is in a gap of the archive; the last good point is revision {good} ",
+                                  "--to", good + 1)
+        listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h")
         self.assertRegex(listed.stdout, r"changed +a +2\n.*created +a +1")
         self.assertIn("The archive has a gap", listed.stderr)
         member.stop()

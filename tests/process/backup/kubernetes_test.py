@@ -34,7 +34,7 @@ class KubernetesTest(ArchiveCase):
         self.enable(member, "--interval=10s")
         api = ApiServer(self.root / "api", member, "--etcd-compaction-interval=2s")
         self.addCleanup(api.end)
-        member.wait_until("has an API server", api.is_ready)
+        api.await_ready()
         api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
         for kind, body in OBJECTS.items():
             created = api.call("POST", f"{NAMESPACE}/{kind}", {"metadata": {"name": "a"}, **body})

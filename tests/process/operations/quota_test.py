@@ -163,7 +163,7 @@ class KubernetesTest(QuotaCase):
         (member,) = self.bootstrap(1)
         api = ApiServer(self.root / "api", member)
         self.addCleanup(api.end)
-        member.wait_until("has an API server", api.is_ready)
+        api.await_ready()
         self.ask(member, "quota", "set", "--prefix=/registry/events/", "--bytes=20KB")
         namespace = "/api/v1/namespaces/default"
 

@@ -4,6 +4,7 @@ import http.client
 import json
 import ssl
 import subprocess
+import time
 
 from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
 
@@ -17,7 +18,8 @@ class ApiServer:
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         (directory / "tokens.csv").write_text(f'{TOKEN},admin,1,"system:masters"\n')
         (self.port,) = free_ports(1)
-        with open(directory / "log", "wb") as log:
+        self.log_path = directory / "log"
+        with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
                 ["kube-apiserver", f"--secure-port={self.port}", "--bind-address=127.0.0.1",
                  "--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
@@ -28,6 +30,13 @@ class ApiServer:
                  f"--service-account-signing-key-file={key}",
                  "--service-account-issuer=https://kubernetes.default.svc", *flags],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+
+    def await_ready(self):
+        deadline = time.monotonic() + 6 * PATIENCE_S
+        while not self.is_ready():
+            assert self.process.poll() is None and time.monotonic() < deadline, \
+                self.log_path.read_text()[-3000:]
+            time.sleep(0.2)
 
     def is_ready(self):
         try:
