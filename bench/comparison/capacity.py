@@ -44,7 +44,8 @@ def written_bytes(pids: list[int]) -> int:
     total = 0
     for pid in pids:
         with open(f"/proc/{pid}/io", encoding="ascii") as counters:
-            total += sum(int(line.split()[1]) for line in counters if line.startswith("write_bytes"))
+            total += sum(int(line.split()[1]) for line in counters
+                         if line.startswith("write_bytes"))
     return total
 
 

@@ -158,7 +158,7 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
     const absl::StatusOr<SegmentContent> content = reader.Read(index + 1);
     if (absl::IsOutOfRange(content.status()) && goal.kind == Point::Kind::kTime) {
       const auto covers = [&](const Interval& each) {
-        return each.last.index == index && each.last.time_ms >= goal.value;
+        return each.last.index <= index && each.last.time_ms >= goal.value;
       };
       if (std::ranges::any_of(catalog.Intervals(), covers)) break;
     }

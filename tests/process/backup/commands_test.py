@@ -227,8 +227,9 @@ class OutageTest(ArchiveCase):
         s3.recover()
         self.await_archived(member)
         self.assertEqual(self.status(member)["gaps"], 1, "the WAL is held only up to a limit")
-        good = int(re.search(r"gap from revision (\d+)", self.ask(member, "backup", "verify").stderr)[1])
-        self.assert_restore_fails(f"is in a gap of the archive; the last good point is revision {good} ",
+        damage = self.ask(member, "backup", "verify").stderr
+        good = int(re.search(r"gap from revision (\d+)", damage)[1])
+        self.assert_restore_fails(f"gap of the archive; the last good point is revision {good} ",
                                   "--to", good + 1)
         listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h")
         self.assertRegex(listed.stdout, r"changed +a +2\n.*created +a +1")

@@ -15,7 +15,7 @@ from gateway_client import b64
 
 class HistoryTest(ArchiveCase):
     def history(self, member, *words):
-        return self.ask_ok(member, "history", "--limit=0", "--since=1h", "-w", "json", *words).stdout
+        return self.ask_ok(member, "history", "--limit=0", "--since=1h", "-wjson", *words).stdout
 
     def test_every_read_gives_what_it_gave_before_the_compactions(self):
         members = self.bootstrap(3)
@@ -63,11 +63,12 @@ class HistoryTest(ArchiveCase):
         put(member, "/app/a", "new")
         put(member, "/other", "1")
         compact(member)
-        for words in ("user add root:r", "user add app:a", "role add app", "user grant-role app app",
-                      "user grant-role root root", "role grant-permission app read /app/ --prefix",
-                      "auth enable"):
+        for words in ("user add root:r", "user add app:a", "role add app",
+                      "user grant-role app app", "user grant-role root root",
+                      "role grant-permission app read /app/ --prefix", "auth enable"):
             self.ask_ok(member, *words.split())
-        self.assertIn("old", self.ask_ok(member, "--user=app:a", "get", "/app/a", "--at", old).stdout)
+        read = self.ask_ok(member, "--user=app:a", "get", "/app/a", "--at", old)
+        self.assertIn("old", read.stdout)
         for words in (["get", "/secret", "--at", old + 1], ["history", "/secret"],
                       ["backup", "disable"], ["backup", "enable", self.storage.url]):
             self.assert_fails(self.ask(member, "--user=app:a", *words), "permission denied")

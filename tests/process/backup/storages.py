@@ -1,4 +1,4 @@
-"""Places for an archive, each of which can fail for a while: a directory, a mock of S3, and MinIO."""
+"""Places for an archive that can fail for a while: a directory, a mock of S3, and MinIO."""
 
 import hashlib
 import http.client

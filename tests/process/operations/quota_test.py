@@ -43,7 +43,8 @@ class CommandsTest(QuotaCase):
     def test_a_prefix_is_limited_on_all_members_and_after_a_restore(self):
         members = self.bootstrap(3)
         members[0].fill("/a", 3)
-        self.assertIn("3 of 4 keys", self.ask(members[0], "quota", "set", "--prefix=/a/", "--keys=4"))
+        self.assertIn("3 of 4 keys",
+                      self.ask(members[0], "quota", "set", "--prefix=/a/", "--keys=4"))
         self.ask(members[0], "quota", "set", "--prefix=/a/", "--bytes", "1 KiB")
         members[1].call("lease/grant", ID=1, TTL=600)
         self.ask(members[1], "put", "/a/leased", "v", "--lease=1")
@@ -85,7 +86,8 @@ class CommandsTest(QuotaCase):
         root = "--user=root:p"
         self.ask(member, root, "quota", "set", "--for-user=ci", "--watches=1", "--leases=1")
         ci = GatewayClient(member.address)
-        ci.fields["Authorization"] = member.call("auth/authenticate", name="ci", password="p")["token"]
+        login = member.call("auth/authenticate", name="ci", password="p")
+        ci.fields["Authorization"] = login["token"]
         self.assertEqual(ci.post("/v3/lease/grant", {"TTL": 60, "ID": 5}).status, 200)
         self.assertIn("1 leases", ci.post("/v3/lease/grant", {"TTL": 60}).text)
         watch = {"create_request": {"key": b64("a")}}
@@ -139,7 +141,8 @@ class FloodTest(QuotaCase):
         (self.port,) = free_ports(1)
         (member,) = self.prepare(1, ["--bcrypt-cost=4"])
         member.start(f"--listen-client-urls=http://{member.address},https://127.0.0.1:{self.port}",
-                     f"--cert-file={self.pairs['m'].certificate}", f"--key-file={self.pairs['m'].key}",
+                     f"--cert-file={self.pairs['m'].certificate}",
+                     f"--key-file={self.pairs['m'].key}",
                      f"--trusted-ca-file={self.authority.certificate}", "--client-cert-auth")
         self.add_users(member, "flood", "quiet")
         ratios = []
