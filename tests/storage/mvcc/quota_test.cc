@@ -137,7 +137,7 @@ TEST_F(QuotaTest, CountsEqualAScanThroughCrashesAndLargeDeletes) {
     quota.mutable_setting()->set_remove(random.OneIn(2));
     ASSERT_TRUE(Do(quota).ok());
     ASSERT_EQ(QuotaMiscount(*store_->View()), "") << step;
-    if (random.OneIn(5)) ASSERT_TRUE(engine_->engine().Flush().ok());
+    ASSERT_TRUE(!random.OneIn(5) || engine_->engine().Flush().ok());
     if (!random.OneIn(3)) continue;
     store_.reset();
     engine_->CrashAnywhere(random.Below(1'000'000));
