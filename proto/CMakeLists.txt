@@ -16,3 +16,10 @@ stele_unity_group(${generated}/health.grpc.pb.cc)
 # etcd's files, and the import of them.
 stele_proto_library(stele_etcd_proto MESSAGES etcd_files etcd_import)
 target_link_libraries(stele_etcd_proto PUBLIC stele_proto)
+
+# Joining, certificates and spares.
+stele_proto_library(stele_cluster_proto MESSAGES cluster)
+stele_proto_library(stele_cluster_stubs GRPC cluster)
+stele_optimize(1 stele_cluster_proto stele_cluster_stubs)
+set_target_properties(stele_cluster_stubs PROPERTIES EXCLUDE_FROM_ALL TRUE)
+target_link_libraries(stele_cluster_stubs PUBLIC stele_cluster_proto gRPC::grpc++)

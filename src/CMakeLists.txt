@@ -2,6 +2,7 @@ add_subdirectory(raft)
 add_subdirectory(storage)
 add_subdirectory(base)
 add_subdirectory(text)
+add_subdirectory(pki)
 add_subdirectory(member)
 add_subdirectory(server)
 if(NOT STELE_WITHOUT_GRPC)
@@ -15,7 +16,7 @@ endif()
 stele_share_headers(
   stele_store stele_backup_state stele_member stele_rpc stele_front stele_tls stele_gateway stele_auth
   stele_audit stele_api stele_replication stele_watch stele_lease stele_membership stele_maintenance
-  stele_peer stele_monitoring stele_flags stele_recovery stele_node steled)
+  stele_peer stele_monitoring stele_flags stele_recovery stele_enrolment stele_node steled)
 if(NOT STELE_WITHOUT_GRPC)
   stele_share_headers(stele_command stele_cli stele_offline stele_fleet_client stele_history_plans
                       stele_extensions stele)

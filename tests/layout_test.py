@@ -21,9 +21,10 @@ def folder_order():
 
 
 # What the order alone does not express: the first line that fits a file lists all it may include.
-COMMANDS = ("src/command/", "src/client/", "src/text/", "src/base/")
+COMMANDS = ("src/command/", "src/client/", "src/pki/", "src/text/", "src/base/")
 ALLOWED = {
     "src/text/": ("src/text/",),
+    "src/pki/": ("src/pki/", "src/text/", "src/base/"),
     "src/client/": ("src/client/", "src/base/"),
     "src/command/": COMMANDS,
     "src/http/": ("src/http/", "src/base/"),

@@ -378,6 +378,52 @@ tests:
   - eval_time: 80m
     alertname: SteleCertificateEnds
     exp_alerts: []
+- name: SteleClientCertificateEnds, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_client_certificates_expiring{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleClientCertificateEnds
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        severity: warning
+      exp_annotations:
+        summary: 'stele: 1 client certificates have expired or will soon'
+- name: SteleClientCertificateEnds, without
+  interval: 1m
+  input_series:
+  - series: stele_client_certificates_expiring{instance="a:2379",job="stele"}
+    values: 0x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleClientCertificateEnds
+    exp_alerts: []
+- name: SteleNoSpare, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_spare_missing{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleNoSpare
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        severity: warning
+      exp_annotations:
+        summary: 'stele: there is no healthy spare to replace a voter'
+- name: SteleNoSpare, without
+  interval: 1m
+  input_series:
+  - series: stele_spare_missing{instance="a:2379",job="stele"}
+    values: 0x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleNoSpare
+    exp_alerts: []
 - name: SteleQuarantine, with its cause
   interval: 1m
   input_series:

@@ -113,6 +113,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the certificate of its {{ $labels.port }} port expires in {{ $value | humanizeDuration }}"
 
+      - alert: SteleClientCertificateEnds
+        expr: max by (job) (stele_client_certificates_expiring) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} client certificates have expired or will soon"
+
+      - alert: SteleNoSpare
+        expr: max by (job) (stele_spare_missing) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: there is no healthy spare to replace a voter"
+
       - alert: SteleQuarantine
         expr: stele_quarantine == 1
         for: 5m

@@ -226,7 +226,7 @@ bool Connections::WaitForChange(const TimeLimit& limit) {
 
 void Connections::MarkFailed(const Connection& connection, const absl::Status& status) {
   const bool gone = status.ok() || MayReopenStream(status) || absl::IsDeadlineExceeded(status);
-  if (!gone) return;
+  if (!gone && !IsRefusedByLearner(status)) return;
   absl::MutexLock lock(&mutex_);
   if (preferred_ == connection.position) preferred_ = (preferred_ + 1) % channels_.size();
 }

@@ -48,8 +48,8 @@ class Connections {
   absl::StatusOr<Connection> Pick(const TimeLimit& limit);
 
   // What became of a call or stream on `connection`: the next Pick starts behind an endpoint that
-  // is gone, silent or shutting down (a stream's end without an error). Other errors change
-  // nothing.
+  // is gone, silent or shutting down (a stream's end without an error), or a learner. Other errors
+  // change nothing.
   void MarkFailed(const Connection& connection, const absl::Status& status);
 
   const ClientOptions& options() const { return options_; }

@@ -34,6 +34,11 @@ bool MayRetry(CallKind kind, const absl::Status& status) {
   return NothingWasSent(status);
 }
 
+bool IsRefusedByLearner(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) &&
+         status.message() == "etcdserver: rpc not supported for learner";
+}
+
 bool MayReopenStream(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsInternal(status);
 }

@@ -24,4 +24,7 @@ bool MayReopenStream(const absl::Status& status);
 // The pause before try number `attempt` (1 is the first repetition): doubling and bounded.
 absl::Duration RetryPause(int attempt);
 
+// A learner, such as a spare, has carried out nothing; another endpoint may serve the call.
+bool IsRefusedByLearner(const absl::Status& status);
+
 }  // namespace stele::client

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -60,6 +61,9 @@ absl::StatusOr<Response> Call(Connections& connections, CallKind kind,
       status = At(status, connection->endpoint);
     }
     connections.MarkFailed(*connection, status);
+    if (IsRefusedByLearner(status) && std::cmp_less(attempt, connections.endpoints().size())) {
+      continue;
+    }
     if (!MayRetry(sent ? kind : CallKind::kRead, status) || limit.IsOver()) return status;
     PauseBeforeRetry(attempt, limit);
   }

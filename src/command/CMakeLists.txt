@@ -5,3 +5,6 @@ stele_library(stele_command
           progress.cc rows.cc runner.cc session.cc stele_calls.cc
   LIBS stele_client stele_json_fields stele_text absl::cleanup)
 stele_optimize(1 stele_command)
+
+stele_library(stele_join_calls SOURCES join_calls.cc LIBS stele_client stele_cluster_stubs stele_pki)
+stele_optimize(0 stele_join_calls)

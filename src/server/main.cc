@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <initializer_list>
+#include <memory>
 #include <semaphore>
 #include <string>
 #include <thread>
@@ -20,8 +21,10 @@
 #include "spdlog/spdlog.h"
 #include "src/member/data_dir.h"
 #include "src/member/listed_urls.h"
+#include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/srv_discovery.h"
+#include "src/server/node/cluster_search.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/node/node.h"
 #include "src/server/recovery/etcd_origin.h"
@@ -177,6 +180,21 @@ absl::Status TakeOverFromEtcd(stele::server::Options* options) {
   return stele::server::DataDir::Open(&fs, options->data_dir).status();
 }
 
+// For a member that finds its cluster by itself. Null unless it manages its certificates.
+absl::StatusOr<std::unique_ptr<stele::server::MemberPki>> JoinByItself(
+    stele::server::Options* options) {
+  const stele::server::BootTimeClock clock;
+  stele::server::StartReport report(&clock, stele::server::NotifyServiceManager);
+  const auto give_up = [&report] {
+    report.Turn("looking for the cluster", false);
+    return StopAsked();
+  };
+  auto pki = stele::server::StartSecurely(options, {stele::server::CheckAddresses, give_up});
+  if (!pki.ok() || (*pki == nullptr && options->replicas == 0)) return pki;
+  if (absl::Status found = stele::server::FindCluster(options, give_up); !found.ok()) return found;
+  return pki;
+}
+
 int ReportImport(const stele::server::CommandLine& command_line) {
   stele::storage::PosixFileSystem fs;
   stele::server::LocalDisk disk(&fs);
@@ -196,16 +214,17 @@ bool TakeRestartMark() {
   return is_restart;
 }
 
-int EndRemoved(const stele::server::Node& node, const stele::server::Options& options) {
+int ReportRemoval(const stele::server::Node& node, const stele::server::Options& options) {
   stele::server::StopLogging();
   std::fprintf(stderr, "steled: %s\n", node.RemovedMessage().c_str());
   return options.removed_exit_code;
 }
 
 // Whatever a thread hangs on or is busy with: what was acknowledged is in the log.
-void EndAtTheLatest(absl::Duration patience, int signal_number) {
-  std::thread([patience, signal_number] {
+void EndAtTheLatest(absl::Duration patience, int signal_number, const std::atomic<bool>* is_off) {
+  std::thread([patience, signal_number, is_off] {
     absl::SleepFor(patience);
+    if (*is_off) return;
     spdlog::critical("shutdown did not finish in {}: exiting now; the next start replays the WAL",
                      absl::FormatDuration(patience));
     stele::server::StopLogging();
@@ -241,6 +260,17 @@ class Replacement {
   std::atomic<int> stop_signal_ = 0;
 };
 
+// Unless the cluster takes the member back.
+int EndRemoved(stele::server::Node& node, const stele::server::Options& options,
+               Replacement& replacement) {
+  if (node.Return(StopAsked)) {
+    spdlog::warn("starting over: the cluster has added this member again under a new ID");
+    replacement.set_stop_signal(PendingStopSignal());
+    replacement.Ask();
+  }
+  return ReportRemoval(node, options);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -265,7 +295,8 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread; main waits for them
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
-  const absl::Status taken_over = TakeOverFromEtcd(&options);
+  absl::Status taken_over = stele::server::ListPods(&options);
+  if (taken_over.ok()) taken_over = TakeOverFromEtcd(&options);
   if (absl::IsCancelled(taken_over)) DieOf(PendingStopSignal());
   if (!taken_over.ok()) return FailToStart(Describe(options, taken_over));
   // Only now that signals wait: the resolver may take its time.
@@ -275,7 +306,10 @@ int main(int argc, char** argv) {
     return FailToStart(std::string(status.message()));
   }
   ResolveOwnPeerUrls(&options);
-  stele::server::Node node(&options);
+  const auto pki = JoinByItself(&options);
+  if (absl::IsCancelled(pki.status())) DieOf(PendingStopSignal());
+  if (!pki.ok()) return FailToStart(Describe(options, pki.status()));
+  stele::server::Node node(&options, pki->get());
   node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
   static Replacement replacement(argv);
   node.lifecycle().set_start_over([] { replacement.Ask(); });
@@ -288,7 +322,7 @@ int main(int argc, char** argv) {
   if (absl::Status status = node.Start(stop_start); !status.ok()) {
     if (node.lifecycle().starts_over()) replacement.Ask();
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
-    return node.lifecycle().removed() ? EndRemoved(node, options)
+    return node.lifecycle().removed() ? EndRemoved(node, options, replacement)
                                       : FailToStart(Describe(options, status));
   }
   const auto stop_joining = [&start_report, &node] {
@@ -315,12 +349,19 @@ int main(int argc, char** argv) {
        .notify = stele::server::NotifyServiceManager});
   const int signal_number = AwaitStopSignal(signals, &report);
   replacement.set_stop_signal(signal_number);
-  if (!node.lifecycle().removed()) spdlog::info("received signal {}, shutting down", signal_number);
-  stele::server::NotifyServiceManager("STOPPING=1");
-  EndAtTheLatest(kStopPatience, signal_number);
+  // Otherwise the signal is the member's own, and the member may return.
+  const bool is_asked_to_stop = !node.lifecycle().removed();
+  if (is_asked_to_stop) {
+    spdlog::info("received signal {}, shutting down", signal_number);
+    stele::server::NotifyServiceManager("STOPPING=1");
+  }
+  static std::atomic<bool> may_return = false;
+  EndAtTheLatest(kStopPatience, signal_number, &may_return);
   node.Stop();
   spdlog::info("stopped");
-  if (node.lifecycle().removed()) return EndRemoved(node, options);
+  may_return = !is_asked_to_stop;
+  if (may_return) return EndRemoved(node, options, replacement);
+  if (node.lifecycle().removed()) return ReportRemoval(node, options);
   stele::server::StopLogging();
   DieOf(signal_number);
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/stele/cluster/commands.h"
 #include "src/stele/console/commands.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/history/commands.h"
@@ -14,6 +15,10 @@ std::vector<Command> ExtensionCommands() {
   for (auto* group : {history::HistoryCommands, history::FileCommands, history::EditCommands,
                       status::StatusCommands, status::TopCommands, status::ListCommands,
                       console::Commands, fleet::Commands}) {
+    for (Command& command : group()) commands.push_back(std::move(command));
+  }
+  for (auto* group : {cluster::InviteCommands, cluster::CertCommands, cluster::RotateCommands,
+                      cluster::PolicyCommands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

@@ -7,19 +7,22 @@ ports and <placeholders> are replaced. The test starts members in place of `./de
 tools/unpack_references, which would download, only links the etcdctl that is in the PATH.
 """
 
+import json
 import os
 import pathlib
 import re
 import signal
 import subprocess
 import sys
+import time
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/process/harness/python"))
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent  # noqa: E402
+from etcdctl_cluster import PATIENCE_S, READY, die_with_parent  # noqa: E402
 from members import MembersTest  # noqa: E402
+from secure_members import free_address  # noqa: E402
 
 PRINTED_ADDRESSES = ["127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"]
 UNPACK_REFERENCES = """#!/bin/sh
@@ -37,9 +40,11 @@ class TourTest(MembersTest):
         (self.root / "tools" / "unpack_references").chmod(0o755)
         self.environment = {name: value for name, value in os.environ.items()
                             if not name.startswith(("STELE_", "ETCDCTL_"))}
+        self.environment["STELE_DISK_RESERVE_BYTES"] = "0"
         # An alias that ends in a space makes bash expand the next word as an alias, too.
         self.preamble = ["shopt -s expand_aliases", "alias exec='exec '"]
-        self.members = []
+        self.addresses = {printed: free_address() for printed in PRINTED_ADDRESSES}
+        self.members = {}  # the processes that the page starts, by name
         self.outputs = {}  # the path of each command's output, by the command without its comment
 
     def output(self, command):
@@ -53,24 +58,23 @@ class TourTest(MembersTest):
         placeholders = {
             "<the CreateRevision that was printed>": lambda: self.find(r'"CreateRevision" : (\d+)'),
             "<id>": lambda: self.find(r"lease (\w+) granted"),
-            "<process id of the leader, from the first terminal>":
-                lambda: str(next(each for each in self.members if each.leads()).process.pid),
+            "<process id of the leader, from `pgrep -a steled`>": lambda: str(next(
+                self.members[each["name"]].pid for each in self.status()
+                if each["role"] == "leader")),
         }
-        addresses = dict(zip(PRINTED_ADDRESSES, (each.address for each in self.members)))
-        line = re.sub(r"127\.0\.0\.1:\d+", lambda match: addresses[match[0]], line)
+        line = re.sub(r"127\.0\.0\.1:\d+", lambda match: self.addresses[match[0]], line)
         return re.sub(r"<.*?>", lambda match: placeholders[match[0]](), line)
 
     def dev(self, command):
-        sizes = {"./dev up": 1, "./dev up --members 3": 3}
-        if command != "./dev test":
-            self.members = self.bootstrap(sizes[command])
+        self.assertIn(command, ["./dev up", "./dev test", "./dev build"])
+        if command == "./dev up":
             # In place of the default port of `stele`.
-            self.environment["STELE_ENDPOINTS"] = self.members[0].address
+            self.environment["STELE_ENDPOINTS"] = self.bootstrap(1)[0].address
 
     def start(self, command):
         # With exec, signals reach the program itself. `kill` is a builtin of the shell.
         line = ("" if command.startswith("kill ") else "exec ") + self.fill_in(command)
-        self.outputs[command] = self.root / f"output-{len(self.outputs)}"
+        self.outputs[command] = self.root / f"output-{time.monotonic_ns()}"
         with open(self.outputs[command], "wb") as output:
             process = subprocess.Popen(
                 ["bash", "-c", "\n".join([*self.preamble, line])], cwd=self.root,
@@ -81,16 +85,26 @@ class TourTest(MembersTest):
         return process
 
     def wait_for_output(self, command, text):
-        self.members[0].wait_until(f"`{command}` printed {text!r}",
-                                   lambda: text in self.output(command))
+        self.wait_until(command, lambda: text in self.output(command))
 
-    def watchers(self):
-        return sum(each.metric("etcd_debugging_mvcc_watcher_total") for each in self.members)
+    def wait_until(self, command, condition):
+        deadline = time.monotonic() + PATIENCE_S
+        while not condition():
+            self.assertLess(time.monotonic(), deadline, f"{command}\n{self.output(command)}")
+            time.sleep(0.02)
+
+    def status(self):
+        command = "stele status -w json"
+        self.start(command).wait(PATIENCE_S)
+        return json.loads(self.output(command))["members"]
 
     def run_command(self, command, comment):
         process = self.start(command)
-        if "third terminal" in comment:
-            self.members[0].wait_until("had a watcher", self.watchers)
+        if "terminal of its own" in comment:
+            self.members[re.search(r"--name (\w+)", command)[1]] = process
+            self.wait_for_output(command, READY.decode())
+        elif "while the rest runs" in comment:
+            self.wait_until(command, lambda: any(each["watchers"] for each in self.status()))
         elif "until Ctrl-C" in comment:
             self.wait_for_output(command, "\n")
             self.assertIsNone(process.poll(), f"{command}\n{self.output(command)}")
@@ -105,7 +119,7 @@ class TourTest(MembersTest):
             command, _, comment = (part.strip() for part in line.partition(" # "))
             if command.startswith("./dev "):
                 self.dev(command)
-            elif command.startswith(("alias ", "export ")):
+            elif command.startswith(("alias ", ". ")):
                 self.preamble.append(self.fill_in(command))
             else:
                 self.run_command(command, comment)
@@ -125,11 +139,13 @@ class TourTest(MembersTest):
             "stele lease timetolive <id> --keys": "worker-1",
             "stele lease keep-alive <id>": "keepalived",
             "stele elect scheduler host-1": "scheduler/",
-            "build/reference/bin/etcdctl --endpoints=$STELE_ENDPOINTS get greeting": "still here",
+            "build/reference/bin/etcdctl get greeting": "still here",
+            "stele status": "healthy, can lose 1 member",
         }
         for command, text in expected.items():
             self.assertIn(text, self.output(command))
-        self.assertEqual(self.output("stele endpoint health").count("is healthy"), 2)
+        self.assertEqual(len(re.findall(r"https:\S+ is healthy",
+                                        self.output("stele endpoint health"))), 2)
         watch = "stele watch --prefix ''"
         self.wait_for_output(watch, "DELETE\nworker-1\n")
         self.assertEqual(re.findall(r"(\w+)\ngreeting\n(.*)", self.output(watch)),

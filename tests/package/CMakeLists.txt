@@ -12,7 +12,7 @@ stele_add_test(stele_install_test TIMEOUT 300
   COMMAND ${python} ${here}/install_test.py ${CMAKE_BINARY_DIR} FilesTest)
 stele_add_test(stele_other_projects_test TIMEOUT 1800 LONG WEIGHT 2
   COMMAND ${python} ${here}/install_test.py ${CMAKE_BINARY_DIR} ProjectsTest)
-foreach(name IN ITEMS tarball image)
+foreach(name IN ITEMS tarball image helm)
   stele_add_test(stele_${name}_test TIMEOUT 900 LONG WEIGHT 2
     COMMAND ${python} ${here}/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()

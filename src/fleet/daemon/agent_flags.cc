@@ -111,6 +111,9 @@ void AgentFlags::Register(cli::FlagSet& flags) {
   flags.Add("name", &name, "Name of this host in the fleet (default: its host name)");
   flags.Add("address", &address,
             "IP address at which others reach this host (default: that of the default route)");
+  flags.Add("join", &join, "Get a user and a certificate from these members, HOST[:PORT]");
+  flags.Add("join-token-file", &join_token_file,
+            "File with the token of `stele member invite --agent`");
   flags.Add("engine", &engine, "Docker API socket, unix://PATH (default: podman's, or Docker's)");
   flags.Add("label", &labels, "KEY=VALUE for placement constraints; may be repeated");
   flags.Add("memory", &memory, "Memory that jobs may reserve (default: 90 % of the host's)");
@@ -159,6 +162,8 @@ absl::StatusOr<AgentSettings> AgentFlags::Resolve() const {
   if (!ValidateHostName(settings.agent.domain).ok()) {
     return BadFlag("dns-domain", Quoted(dns_domain) + " is not a domain name");
   }
+  if (join.empty() && !join_token_file.empty())
+    return BadFlag("join-token-file", "it needs --join");
   if (http_cert.empty() != http_key.empty()) return BadFlag("http-cert", "give it with --http-key");
   settings.engine_socket =
       engine.empty() ? DefaultEngineSocket() : std::string(absl::StripPrefix(engine, "unix://"));

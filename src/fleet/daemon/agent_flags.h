@@ -42,6 +42,8 @@ struct AgentSettings {
 struct AgentFlags {
   std::string name;
   std::string address;
+  Words join;
+  std::string join_token_file;
   std::string engine;
   Words labels;
   std::string memory;

@@ -15,6 +15,7 @@
 #include "src/command/session.h"
 #include "src/fleet/agent/agent.h"
 #include "src/fleet/daemon/agent_flags.h"
+#include "src/fleet/daemon/enrolment.h"
 #include "src/fleet/daemon/http_api.h"
 #include "src/fleet/daemon/local_machine.h"
 #include "src/fleet/daemon/log.h"
@@ -184,6 +185,10 @@ int Main(const Words& words) {
   if (!settings.ok()) return Complain(settings.status(), kUsageError);
   if (status = global.PrepareForServers(); !status.ok()) return Complain(status, EXIT_FAILURE);
   cli::Interrupt::Block();
+  if (!own.join.empty()) status = JoinFleet(own, *settings, global);
+  if (!status.ok()) {
+    return Complain(status, absl::IsInvalidArgument(status) ? kUsageError : EXIT_FAILURE);
+  }
   cli::Session session(global);
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return Complain(client.status(), kUsageError);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -107,6 +108,13 @@ class ClusterApi {
     members_->Change(std::move(named), [facts = facts_, call, response = std::move(response)](
                                            absl::StatusOr<Records> members) mutable {
       if (!members.ok()) return call->Finish(members.status());
+      if constexpr (std::is_same_v<Response, pb::MemberAddResponse>) {
+        // The leader may have made it a spare.
+        for (const stelepb::MemberRecord& member : *members) {
+          if (member.id() != response.member().id() || CountsAsVoter(member)) continue;
+          response.mutable_member()->set_islearner(true);
+        }
+      }
       ReplyWithMembers(*facts, call.get(), *members, &response);
     });
   }

@@ -80,7 +80,8 @@ absl::Status CheckAdd(const MemberRules& rules, const MemberFacts& facts,
       if (std::find(taken.begin(), taken.end(), url) != taken.end()) return PeerUrlExistsError();
     }
   }
-  if (!member.voter_when_ready() && replaced == 0 && learners >= rules.learners_max) {
+  if (!member.voter_when_ready() && replaced == 0 && !rules.has_spares &&
+      learners >= rules.learners_max) {
     return TooManyLearnersError();
   }
   return absl::OkStatus();
@@ -145,6 +146,25 @@ absl::StatusOr<raft::ConfState> Towards(const raft::ConfState& current, const No
   return raft::EnterJoint(current, voters, learners, /*auto_leave=*/true);
 }
 
+// A spare becomes a voter and a silent voter leaves, in one change.
+absl::StatusOr<raft::ConfState> PlanSwap(const MemberFacts& facts,
+                                         const stelepb::MemberReplace& swap) {
+  const MemberRecord* const voter = Find(facts.members, swap.old_member_id());
+  const MemberRecord* const spare = Find(facts.members, swap.new_member().id());
+  if (voter == nullptr || spare == nullptr) return MemberNotFoundError();
+  if (!CountsAsVoter(*voter) || CountsAsVoter(*spare)) return MemberNotLearnerError();
+  if (MayRun(facts.raft, voter->id())) return MemberStillRunsError();
+  const absl::Status ready = CheckPromote({.strict = false}, facts, *spare, /*by_itself=*/true);
+  if (!ready.ok()) return ready;
+  Nodes voters = facts.raft.conf_state.voters;
+  Nodes learners = facts.raft.conf_state.learners;
+  Erase(voter->id(), &voters);
+  Erase(voter->id(), &learners);
+  Erase(spare->id(), &learners);
+  Insert(spare->id(), &voters);
+  return Towards(facts.raft.conf_state, voters, learners);
+}
+
 }  // namespace
 
 bool CountsAsVoter(const MemberRecord& member) {
@@ -155,12 +175,14 @@ absl::StatusOr<raft::ConfState> PlanConfChange(const MemberRules& rules, const M
                                                const stelepb::Command& change, bool by_itself) {
   const raft::ConfState& current = facts.raft.conf_state;
   if (raft::IsJoint(current)) return absl::AbortedError("an earlier change is not complete yet");
+  if (by_itself && change.has_member_replace()) return PlanSwap(facts, change.member_replace());
   Nodes voters = current.voters;
   Nodes learners = current.learners;
   absl::Status status;
   if (change.has_member_add()) {
     const MemberRecord& member = change.member_add().member();
-    if (rules.strict) status = CheckStrictAdd(facts, member);
+    const bool is_spare = rules.has_spares && !member.voter_when_ready();
+    if (rules.strict && !is_spare) status = CheckStrictAdd(facts, member);
     if (status.ok()) status = CheckAdd(rules, facts, member, 0);
     Insert(member.id(), &learners);
   } else if (change.has_member_promote()) {

@@ -16,6 +16,7 @@ namespace stele::server {
 struct MemberRules {
   bool strict = true;            // --strict-reconfig-check
   std::size_t learners_max = 1;  // --max-learners
+  bool has_spares = false;       // the number of voters is set, so learners are spares
 };
 
 // Clients see a voter: it is one, or becomes one as soon as it has caught up.
@@ -29,7 +30,8 @@ struct MemberFacts {
 };
 
 // The config to propose, or the wire's error. `by_itself`: the leader's own promotion of a member
-// that was added as a voter; clients may promote learners only. kAborted: not now.
+// that was added as a voter, or its replacement of a voter by a spare; clients may promote learners
+// only. kAborted: not now.
 absl::StatusOr<raft::ConfState> PlanConfChange(const MemberRules& rules, const MemberFacts& facts,
                                                const stelepb::Command& change, bool by_itself);
 

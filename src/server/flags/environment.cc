@@ -27,6 +27,7 @@ std::vector<const Environment::value_type*> VariablesFor(const FlagRow& row,
                                                          const Environment& environment) {
   std::vector<const Environment::value_type*> set;
   for (const std::string_view prefix : kPrefixes) {
+    if (prefix == "ETCD_" && !row.has_etcd_variable) continue;
     for (const std::string& name : row.Names()) {
       const auto found = environment.find(VariableName(prefix, name));
       if (found != environment.end() && !found->second.empty()) set.push_back(&*found);
@@ -42,7 +43,8 @@ std::string ShadowedBy(const std::string& variable, const std::string& winner) {
 std::set<std::string> KnownVariables() {
   std::set<std::string> known;
   for (const std::string& flag : FlagNames()) {
-    for (const std::string_view prefix : kPrefixes) known.insert(VariableName(prefix, flag));
+    known.insert(VariableName("STELE_", flag));
+    if (FindFlag(flag)->has_etcd_variable) known.insert(VariableName("ETCD_", flag));
   }
   return known;
 }
@@ -54,7 +56,9 @@ void WarnOfUnknown(const Environment& environment, std::vector<std::string>* war
     for (const std::string_view prefix : kPrefixes) {
       if (!variable.starts_with(prefix)) continue;
       std::vector<std::string> names;
-      for (const std::string& flag : FlagNames()) names.push_back(VariableName("", flag));
+      for (const std::string& flag : FlagNames()) {
+        if (known.contains(VariableName(prefix, flag))) names.push_back(VariableName("", flag));
+      }
       const std::string advice =
           DidYouMean(std::string_view(variable).substr(prefix.size()), names, prefix);
       // Other programs of ours have STELE_ variables, too.

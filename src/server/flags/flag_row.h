@@ -52,6 +52,7 @@ struct FlagRow {
   std::string_view choices = {};  // all values there are, separated by '|'; empty: any
   std::string_view quiet = {};  // values beside the default that ask for nothing, separated by '|'
   FlagCheck check = nullptr;
+  bool has_etcd_variable = true;
 
   constexpr FlagRow Former(std::string_view names) const {
     FlagRow row = *this;
@@ -71,6 +72,12 @@ struct FlagRow {
   constexpr FlagRow Check(FlagCheck function) const {
     FlagRow row = *this;
     row.check = function;
+    return row;
+  }
+  // For a name so common that scripts around etcd may use ETCD_NAME for something else.
+  constexpr FlagRow OnlySteleVariable() const {
+    FlagRow row = *this;
+    row.has_etcd_variable = false;
     return row;
   }
 

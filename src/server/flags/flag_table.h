@@ -29,6 +29,7 @@ FlagGroup LimitFlags();
 FlagGroup ClientLimitFlags();
 FlagGroup StorageFlags();
 FlagGroup ClusterFlags();
+FlagGroup JoinFlags();
 FlagGroup DiscoveryFlags();
 FlagGroup SecurityFlags();
 FlagGroup AuthFlags();

@@ -48,6 +48,7 @@ absl::Status CheckInitialCluster(Options* options) {
 absl::Status CheckTexts(const Options& options) {
   const std::pair<const char*, std::string> texts[] = {
       {"name", options.name},
+      {"zone", options.zone},
       {"advertise-client-urls", fmt::format("{}", fmt::join(options.advertise_client_urls, ","))},
       {"initial-advertise-peer-urls",
        fmt::format("{}", fmt::join(options.initial_advertise_peer_urls, ","))}};
@@ -171,6 +172,21 @@ void TakePeerUrls(Options* options) {
   }
 }
 
+// A member that manages its certificates gets its files later.
+absl::Status CheckTlsUnlessManaged(const Options& options) {
+  std::error_code ignored;
+  const bool is_managed = options.init || !options.join.empty() ||
+                          std::filesystem::exists(options.data_dir + "/pki/state", ignored);
+  if (!is_managed || !options.cert_file.empty() || !options.peer_cert_file.empty() ||
+      options.auto_tls || options.peer_auto_tls) {
+    return CheckTls(options);
+  }
+  Options managed = options;
+  managed.auto_tls = true;
+  managed.peer_auto_tls = true;
+  return CheckTls(managed);
+}
+
 absl::Status Check(Options* options) {
   if (options->name.empty()) return Invalid("--name: is empty");
   if (options->data_dir.empty()) options->data_dir = DefaultDataDir(*options);
@@ -197,7 +213,7 @@ absl::Status Check(Options* options) {
   if (status.ok()) status = CheckClientLimits(*options);
   if (status.ok()) status = CheckAuth(*options);
   if (status.ok()) status = CheckCompaction(options);
-  if (status.ok()) status = CheckTls(*options);
+  if (status.ok()) status = CheckTlsUnlessManaged(*options);
   if (status.ok()) status = CheckInitialCluster(options);
   if (status.ok()) TakePeerUrls(options);
   return status;

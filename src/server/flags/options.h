@@ -37,6 +37,16 @@ struct Options {
   std::string initial_cluster_token;
   std::string discovery_srv;  // a domain (srv_discovery.h)
   std::string discovery_srv_name;
+  bool init = false;
+  std::vector<std::string> join;  // addresses of members
+  std::string join_token_file;
+  std::string advertise;
+  absl::Duration cert_lifetime;
+  std::uint64_t replicas = 0;        // of the StatefulSet; 0: this member is not one of its pods
+  std::string force_new_cluster_on;  // the name of a pod
+  std::string initial_root_password_file;
+  std::string zone;
+  bool never_lead = false;
   std::int64_t heartbeat_interval_ms = 0;
   std::int64_t election_timeout_ms = 0;
   std::uint64_t snapshot_count = 0;

@@ -1,4 +1,4 @@
 # Takes changes of the members to the leader.
 stele_library(stele_membership
-  SOURCES membership.cc
-  LIBS stele_front stele_replication)
+  SOURCES cluster_settings.cc membership.cc spares.cc
+  LIBS stele_front stele_pki stele_replication)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/server/membership/cluster_settings.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -60,6 +61,18 @@ void Membership::Change(stelepb::Command change, Done done) {
 void Membership::AnswerPeer(stelepb::Command change, Done done) {
   auto request = std::make_shared<Request>(std::move(change), std::move(done));
   request->from_peer = true;
+  Start(std::move(request));
+}
+
+void Membership::ChangeByItself(stelepb::Command change,
+                                std::function<void(const absl::Status&)> done) {
+  auto request = std::make_shared<Request>(
+      std::move(change), [loop = loop_, done = std::move(done)](const auto& members) {
+        // A request that is dropped answers from its destructor, also when the loop is gone.
+        if (members.status() == StoppedError()) return;
+        loop->Post([done, status = members.status()] { done(status); });
+      });
+  request->by_itself = true;
   Start(std::move(request));
 }
 
@@ -146,7 +159,14 @@ void Membership::Propose(const RequestPtr& request, const Reader::View& view) {
   if (request->change.has_member_update()) {
     return around_.proposals->Propose(&request->change, conclude);
   }
-  ConfChangeInput input = ConfChange(request, view, verdict);
+  const ClusterSettings settings = ClusterSettings::Read(*view);
+  if (!request->by_itself) {
+    const absl::Status refused = ApplyPolicy(settings, view->Members(), &request->change);
+    if (!refused.ok()) return Conclude(request, refused, *verdict);
+  }
+  MemberRules rules = options_.rules;
+  rules.has_spares = settings.policy.voters() > 0;
+  ConfChangeInput input = ConfChange(request, view, rules, verdict);
   around_.proposals->Propose(&request->change, conclude,
                              [this, input = std::move(input)](std::uint64_t request_id,
                                                               const raft::Payload& data) mutable {
@@ -161,11 +181,12 @@ void Membership::Propose(const RequestPtr& request, const Reader::View& view) {
 
 // What runs on the raft thread, where the core's newest state can be seen.
 ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::View& view,
+                                       const MemberRules& rules,
                                        const std::shared_ptr<Verdict>& verdict) const {
   MemberFacts facts{view->Members(), view->RemovedMembers(), {}};
   ConfChangeInput input;
-  input.next = [rules = options_.rules, self = options_.self, request, verdict,
-                facts = std::move(facts), applied = view->applied_index()](
+  input.next = [rules, self = options_.self, request, verdict, facts = std::move(facts),
+                applied = view->applied_index()](
                    const raft::RawNode& node) mutable -> absl::StatusOr<raft::ConfState> {
     if (!node.IsLeader()) return NotLeaderError();
     facts.raft = node.GetStatus();
@@ -249,6 +270,9 @@ void Membership::MoveLeader(std::uint64_t target, absl::AnyInvocable<void(absl::
     may_lead |= member.id() == target && !member.is_learner();
   }
   if (!may_lead) return done(BadLeaderTransfereeError());
+  if (ClusterSettings::Read(*around_.reader->Serializable()).PlacementOf(target).never_leads()) {
+    return done(absl::FailedPreconditionError("stele: that member was started with --never-lead"));
+  }
   auto shared = std::make_shared<decltype(done)>(std::move(done));
   const bool posted = loop_->Post([this, target, shared] {
     HandOver({target}, [shared](bool leads) {

@@ -62,6 +62,10 @@ class Membership final : public MemberChanger {
   // For another member: refused with "not leader" where this one does not lead.
   void AnswerPeer(stelepb::Command change, Done done);
 
+  // The leader's own promotion of a spare, or replacement of a voter by one. On the loop's thread,
+  // as is `done`, which is not called once the loop has stopped.
+  void ChangeByItself(stelepb::Command change, std::function<void(const absl::Status&)> done);
+
   // The members as they are now, after every change of them.
   void Follow(std::vector<stelepb::MemberRecord> members);
 
@@ -83,6 +87,7 @@ class Membership final : public MemberChanger {
   void Lead(const RequestPtr& request);
   void Propose(const RequestPtr& request, const Reader::View& view);
   ConfChangeInput ConfChange(const RequestPtr& request, const Reader::View& view,
+                             const MemberRules& rules,
                              const std::shared_ptr<Verdict>& verdict) const;
   void Conclude(const RequestPtr& request, const absl::Status& status, const Verdict& verdict);
   absl::Duration PatienceWith(const absl::Status& refusal) const;

@@ -28,6 +28,10 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_set_aside_directories(as_signed(values.set_aside_directories));
   report->set_client_certificate_end_ms(unix_ms(values.client_certificate_end));
   report->set_peer_certificate_end_ms(unix_ms(values.peer_certificate_end));
+  report->set_renews_certificates(values.renews_certificates);
+  report->set_rotates_authorities(values.rotates_authorities);
+  report->set_expiring_client_certificates(values.expiring_client_certificates);
+  if (values.spares != nullptr) *report->mutable_spares() = *values.spares;
   report->set_client_connections(as_signed(values.client_connections));
   report->set_watchers(values.watch->watchers);
   report->set_slow_watchers(values.watch->slow_watchers);

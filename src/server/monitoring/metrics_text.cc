@@ -313,6 +313,15 @@ void AddOwn(const MetricValues& values, Families* families) {
   families->Gauge("stele_set_aside_directories",
                   "Directories of replaced data that are kept until the operator removes them.",
                   static_cast<double>(values.set_aside_directories));
+  families->Gauge("stele_spare_missing",
+                  "1 on the leader while replacement is on and there is no healthy spare.",
+                  values.lacks_spare ? 1 : 0);
+  families->Counter("stele_member_replacements_total",
+                    "Silent voters that this member, as the leader, replaced with a spare.",
+                    values.replacements);
+  families->Gauge("stele_client_certificates_expiring",
+                  "Certificates issued to clients that are expired or in their last tenth.",
+                  static_cast<double>(values.expiring_client_certificates));
   families->Counter("stele_state_checks_agreed_total",
                     "State checks in which this member agreed with the majority.",
                     values.state_checks_agreed);

@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,10 @@
 #include "src/server/metrics/room_meters.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watcher_table.h"
+
+namespace stelepb {
+class SpareReport;
+}
 
 namespace stele::server {
 
@@ -75,6 +80,12 @@ struct MetricValues {
   std::uint64_t audit_lost = 0;
   absl::Time client_certificate_end = absl::InfiniteFuture();
   absl::Time peer_certificate_end = absl::InfiniteFuture();
+  bool renews_certificates = false;
+  bool rotates_authorities = false;
+  std::int64_t expiring_client_certificates = 0;
+  std::shared_ptr<const stelepb::SpareReport> spares;  // may be null
+  bool lacks_spare = false;
+  std::uint64_t replacements = 0;
   std::uint64_t answer_bytes = 0;
   const LimitHits* limit_hits = nullptr;
   PromotionCounts promotions;

@@ -5,6 +5,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/recovery/moved_member.h"
+#include "src/server/recovery/returning_member.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -76,6 +77,8 @@ void ClusterMember::MakeParts() {
   maintenance_ = std::make_unique<Maintenance>(
       Maintenance::Surroundings{common, &lifecycle_, &storage_, repair_.get(), &threads_,
                                 replica_.get(), transport, leadership_.get()});
+  replacer_ = std::make_unique<Replacer>(common, &threads_.peer_loop(), replica_.get(),
+                                         &peers_->membership());
   join_ = std::make_unique<ClusterJoin>(ClusterJoin::Surroundings{
       common, around_.network, &lifecycle_, &boot_, &bootstrapper_, &storage_, replica_.get(),
       peers_.get(), conflicts_.get(), leadership_.get()});
@@ -87,6 +90,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   Replica::Outputs outputs;
   outputs.applied = [this](storage::ApplyOutput* output) {
     if (output->members_changed) peers_->OnMembersChanged();
+    if (output->settings_changed) replacer_->OnSettingsChanged();
     if (output->alarms_changed) maintenance_->TellAlarms();
     if (!output->state_checks.empty()) {
       maintenance_->state_watch().OnChecks(std::move(output->state_checks));
@@ -95,6 +99,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   };
   outputs.store_replaced = [this] {
     peers_->OnMembersChanged();
+    replacer_->OnSettingsChanged();
     maintenance_->TellAlarms();
     around_.store_replaced();
   };
@@ -103,6 +108,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
   outputs.leader_known = [this](bool known) {
     leadership_->OnLeaderKnown(known);
+    if (known) replacer_->OnLeaderKnown();
     maintenance_->OnDiskLevel(storage_.disk_space()->level());
   };
   outputs.superseded = [this] {
@@ -135,6 +141,7 @@ void ClusterMember::EverySecond() {
   replica_->reads().OnTick();
   leadership_->LookForWayToLeader();
   conflicts_->WatchConflicts();
+  replacer_->Tick();
   AdviseIfLeaderless();
   threads_.peer_loop().RunAfter(absl::Seconds(1), [this] { EverySecond(); });
 }
@@ -171,6 +178,14 @@ absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
   absl::Status status = join_->PublishAttributes(give_up);
   if (status.ok()) status = join_->AwaitVote(give_up);
   return status.ok() ? repair_->ConcludeRepair() : status;
+}
+
+bool ClusterMember::Return(const std::function<bool()>& give_up) {
+  const Options& options = around_.common->options;
+  const bool waits = options.replicas > 0 ||
+                     (storage_.store() != nullptr &&
+                      ClusterSettings::Read(*storage_.View()).policy.replace_after_ms() > 0);
+  return AskToReturn({&options, &around_.common->host, around_.network, &boot_, waits}, give_up);
 }
 
 std::string ClusterMember::RemovedMessage() const {

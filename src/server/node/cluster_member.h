@@ -19,6 +19,7 @@
 #include "src/server/node/leadership.h"
 #include "src/server/node/maintenance.h"
 #include "src/server/node/peers.h"
+#include "src/server/node/replacer.h"
 #include "src/server/node/replica.h"
 #include "src/server/node/threads.h"
 #include "src/server/recovery/repair.h"
@@ -55,6 +56,9 @@ class ClusterMember {
   void Stop(const std::function<void()>& close_client_ports,
             const std::function<void()>& close_other_ports);
 
+  // For a removed member, after Stop or a failed start: whether the cluster has taken it back under
+  // a new ID. The process must then start over. Blocks.
+  bool Return(const std::function<bool()>& give_up);
   // The last words of a member that the cluster has removed.
   std::string RemovedMessage() const;
 
@@ -66,6 +70,7 @@ class ClusterMember {
   Peers& peers() const { return *peers_; }
   Leadership& leadership() const { return *leadership_; }
   Maintenance& maintenance() const { return *maintenance_; }
+  const Replacer& replacer() const { return *replacer_; }
 
  private:
   MemberStorage::Outputs StorageOutputs();
@@ -88,6 +93,7 @@ class ClusterMember {
   std::unique_ptr<ConflictWatch> conflicts_;
   std::unique_ptr<Leadership> leadership_;
   std::unique_ptr<Maintenance> maintenance_;
+  std::unique_ptr<Replacer> replacer_;
   std::unique_ptr<ClusterJoin> join_;
   int leaderless_seconds_ = 0;  // peer loop
 };

@@ -5,6 +5,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/server/api/member_rules.h"
+#include "src/server/membership/cluster_settings.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/runtime/awaited.h"
 
@@ -85,7 +86,7 @@ void Leadership::TransferLeadership() {
     const std::optional<raft::Status> now = answer.WaitFor(patience);
     if (!now || now->conf_state.voters.size() == 1) return;
     // Who is alive may just be being found out anew.
-    const raft::NodeId best = BestSuccessor(*now);
+    const raft::NodeId best = PreferredSuccessor(ClusterSettings::Read(*replica_.View()), *now);
     if (target == raft::kNoNode && best != raft::kNoNode) {
       target = best;
       replica_.raft_loop().Post(TransferInput{target});

@@ -109,6 +109,11 @@ absl::Status CheckAddresses(const Options& options) {
   return absl::OkStatus();
 }
 
+HttpRoutes* NoHttpRoutes() {
+  static NoRoutes no_routes;
+  return &no_routes;
+}
+
 FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<TlsLayer> tls) {
   FrontOptions peer;
   peer.max_connections = ShareConnections(options.max_connections, OpenFileLimit()).others;
@@ -160,9 +165,7 @@ absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   bind_more("--listen-metrics-urls: ", options_.listen_metrics_urls, &metrics_front_);
   bind_more("--listen-client-http-urls: ", options_.listen_client_http_urls, &http_front_);
   if (!status.ok()) return status;
-  static NoRoutes no_routes;
-  HttpRoutes* routes =
-      http_front_ == nullptr ? services_.http() : static_cast<HttpRoutes*>(&no_routes);
+  HttpRoutes* routes = http_front_ == nullptr ? services_.http() : NoHttpRoutes();
   status = Prefix("--listen-client-urls: ", client_front_->Bind(services_.methods(), routes));
   // Only now: who cannot start says in one line why.
   if (status.ok() && shares.clients < options_.max_connections) {

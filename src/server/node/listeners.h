@@ -15,6 +15,9 @@ namespace stele::server {
 // Before a first start founds a member whose id comes from an address that may be a mistake.
 absl::Status CheckAddresses(const Options& options);
 
+// Answers every request with status 404.
+HttpRoutes* NoHttpRoutes();
+
 FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<TlsLayer> tls);
 
 class Listeners {

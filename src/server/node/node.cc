@@ -2,7 +2,11 @@
 
 #include <utility>
 
+#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/pki/client_files.h"
+#include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/recovery/node_parts.h"
@@ -14,7 +18,8 @@ constexpr absl::Duration kDrainPatience = absl::Seconds(5);
 
 }  // namespace
 
-Node::Node(const Options* options) : common_{*options, host_}, security_(&common_) {}
+Node::Node(const Options* options, MemberPki* pki)
+    : common_{*options, host_}, pki_(pki), security_(&common_) {}
 
 Node::~Node() { Stop(); }
 
@@ -37,7 +42,12 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
                                    &member_->peers().membership(), &member_->leadership(),
                                    &member_->maintenance(), [this] { return Metrics(); }});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
-  status = listeners_->BindFronts(member_->peers().methods());
+  if (pki_ != nullptr) {
+    AddFetchKeysMethod(pki_, member_->peers().mutable_methods());
+    join_port_ = std::make_unique<JoinPort>(pki_, Blocking(), network_.get());
+    status = join_port_->Bind(common_.options);
+  }
+  if (status.ok()) status = listeners_->BindFronts(member_->peers().methods());
   if (status.ok()) status = listeners_->ServePeers();
   if (!status.ok()) return status;
   spdlog::info("caches and memtables use up to {} MiB", common_.memory_budget.cache_bytes() >> 20U);
@@ -51,6 +61,12 @@ absl::Status Node::Open() {
   absl::Status status = makes_certificates ? absl::OkStatus() : security_.OpenTls();
   if (status.ok()) status = security_.LoadTokenSigner();
   if (status.ok()) status = security_.OpenAudit();
+  if (status.ok() && !options.initial_root_password_file.empty()) {
+    const absl::StatusOr<std::string> hash =
+        HashPasswordFile(options.initial_root_password_file, static_cast<int>(options.bcrypt_cost));
+    status = Prefix("--initial-root-password-file: ", hash.status());
+    root_password_hash_ = hash.value_or("");
+  }
   if (!file_system_.Exists(options.data_dir + "/member")) {
     if (status.ok()) status = CheckIsNamed(options);
     if (status.ok()) status = DataDir::CheckPath(options.data_dir);
@@ -65,13 +81,44 @@ absl::Status Node::Open() {
 }
 
 absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
-  const absl::Status status = member_->AwaitReady(give_up);
+  absl::Status status = member_->AwaitReady(give_up);
+  if (!status.ok()) return status;
+  for (absl::Status logged; !(status = PrepareCluster()).ok(); logged = status) {
+    if (status != logged) {
+      spdlog::warn("cannot set up the cluster: {}; retrying", std::string(status.message()));
+    }
+    if (give_up()) return absl::CancelledError("asked to stop");
+    host_.Sleep(absl::Milliseconds(200));
+  }
+  if (join_port_ != nullptr) status = join_port_->Serve();
   return status.ok() ? listeners_->ServeClients() : status;
+}
+
+BlockingReplica Node::Blocking() const {
+  Replica& replica = member_->replica();
+  return {&replica, &replica.reads(), &replica.proposals(), &member_->peers().membership()};
+}
+
+// What must be in the store before the first client is served.
+absl::Status Node::PrepareCluster() {
+  const bool is_founding = pki_ != nullptr && pki_->state().is_founding();
+  absl::Status status;
+  if (is_founding || !root_password_hash_.empty()) {
+    status = InitializeAuth(Blocking(), root_password_hash_);
+  }
+  if (!status.ok() || pki_ == nullptr) return status;
+  status = join_port_->Prepare(member_->replica().cluster_id());
+  if (status.ok()) {
+    spdlog::info("to use stele or etcdctl as root on this host, run: . {}",
+                 pki::ShellWord(pki::ClientFiles{pki_->directory() + "/root"}.environment()));
+  }
+  return status;
 }
 
 void Node::Stop() {
   if (stopped_ || listeners_ == nullptr) return;
   stopped_ = true;
+  join_port_.reset();
   member_->Stop([this] { listeners_->CloseClientPorts(kDrainPatience); },
                 [this] { listeners_->CloseOtherPorts(); });
 }
@@ -117,6 +164,7 @@ MetricValues Node::Metrics() const {
   if (security_.peer_tls() != nullptr) {
     values.peer_certificate_end = security_.peer_tls()->CertificateEnd();
   }
+  AddClusterValues(*view, &values);
   values.promotions = member_->peers().membership().promotions();
   values.peers = member_->peers().transport().Values();
   values.raft = &replica.raft_loop().meters();
@@ -127,6 +175,21 @@ MetricValues Node::Metrics() const {
   values.methods = services_->methods();
   values.fronts = listeners_->client_front().Meters();
   return values;
+}
+
+void Node::AddClusterValues(const storage::ReadView& view, MetricValues* values) const {
+  if (const std::optional<stelepb::SpareReport> spares = member_->replacer().report()) {
+    values->spares = std::make_shared<const stelepb::SpareReport>(*spares);
+    values->lacks_spare = spares->replace_after_ms() > 0 && spares->healthy_spares().empty();
+  }
+  values->replacements = member_->replacer().replacements();
+  if (pki_ == nullptr) return;
+  const pki::Registry registry = pki::Registry::Of(view.Settings("pki/"));
+  values->renews_certificates = true;
+  values->rotates_authorities = registry.authorities.step() != stelepb::Authorities::STABLE;
+  for (const auto& [name, client] : registry.clients) {
+    values->expiring_client_certificates += pki::IsExpiring(client, absl::Now()) ? 1 : 0;
+  }
 }
 
 }  // namespace stele::server

@@ -14,6 +14,7 @@
 #include "src/server/node/client_services.h"
 #include "src/server/node/cluster_member.h"
 #include "src/server/node/common.h"
+#include "src/server/node/join_port.h"
 #include "src/server/node/listeners.h"
 #include "src/server/node/security.h"
 #include "src/server/peer/grpc_peer_network.h"
@@ -24,8 +25,8 @@ namespace stele::server {
 
 class Node {
  public:
-  // The options outlive the node.
-  explicit Node(const Options* options);
+  // Both outlive the node. `pki` is null unless the member manages its certificates.
+  Node(const Options* options, MemberPki* pki);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -48,14 +49,20 @@ class Node {
   const Replica& replica() const { return member_->replica(); }
   // REQUIRES: lifecycle().removed().
   std::string RemovedMessage() const { return member_->RemovedMessage(); }
+  bool Return(const std::function<bool()>& give_up) { return member_->Return(give_up); }
 
  private:
   absl::Status Open();
+  BlockingReplica Blocking() const;
+  absl::Status PrepareCluster();
   MetricValues Metrics() const;
+  void AddClusterValues(const storage::ReadView& view, MetricValues* values) const;
 
   // A part uses those above it, and is destroyed before them.
   SystemHost host_;
   const Common common_;
+  MemberPki* const pki_;
+  std::string root_password_hash_;  // of --initial-root-password-file
   storage::PosixFileSystem file_system_;
   LocalDisk disk_{&file_system_};
   Lifecycle lifecycle_{&host_};
@@ -65,6 +72,7 @@ class Node {
   std::unique_ptr<ClusterMember> member_;
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;
+  std::unique_ptr<JoinPort> join_port_;  // null without `pki_`
   bool stopped_ = false;
 };
 

@@ -56,6 +56,7 @@ class Peers {
   HistoryGuard& history_guard() const { return *history_guard_; }
   Membership& membership() const { return *membership_; }
   const MethodRows* methods() const { return &peer_methods_; }
+  MethodRows* mutable_methods() { return &peer_methods_; }  // before the peer port is served
 
  private:
   void MakeTransport(PeerNetwork* network);

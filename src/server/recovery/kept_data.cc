@@ -43,7 +43,9 @@ absl::Status KeptData::SetAsideDamaged(const stelepb::BootRecord& boot) {
     }
   }
   if (status.ok()) status = WriteBootRecord(fs_, part, boot);  // also syncs `part`
-  return status.ok() ? SetAside(fs_, part, data_dir_->damaged()) : status;
+  if (!status.ok()) return status;
+  const bool returns = boot.repair().cause() == kReturnCause;
+  return SetAside(fs_, part, returns ? data_dir_->replaced() : data_dir_->damaged());
 }
 
 absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* next) {

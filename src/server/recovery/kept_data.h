@@ -15,6 +15,9 @@
 
 namespace stele::server {
 
+// The cause of the repair with which a removed member returns. Its data is intact, and is kept.
+inline constexpr char kReturnCause[] = "this member was removed, and returns under a new ID";
+
 class KeptData {
  public:
   // Both outlive this object.
@@ -22,7 +25,7 @@ class KeptData {
       : disk_(disk), fs_(disk->files()), data_dir_(data_dir) {}
 
   // Moves the log and the store, which must be closed, to member/damaged, with a copy of `boot`.
-  // After a crash, calling it again completes the move.
+  // After a crash, calling it again completes the move. For kReturnCause it is member/replaced.
   absl::Status SetAsideDamaged(const stelepb::BootRecord& boot);
 
   // Before a snapshot takes the place of `former`: keeps a checkpoint of it in member/replaced,

@@ -74,7 +74,8 @@ absl::StatusOr<JoinPlan> TryAt(const std::string& url, PeerNetwork* network,
   if (cluster->cluster_id() != record->cluster_id()) return Follow(*cluster, record);
   // Whoever leads may have come since.
   if (Has(*cluster, record->member_id())) *record->mutable_members() = cluster->members();
-  if (IsMemberRemoved(asked) || asked == MemberNotFoundError()) {
+  if (IsMemberRemoved(asked) || asked == MemberNotFoundError() ||
+      (asked == MemberExistsError() && !Has(*cluster, record->member_id()))) {
     return MemberRemovedError();
   }
   if (asked == MemberStillRunsError()) return absl::AlreadyExistsError(asked.message());

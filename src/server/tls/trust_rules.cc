@@ -3,9 +3,12 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
+#include <string_view>
 
 #include "fmt/format.h"
 #include "src/base/certificate_chain.h"
+#include "src/pki/certificate.h"
 #include "src/server/tls/pem_files.h"
 
 namespace stele::server {
@@ -82,6 +85,14 @@ std::string Complain(const TrustRules& rules, const TrustQuestion& question,
   return "";
 }
 
+// By the name that `steled --init` gives that CA. This only chooses a message.
+bool IsFromClientAuthority(const X509* certificate) {
+  std::array<char, 64> issuer{};
+  X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_commonName, issuer.data(),
+                            issuer.size());
+  return std::string_view(issuer.data()).starts_with(pki::kClientAuthorityName);
+}
+
 constexpr int kChainMax = 10;
 
 // 1: good.
@@ -90,8 +101,18 @@ int Judge(X509_STORE_CTX* store, void* rules) {
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   const CertificateUse use =
       SSL_is_server(ssl) == 1 ? CertificateUse::kClient : CertificateUse::kServer;
-  if (!VerifyChain(store, use, static_cast<const TrustRules*>(rules)->strictness)) return 0;
+  const Strictness strictness = static_cast<const TrustRules*>(rules)->strictness;
   auto* question = static_cast<TrustQuestion*>(SSL_get_app_data(ssl));
+  if (!VerifyChain(store, use, strictness)) {
+    X509* const certificate = X509_STORE_CTX_get0_cert(store);
+    const bool is_peer_port = use == CertificateUse::kClient && strictness == Strictness::kLenient;
+    if (is_peer_port && IsFromClientAuthority(certificate)) {
+      question->complaint = fmt::format(
+          "the certificate of '{}' is a client's, and this is the peer port; use the client port",
+          CommonNameOf(certificate));
+    }
+    return 0;
+  }
   question->complaint = Complain(*static_cast<const TrustRules*>(rules), *question,
                                  X509_STORE_CTX_get0_chain(store), X509_STORE_CTX_get0_cert(store));
   if (question->complaint.empty()) return 1;

@@ -12,6 +12,8 @@
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
+#include "src/command/runner.h"
+#include "src/pki/setting_names.h"
 #include "src/stele/etcd/kv_requests.h"
 
 namespace stele::cli {
@@ -103,6 +105,13 @@ absl::Status Add(const MemberFlags& flags, Session& session, const Arguments& ar
   return absl::OkStatus();
 }
 
+bool HasOwnAuthorities(const Session& session, client::Client* client) {
+  if (session.flags().cert.empty()) return false;
+  // The member that answered may be the one that was removed.
+  const auto listed = client::ListSettings({client, {absl::Seconds(2)}}, pki::kAuthoritiesSetting);
+  return listed.ok() && !listed->settings().empty();
+}
+
 absl::Status Remove(const MemberFlags& /*flags*/, Session& session, const Arguments& arguments) {
   auto id = OneMember(arguments);
   if (!id.ok()) return id.status();
@@ -112,6 +121,11 @@ absl::Status Remove(const MemberFlags& /*flags*/, Session& session, const Argume
   if (!response.ok()) return CallFailure(session, response.status());
   Session::Write(
       session.MakePrinter()->Done(*response, Sentence(*id, "removed from", response->header())));
+  if (HasOwnAuthorities(session, *client)) {
+    Warn(
+        "the removed member still has the keys of the cluster's CAs. Unless its disk is erased, "
+        "run `stele cert rotate-ca`");
+  }
   return absl::OkStatus();
 }
 

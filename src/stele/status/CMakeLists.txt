@@ -2,5 +2,6 @@
 stele_library(stele_status
   SOURCES activity.cc list_commands.cc queues.cc status_command.cc status_text.cc survey.cc
           top_command.cc verdict.cc
+          spare_findings.cc
   LIBS stele_history_commands)
 stele_optimize(0 stele_status)

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/command/go_text.h"
+#include "src/stele/status/spare_findings.h"
 #include "src/text/printable.h"
 
 namespace stele::status {
@@ -51,6 +52,8 @@ class Findings {
 
   std::vector<Finding> Collect() {
     for (const etcdserverpb::AlarmMember& alarm : survey_.alarms) CheckAlarm(alarm);
+    for (Finding& finding : SpareFindings(survey_)) findings_.push_back(std::move(finding));
+    for (Finding& each : IssuedCertificateFindings(survey_)) findings_.push_back(std::move(each));
     std::set<std::string> versions;
     for (const MemberState& member : survey_.members) {
       if (!member.report) {
@@ -162,6 +165,11 @@ class Findings {
   void CheckCertificate(const MemberState& member, const std::string& port, std::int64_t end_ms) {
     const absl::Duration left = absl::FromUnixMillis(end_ms) - now_;
     if (end_ms == 0 || left > kCertificateNote) return;
+    if (member.report->renews_certificates()) {
+      if (left > absl::ZeroDuration()) return;
+      return Problem(absl::StrCat(NameOf(member), " has not renewed its ", port, " certificate"),
+                     "check its clock and disk; on its host: journalctl -u stele");
+    }
     const std::string when = left < absl::ZeroDuration() ? "has expired"
                              : left < absl::Hours(24)
                                  ? "expires within a day"
@@ -211,7 +219,7 @@ std::string RoleOf(const Survey& survey, const MemberState& member) {
     if (member.endpoint.empty()) return "not started";
     return IsConnectedToLeader(survey, member) ? "unreachable" : "down";
   }
-  if (member.is_learner) return "learner";
+  if (member.is_learner) return SparesOf(survey) == nullptr ? "learner" : "spare";
   if (member.report->leader() == 0) return "no leader";
   return member.report->leader() == member.id ? "leader" : "follower";
 }

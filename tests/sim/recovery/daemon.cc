@@ -83,6 +83,8 @@ void Daemon::Main() {
     member_->Stop([this] { is_ready_ = false; }, [] {});
   }
   if (lifecycle_.removed()) {
+    stop_asked_ = false;  // that was the member's own signal
+    if (member_->Return([this] { return stop_asked_; })) End(/*starts_over=*/true);
     spdlog::critical("{}", member_->RemovedMessage());
   } else if (!status.ok() && !absl::IsCancelled(status)) {
     spdlog::critical("{}", std::string(status.message()));

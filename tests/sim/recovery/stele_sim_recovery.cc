@@ -2,6 +2,7 @@
 //
 //   stele_sim_recovery --seeds=5000 --threads=2
 //   stele_sim_recovery --seed=17 --trace     one history with the logs of its members
+//   stele_sim_recovery --spares --seeds=2000
 //   stele_sim_recovery --mutants             how long it takes to find each planted bug
 #include <atomic>
 #include <cstdint>
@@ -19,6 +20,7 @@
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/process_log.h"
 #include "tests/sim/recovery/recovery_history.h"
+#include "tests/sim/recovery/spare_history.h"
 #include "tests/sim/seed_runs.h"
 
 namespace stele::sim {
@@ -32,16 +34,18 @@ constexpr std::uint64_t kSeedOfSnapshotMutant = 408;
 constexpr std::uint64_t kRepeatEvery = 25;
 constexpr std::uint64_t kProgressEvery = 500;
 
-HistoryResult RunSeed(std::uint64_t seed, bool trace) {
-  HistoryResult result = RunRecoveryHistory(seed, trace);
+using RunHistory = HistoryResult (*)(std::uint64_t seed, bool trace);
+
+HistoryResult RunSeed(RunHistory run, std::uint64_t seed, bool trace) {
+  HistoryResult result = run(seed, trace);
   if (!trace && result.violation.empty() && seed % kRepeatEvery == 0 &&
-      RunRecoveryHistory(seed, false).events != result.events) {
+      run(seed, false).events != result.events) {
     result.violation = "random: a second run differs";
   }
   return result;
 }
 
-int RunSeeds(std::uint64_t first, std::uint64_t count, int threads, bool trace) {
+int RunSeeds(RunHistory run, std::uint64_t first, std::uint64_t count, int threads, bool trace) {
   std::atomic<std::uint64_t> next = first;
   std::mutex mutex;
   HistoryResult total;
@@ -49,7 +53,7 @@ int RunSeeds(std::uint64_t first, std::uint64_t count, int threads, bool trace) 
   std::uint64_t failed = 0;
   const auto work = [&] {
     for (std::uint64_t seed = next++; seed < first + count; seed = next++) {
-      const HistoryResult result = RunSeed(seed, trace);
+      const HistoryResult result = RunSeed(run, seed, trace);
       const std::lock_guard lock(mutex);
       total.simulated += result.simulated;
       for (const auto& [name, times] : result.tally) total.tally[name] += times;
@@ -91,6 +95,7 @@ int Main(int argc, char** argv) {
   std::uint64_t seed = 0;
   int threads = 1;
   bool trace = false;
+  bool spares = false;
   bool mutants = false;
   bool from_known_seeds = false;
   CLI::App app("Simulates operator actions and recovery with the daemon's own code");
@@ -99,6 +104,7 @@ int Main(int argc, char** argv) {
   app.add_option("--seed", seed, "Only this one");
   app.add_option("--threads", threads, "Histories at a time");
   app.add_flag("--trace", trace, "Print what the members log and the operator does");
+  app.add_flag("--spares", spares, "Histories in which spares replace lost machines");
   app.add_flag("--mutants", mutants, "Search for the planted bugs");
   app.add_flag("--from-known-seeds", from_known_seeds, "--mutants: start where they were found");
   CLI11_PARSE(app, argc, argv);
@@ -107,7 +113,9 @@ int Main(int argc, char** argv) {
   CaptureLogs(trace);
   check_failure_observer = [](const char* report) { throw Violation(report); };
   if (!mutants) {
-    return seed != 0 ? RunSeeds(seed, 1, 1, trace) : RunSeeds(first, count, threads, trace);
+    const RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
+    return seed != 0 ? RunSeeds(run, seed, 1, 1, trace)
+                     : RunSeeds(run, first, count, threads, trace);
   }
   const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases,
                                     from_known_seeds ? kSeedOfRepairMutant : 1);

@@ -99,8 +99,9 @@ void Switchboard::Hangup(const Scheduler* process, bool silently) {
   }
 }
 
-void Switchboard::Partition(std::set<int> machines) {
+void Switchboard::Partition(std::set<int> machines, Cut cut) {
   apart_ = std::move(machines);
+  cut_ = cut;
   for (const std::shared_ptr<Wire>& wire : wires_) {
     if (AreApart(wire->client().machine, wire->server().machine)) wire->Break(DrawKeepalive());
   }

@@ -33,20 +33,26 @@ class Switchboard {
   void Listen(const std::string& url, const Endpoint& endpoint) { listeners_[url] = endpoint; }
   // A process has ended. After a power cut, the others find out only by their keepalive.
   void Hangup(const Scheduler* process, bool silently);
+  // Which connections between the machines of a partition and the others fail.
+  enum class Cut : std::uint8_t { kBoth, kOutgoing, kIncoming };
   // These machines reach only each other. Empty: the network is whole.
-  void Partition(std::set<int> machines);
+  void Partition(std::set<int> machines, Cut cut = Cut::kBoth);
 
   // Null if nobody answers there.
   std::shared_ptr<Wire> Dial(const Endpoint& from, const std::string& url);
 
  private:
-  bool AreApart(int one, int other) const { return apart_.contains(one) != apart_.contains(other); }
+  bool AreApart(int client, int server) const {
+    return apart_.contains(client) != apart_.contains(server) &&
+           cut_ != (apart_.contains(client) ? Cut::kIncoming : Cut::kOutgoing);
+  }
   Micros DrawKeepalive() { return random_.Between(kMillisecond, 10 * kSecond); }
 
   RandomStream random_;
   std::map<std::string, Endpoint> listeners_;
   std::vector<std::shared_ptr<Wire>> wires_;
   std::set<int> apart_;
+  Cut cut_ = Cut::kBoth;
 };
 
 class SimPeerNetwork final : public server::PeerNetwork {

@@ -1,0 +1,1 @@
+../../../prometheus/stele-alerts.yml

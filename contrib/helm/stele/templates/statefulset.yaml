@@ -1,0 +1,190 @@
+{{- $fullname := include "stele.fullname" . }}
+{{- $host := printf "$(POD_NAME).%s.%s" (include "stele.headless" .) (include "stele.domain" .) }}
+{{- $client := include "stele.scheme" .Values.auth.client }}
+{{- $peer := include "stele.scheme" .Values.auth.peer }}
+{{- range $name := list "disasterRecovery" "startFromSnapshot" }}
+{{- if (default dict (get $.Values $name)).enabled }}
+{{- fail (printf "%s is not supported, and would silently do nothing: see docs/helm.md" $name) }}
+{{- end }}
+{{- end }}
+# The size is not in the pod template, where changing it would restart every member.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $fullname }}-size
+  labels: {{- include "stele.labels" . | nindent 4 }}
+data:
+  replicas: {{ include "stele.replicas" . | quote }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $fullname }}
+  labels: {{- include "stele.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ include "stele.headless" . }}
+  replicas: {{ include "stele.replicas" . }}
+  # One member alone has no quorum, so it would never become ready.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "stele.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "stele.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "stele.podSettings" . | nindent 6 }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      affinity:
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "stele.selector" . | nindent 20 }}
+        {{- end }}
+      containers:
+        - name: etcd
+          {{- include "stele.containerSettings" . | nindent 10 }}
+          command:
+            - steled
+            - --name=$(POD_NAME)
+            - --data-dir=/bitnami/etcd/data
+            - --import-etcd-data
+            - --listen-client-urls={{ $client }}://0.0.0.0:2379
+            - --listen-peer-urls={{ $peer }}://0.0.0.0:2380
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --advertise-client-urls={{ $client }}://{{ $host }}:2379
+            - --initial-advertise-peer-urls={{ $peer }}://{{ $host }}:2380
+            {{- if regexMatch "^[0-9]$" (toString .Values.forceNewClusterOnPod) }}
+            - --force-new-cluster-on={{ $fullname }}-{{ .Values.forceNewClusterOnPod }}
+            {{- end }}
+            {{- if .Values.auth.rbac.create }}
+            - --initial-root-password-file=/etc/stele/root/password
+            {{- end }}
+            {{- include "stele.tlsFlags" (dict "values" .Values.auth.client "prefix" "" "directory" "/etc/stele/client") | nindent 12 }}
+            {{- include "stele.tlsFlags" (dict "values" .Values.auth.peer "prefix" "peer-" "directory" "/etc/stele/peer") | nindent 12 }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: STELE_REPLICAS
+              valueFrom:
+                configMapKeyRef: {name: {{ $fullname }}-size, key: replicas}
+            {{- range $variable, $value := dict "LOG_LEVEL" .Values.logLevel "AUTO_COMPACTION_MODE" .Values.autoCompactionMode "AUTO_COMPACTION_RETENTION" .Values.autoCompactionRetention }}
+            {{- if $value }}
+            - name: ETCD_{{ $variable }}
+              value: {{ kindIs "float64" $value | ternary (int64 $value) $value | quote }}
+            {{- end }}
+            {{- end }}
+            {{- with .Values.extraEnvVars }}
+            {{- tpl (toYaml .) $ | nindent 12 }}
+            {{- end }}
+          {{- if or .Values.extraEnvVarsCM .Values.extraEnvVarsSecret }}
+          envFrom:
+            {{- with .Values.extraEnvVarsCM }}
+            - configMapRef: {name: {{ quote . }}}
+            {{- end }}
+            {{- with .Values.extraEnvVarsSecret }}
+            - secretRef: {name: {{ quote . }}}
+            {{- end }}
+          {{- end }}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          # An import or a repair may take long, and begins again if it is interrupted.
+          startupProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics}
+            timeoutSeconds: 15
+            failureThreshold: 8
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 5
+            timeoutSeconds: 15
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /bitnami/etcd}
+            {{- if .Values.auth.rbac.create }}
+            - {name: root, mountPath: /etc/stele/root, readOnly: true}
+            {{- end }}
+            {{- range $side := list "client" "peer" }}
+            {{- if include "stele.tlsSecret" (get $.Values.auth $side) }}
+            - {name: {{ $side }}-tls, mountPath: /etc/stele/{{ $side }}, readOnly: true}
+            {{- end }}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        {{- if not .Values.persistence.enabled }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+        {{- if .Values.auth.rbac.create }}
+        - name: root
+          secret:
+            secretName: {{ include "stele.passwordSecret" . | quote }}
+            items: [{key: {{ include "stele.passwordKey" . | quote }}, path: password}]
+        {{- end }}
+        {{- range $side := list "client" "peer" }}
+        {{- with include "stele.tlsSecret" (get $.Values.auth $side) }}
+        - name: {{ $side }}-tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- with .Values.persistence }}
+  {{- if .enabled }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+        {{- with .annotations }}
+        annotations: {{- toYaml . | nindent 10 }}
+        {{- end }}
+        {{- with .labels }}
+        labels: {{- toYaml . | nindent 10 }}
+        {{- end }}
+      spec:
+        accessModes: {{ toJson .accessModes }}
+        {{- with .storageClass }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
+        {{- end }}
+        {{- with .selector }}
+        selector: {{- toYaml . | nindent 10 }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .size }}}
+  {{- end }}
+  {{- end }}
+{{- if .Values.pdb.create }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $fullname }}
+  labels: {{- include "stele.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "stele.selector" . | nindent 6 }}
+{{- end }}

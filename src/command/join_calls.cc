@@ -1,0 +1,25 @@
+#include "src/command/join_calls.h"
+
+#include "proto/cluster.grpc.pb.h"
+#include "src/client/unary_call.h"
+#include "src/pki/authorities.h"
+
+namespace stele::client {
+
+absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
+                                                  const std::string& ca_file,
+                                                  const stelepb::JoinRequest& request) {
+  ClientOptions options;
+  options.endpoints = {url};
+  options.dial_timeout = absl::Seconds(1);
+  options.tls.ca_file = ca_file;
+  options.tls.skip_verify = ca_file.empty();
+  options.tls.server_name = pki::kMemberHostName;
+  const auto client = Client::Create(options);
+  if (!client.ok()) return client.status();
+  // Not repeated here, because the caller has other members to ask.
+  return Call<stelepb::Join>(*(*client)->connections(), CallKind::kWrite, &stelepb::Join::Stub::Ask,
+                             request, CallOptions());
+}
+
+}  // namespace stele::client

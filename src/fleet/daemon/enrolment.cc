@@ -1,0 +1,122 @@
+#include "src/fleet/daemon/enrolment.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/base/prefix.h"
+#include "src/command/interrupt.h"
+#include "src/command/join_calls.h"
+#include "src/fleet/daemon/log.h"
+#include "src/pki/address.h"
+#include "src/pki/private_file.h"
+#include "src/text/time_text.h"
+
+namespace stele::fleet {
+namespace {
+
+constexpr absl::Duration kJoinRetryInterval = absl::Seconds(1);
+
+std::string UsedTokenPath(const pki::ClientFiles& files) { return files.directory + "/used-token"; }
+
+// One attempt. It can be repeated with the same token.
+absl::Status EnrolAgent(const Words& members, const pki::Token& token, const std::string& host,
+                        const pki::ClientFiles& files) {
+  const absl::StatusOr<std::string> signing_request = pki::SigningRequestOfKeyFile(files.key());
+  if (!signing_request.ok()) return signing_request.status();
+  stelepb::JoinRequest request;
+  request.set_kind(stelepb::JoinRequest::ENROL_AGENT);
+  request.set_signing_request(*signing_request);
+  request.set_name(host);
+  const auto response = pki::Enrol(client::AskJoinPort, members, token, request, files.directory);
+  if (!response.ok()) return response.status();
+  absl::Status status =
+      pki::WritePrivateFile(files.ca(), response->authorities().current().client_certificate());
+  if (!status.ok()) return status;
+  const auto renewal = pki::RenewClient(client::AskJoinPort, members, files, /*always=*/true);
+  if (!renewal.ok()) return renewal.status();
+  LogInfo("joined as the user " + renewal->certificate.name);
+  return pki::WritePrivateFile(UsedTokenPath(files), pki::DigestOf(token.Text()));
+}
+
+absl::Status EnrolIfNeeded(const AgentFlags& flags, const std::string& host,
+                           const pki::ClientFiles& files) {
+  const absl::StatusOr<std::string> used = pki::ReadPrivateFile(UsedTokenPath(files));
+  if (flags.join_token_file.empty()) {
+    if (used.ok()) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "--join: needs --join-token-file; `stele member invite --agent` prints both");
+  }
+  const absl::StatusOr<pki::Token> token = pki::ReadTokenFile(flags.join_token_file);
+  if (used.ok()) {
+    if (!token.ok() || pki::DigestOf(token->Text()) == *used) return absl::OkStatus();
+    // The containers must not depend on a token that the host may not need.
+    const absl::Status status = EnrolAgent(flags.join, *token, host, files);
+    if (!status.ok()) LogWarning(absl::StrCat("--join-token-file is not used: ", status.message()));
+    return absl::OkStatus();
+  }
+  if (!token.ok()) return server::Prefix("--join-token-file: ", token.status());
+  const cli::Interrupt interrupt([](int /*signal*/) -> bool { _exit(0); });
+  for (absl::Status logged;;) {
+    const absl::Status status = EnrolAgent(flags.join, *token, host, files);
+    if (!absl::IsUnavailable(status)) return server::Prefix("--join: ", status);
+    if (std::exchange(logged, status) != status) {
+      LogWarning(absl::StrCat("--join: ", status.message(), "; retrying"));
+    }
+    absl::SleepFor(kJoinRetryInterval);
+  }
+}
+
+// The members also renew a certificate that expired while the host was off.
+[[noreturn]] void KeepRenewed(const Words& members, const pki::ClientFiles& files) {
+  absl::Duration retry_after = kJoinRetryInterval;
+  for (absl::Status logged;;) {
+    const auto renewal = pki::RenewClient(client::AskJoinPort, members, files);
+    if (std::exchange(logged, renewal.status()) != renewal.status() && !renewal.ok()) {
+      LogWarning(absl::StrCat("cannot renew the certificate: ", renewal.status().message()));
+    }
+    if (renewal.ok() && renewal->is_new) {
+      LogInfo("renewed the certificate until " + text::TimeText(renewal->certificate.expires));
+    }
+    retry_after = renewal.ok() ? kJoinRetryInterval : std::min(2 * retry_after, absl::Seconds(10));
+    absl::SleepFor(renewal.ok() ? pki::RenewalInterval(renewal->certificate.lifetime())
+                                : retry_after / 2);
+  }
+}
+
+}  // namespace
+
+absl::Status JoinFleet(const AgentFlags& flags, const AgentSettings& settings,
+                       cli::GlobalFlags& global) {
+  if (!global.cacert.empty() || !global.cert.empty() || !global.user.empty() ||
+      !global.auth_jwt_token.empty()) {
+    return absl::InvalidArgumentError(
+        "--join: the agent gets its own credentials; remove --cacert, --cert, --key and --user, "
+        "also from the environment");
+  }
+  for (const std::string& member : flags.join) {
+    const absl::Status status = pki::ParseAddress(member).status();
+    if (!status.ok()) return server::Prefix("--join: ", status);
+  }
+  const pki::ClientFiles files{settings.state_directory + "/pki"};
+  absl::Status status = EnrolIfNeeded(flags, settings.agent.host.name, files);
+  if (!status.ok()) return status;
+  global.cacert = files.ca();
+  global.cert = files.certificate();
+  global.key = files.key();
+  if (global.endpoints == cli::GlobalFlags().endpoints) {
+    global.endpoints = files.ReadEndpoints();
+    for (const std::string& member : flags.join) {
+      const std::string url = pki::ParseAddress(member)->ClientUrl();
+      if (std::ranges::count(global.endpoints, url) == 0) global.endpoints.push_back(url);
+    }
+  }
+  std::thread(KeepRenewed, flags.join, files).detach();
+  return absl::OkStatus();
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,51 @@
+#include "src/pki/client_files.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "src/pki/private_file.h"
+
+namespace stele::pki {
+
+std::vector<std::string> ClientFiles::ReadEndpoints() const {
+  const std::string text = ReadPrivateFile(directory + "/endpoints").value_or("");
+  return absl::StrSplit(text, absl::ByAnyChar(", \r\n"), absl::SkipEmpty());
+}
+
+absl::Status ClientFiles::WriteEndpoints(const std::vector<std::string>& urls) const {
+  const std::string endpoints = absl::StrJoin(urls, ",");
+  const auto absolute = [](const std::string& path) {
+    std::error_code ignored;
+    return std::filesystem::absolute(path, ignored).lexically_normal().string();
+  };
+  const std::vector<std::pair<const char*, std::string>> variables = {
+      {"ENDPOINTS", endpoints},
+      {"CACERT", absolute(ca())},
+      {"CERT", absolute(certificate())},
+      {"KEY", absolute(key())}};
+  std::string script;
+  for (const char* prefix : {"STELE_", "ETCDCTL_"}) {
+    for (const auto& [name, value] : variables) {
+      absl::StrAppend(&script, "export ", prefix, name, "=", ShellWord(value), "\n");
+    }
+  }
+  const absl::Status status = WritePrivateFile(directory + "/endpoints", endpoints + "\n");
+  return status.ok() ? WritePrivateFile(environment(), script) : status;
+}
+
+std::string ShellWord(const std::string& text) {
+  const bool is_plain = !text.empty() && std::ranges::all_of(text, [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           std::string_view("/._-:,").find(c) != std::string_view::npos;
+  });
+  return is_plain ? text : absl::StrCat("'", absl::StrReplaceAll(text, {{"'", "'\\''"}}), "'");
+}
+
+}  // namespace stele::pki

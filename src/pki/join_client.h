@@ -1,0 +1,46 @@
+// The caller's side of the join port: enrolment with a token, and the renewal of a client's
+// certificate. The functions block. Unavailable means that another attempt may succeed.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proto/cluster.pb.h"
+#include "src/pki/certificate.h"
+#include "src/pki/client_files.h"
+#include "src/pki/token.h"
+
+namespace stele::pki {
+
+// One call of Join.Ask. The server's certificate must be for kMemberHostName and from a CA in
+// `ca_file`; with an empty `ca_file` it is not verified.
+using JoinTransport = std::function<absl::StatusOr<stelepb::JoinResponse>(
+    const std::string& url, const std::string& ca_file, const stelepb::JoinRequest& request)>;
+
+// Sends `request` with the token's secret to the first of `members` that proves to have the token's
+// CA. `directory` is for a temporary file.
+absl::StatusOr<stelepb::JoinResponse> Enrol(const JoinTransport& transport,
+                                            const std::vector<std::string>& members,
+                                            const Token& token, stelepb::JoinRequest request,
+                                            const std::string& directory);
+
+struct Renewal {
+  CertificateFacts certificate;  // in use now
+  bool is_new = false;
+};
+
+// Brings the CA file and the endpoints up to date, and the certificate if it is missing or due, or
+// if `always` is set. Asks `members` before the endpoints in the directory.
+absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
+                                    std::vector<std::string> members, const ClientFiles& files,
+                                    bool always = false);
+
+// How long a client waits between two calls of RenewClient.
+absl::Duration RenewalInterval(absl::Duration lifetime);
+
+// Fails with both times if certificates of this lifetime would not work between the two hosts.
+absl::Status CheckClocks(absl::Time own, absl::Time members, absl::Duration lifetime);
+
+}  // namespace stele::pki

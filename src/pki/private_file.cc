@@ -1,0 +1,100 @@
+#include "src/pki/private_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "src/base/prefix.h"
+#include "src/pki/certificate.h"
+
+namespace stele::pki {
+namespace {
+
+absl::Status FileError(const std::string& path) {
+  const int number = errno;
+  return {number == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kFailedPrecondition,
+          path + ": " + std::generic_category().message(number)};
+}
+
+std::string ParentOf(const std::string& path) {
+  const std::string parent = std::filesystem::path(path).parent_path();
+  return parent.empty() ? "." : parent;
+}
+
+// A directory that may be entered but not read cannot be synced.
+bool SyncParent(const std::string& path) {
+  const int fd = open(ParentOf(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return errno == EACCES;
+  const absl::Cleanup closer = [fd] { close(fd); };
+  return fsync(fd) == 0 || errno == EINVAL;
+}
+
+absl::Status MakePrivateDirectory(const std::string& path) {
+  if (access(path.c_str(), F_OK) == 0 || ParentOf(path) == path) return absl::OkStatus();
+  if (absl::Status above = MakePrivateDirectory(ParentOf(path)); !above.ok()) return above;
+  const bool exists = mkdir(path.c_str(), S_IRWXU) == 0 || errno == EEXIST;
+  return exists && SyncParent(path) ? absl::OkStatus() : FileError(path);
+}
+
+// A service must still be able to read a certificate that root has renewed for it.
+bool CopyOwnership(const std::string& path, int fd) {
+  struct stat facts {};
+  if (geteuid() != 0 || lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return true;
+  return fchown(fd, facts.st_uid, facts.st_gid) == 0 && fchmod(fd, facts.st_mode & 0660U) == 0;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadPrivateFile(const std::string& path) {
+  constexpr std::size_t kFileBytesMax = std::size_t{64} << 10U;
+  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return FileError(path);
+  const absl::Cleanup closer = [fd] { close(fd); };
+  std::string content(kFileBytesMax, '\0');
+  const ssize_t size = read(fd, content.data(), content.size());
+  if (size < 0) return FileError(path);
+  if (std::cmp_equal(size, kFileBytesMax)) {
+    return absl::FailedPreconditionError(path + ": is larger than 64 KiB");
+  }
+  content.resize(static_cast<std::size_t>(size));
+  return content;
+}
+
+absl::Status WritePrivateFile(const std::string& path, const std::string& content) {
+  if (const auto old = ReadPrivateFile(path); old.ok() && *old == content) return absl::OkStatus();
+  if (absl::Status made = MakePrivateDirectory(ParentOf(path)); !made.ok()) return made;
+  std::string temporary = path + ".XXXXXX";
+  const int fd = mkostemp(temporary.data(), O_CLOEXEC);
+  if (fd < 0) return FileError(path);
+  const absl::Cleanup closer = [fd] { close(fd); };
+  errno = ENOSPC;  // the cause of a short write
+  if (std::cmp_equal(write(fd, content.data(), content.size()), content.size()) &&
+      CopyOwnership(path, fd) && fsync(fd) == 0 && rename(temporary.c_str(), path.c_str()) == 0 &&
+      SyncParent(path)) {
+    return absl::OkStatus();
+  }
+  absl::Status error = FileError(path);
+  unlink(temporary.c_str());
+  return error;
+}
+
+absl::StatusOr<std::string> SigningRequestOfKeyFile(const std::string& path) {
+  absl::StatusOr<std::string> key = ReadPrivateFile(path);
+  if (absl::IsNotFound(key.status())) {
+    key = NewKey();
+    if (!key.ok()) return key;
+    if (absl::Status written = WritePrivateFile(path, *key); !written.ok()) return written;
+  }
+  if (!key.ok()) return key;
+  absl::StatusOr<std::string> request = MakeSigningRequest(*key);
+  return request.ok() ? request : server::Prefix(path + ": ", request.status());
+}
+
+}  // namespace stele::pki

@@ -1,0 +1,26 @@
+// The names of the settings whose values are in proto/cluster.proto.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::pki {
+
+inline constexpr char kAuthoritiesSetting[] = "pki/authorities";
+inline constexpr char kConfirmationsPrefix[] = "pki/members/";
+inline constexpr char kInvitesPrefix[] = "pki/invites/";
+inline constexpr char kClientsPrefix[] = "pki/clients/";
+
+inline constexpr char kPolicySetting[] = "cluster/policy";
+inline constexpr char kPlacementsPrefix[] = "cluster/members/";
+// The next two have no value. A member with this mark may return as a new member.
+inline constexpr char kReplacedPrefix[] = "cluster/replaced/";
+inline constexpr char kAuthInitializedSetting[] = "cluster/auth-initialized";
+
+inline std::string MemberSetting(const char* prefix, std::uint64_t member_id) {
+  return absl::StrCat(prefix, absl::Hex(member_id));
+}
+
+}  // namespace stele::pki

@@ -1,0 +1,6 @@
+# --init and --join: the member's own certificates, the join port, and the rotation of CAs.
+stele_library(stele_enrolment
+  SOURCES authority_sync.cc blocking_replica.cc initial_auth.cc join_service.cc member_pki.cc
+          secure_start.cc
+  LIBS stele_pki stele_recovery)
+stele_optimize(1 stele_enrolment)

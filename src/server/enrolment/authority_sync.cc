@@ -1,0 +1,234 @@
+#include "src/server/enrolment/authority_sync.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/time/clock.h"
+#include "spdlog/spdlog.h"
+#include "src/base/monotonic_time.h"
+#include "src/member/identity.h"
+#include "src/pki/setting_names.h"
+#include "src/server/recovery/join_plan.h"
+
+namespace stele::server {
+namespace {
+
+using stelepb::Authorities;
+
+constexpr char kFetchKeysPath[] = "/stelepb.PeerKeys/FetchKeys";
+constexpr absl::Duration kFetchKeysTimeout = absl::Seconds(1);
+// A client that has just read its files needs this long to connect with them.
+constexpr absl::Duration kStepPause = absl::Seconds(2);
+constexpr absl::Duration kCleanupInterval = absl::Hours(1);
+constexpr absl::Duration kKeepExpiredInvites = absl::Hours(24);
+constexpr absl::Duration kKeepExpiredClients = absl::Hours(365 * 24);
+constexpr double kRotateAtShare = 0.9;
+
+bool Names(const Authorities& authorities, const std::string& authority_id) {
+  return authority_id == pki::IdOf(authorities.current()) ||
+         (authorities.has_next() && authority_id == pki::IdOf(authorities.next()));
+}
+
+}  // namespace
+
+void AddFetchKeysMethod(const MemberPki* member, MethodRows* rows) {
+  Method row;
+  row.path = kFetchKeysPath;
+  row.on_request = [member](const std::shared_ptr<Call>& call, std::string_view /*request*/) {
+    if (call->certificate_name().empty()) {
+      return call->Finish(absl::PermissionDeniedError("this needs a peer certificate"));
+    }
+    stelepb::JoinResponse response;
+    *response.mutable_keys() = member->state().keys();
+    call->Reply(response.SerializeAsString());
+  };
+  rows->Add(std::move(row));
+}
+
+bool AuthoritySync::IsLeader() const {
+  return replica_.facts->Status().leader_id == replica_.facts->member_id();
+}
+
+absl::Status AuthoritySync::Run() {
+  const Reader::View local = replica_.reader->Serializable();
+  if (absl::Status status = FollowMembers(*local); !status.ok()) return status;
+  const pki::Registry known = pki::Registry::Of(local->Settings(pki::kAuthoritiesSetting));
+  const bool leader_has_work =
+      known.authorities.step() != Authorities::STABLE || MonotonicNow() >= next_cleanup_;
+  if (known.version != 0 && known.version == confirmed_version_ &&
+      !(leader_has_work && IsLeader())) {
+    return absl::OkStatus();
+  }
+  // A member that replays old entries must not return to old CAs.
+  const absl::StatusOr<Reader::View> view = replica_.Read();
+  if (!view.ok()) return view.status();
+  const pki::Registry registry = pki::Registry::Of((*view)->Settings("pki/"));
+  if (registry.authorities.cluster_id() != replica_.facts->cluster_id()) return Publish(registry);
+  absl::Status status = Adopt(registry);
+  if (!IsLeader()) return status;
+  // The only member with the new keys may be gone. Nothing depends on them yet.
+  if (absl::IsNotFound(status) && registry.authorities.step() == Authorities::TRUST) {
+    return MakeNextAuthority(registry);
+  }
+  if (status.ok()) status = Rotate(registry, **view);
+  if (status.ok() && MonotonicNow() >= next_cleanup_) {
+    status = RemoveStale(registry, **view);
+    if (status.ok()) next_cleanup_ = MonotonicNow() + kCleanupInterval;
+  }
+  return status;
+}
+
+absl::Status AuthoritySync::FollowMembers(const storage::ReadView& view) {
+  const std::vector<stelepb::MemberRecord> members = view.Members();
+  const std::uint64_t self = replica_.facts->member_id();
+  const auto own = std::ranges::find(members, self, &stelepb::MemberRecord::id);
+  if (own == members.end()) return absl::OkStatus();
+  const MemberUrls others = UrlsOfMembers(members, self);
+  const stelepb::Enrolment state = member_.state();
+  absl::Status status;
+  if (!std::ranges::equal(state.peer_urls(), others.peers) ||
+      !std::ranges::equal(state.client_urls(), others.clients)) {
+    status = member_.Update([&others](stelepb::Enrolment* next) {
+      next->mutable_peer_urls()->Assign(others.peers.begin(), others.peers.end());
+      next->mutable_client_urls()->Assign(others.clients.begin(), others.clients.end());
+    });
+  }
+  // After a restore, or a start with another --advertise.
+  const std::string url = member_.address().PeerUrl();
+  if (!status.ok() || HasPeerUrls(*own, {url})) return status;
+  stelepb::Command change;
+  change.mutable_member_update()->set_member_id(self);
+  change.mutable_member_update()->add_peer_urls(url);
+  return replica_.ChangeMembers(std::move(change));
+}
+
+// The cluster is new, restored or forced. The CAs are those whose keys this member has.
+absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
+  Authorities own = member_.state().authorities();
+  own.set_cluster_id(replica_.facts->cluster_id());
+  absl::Status status;
+  if (!Names(registry.authorities, pki::IdOf(own.current()))) {
+    for (const auto& [name, client] : registry.clients) {
+      if (status.ok()) status = replica_.Remove(name);
+    }
+  }
+  if (status.ok()) {
+    status = replica_.Put(pki::kAuthoritiesSetting, own.SerializeAsString(), registry.version);
+  }
+  if (!status.ok()) return status;
+  return member_.Update([&own](stelepb::Enrolment* state) { *state->mutable_authorities() = own; });
+}
+
+// NotFound: no member has given it the keys.
+absl::Status AuthoritySync::Adopt(const pki::Registry& registry) {
+  const Authorities& authorities = registry.authorities;
+  if (!FetchKeys(authorities.current()) ||
+      (authorities.has_next() && !FetchKeys(authorities.next()))) {
+    return absl::NotFoundError("no reachable member has the keys of the new CAs");
+  }
+  absl::Status status = member_.Update([&authorities](stelepb::Enrolment* state) {
+    *state->mutable_authorities() = authorities;
+    auto& keys = *state->mutable_keys();
+    const auto is_unused = [&authorities](const stelepb::AuthorityKeys& each) {
+      return !Names(authorities, each.authority_id());
+    };
+    keys.erase(std::remove_if(keys.begin(), keys.end(), is_unused), keys.end());
+  });
+  const std::uint64_t self = replica_.facts->member_id();
+  if (status.ok() && !pki::HasConfirmed(registry, self)) {
+    stelepb::AuthoritiesConfirmation confirmation;
+    confirmation.set_version(registry.version);
+    status = replica_.Put(pki::MemberSetting(pki::kConfirmationsPrefix, self),
+                          confirmation.SerializeAsString());
+  }
+  if (status.ok()) confirmed_version_ = registry.version;
+  return status;
+}
+
+// Whether the member has them afterwards.
+bool AuthoritySync::FetchKeys(const stelepb::Authority& authority) {
+  const stelepb::Enrolment state = member_.state();
+  if (KeysOf(state, authority) != nullptr) return true;
+  for (const std::string& url : state.peer_urls()) {
+    stelepb::JoinResponse response;
+    const auto bytes = network_.CallOnce(url, kFetchKeysPath, "", kFetchKeysTimeout);
+    if (!bytes.ok() || !response.ParseFromString(*bytes)) continue;
+    for (const stelepb::AuthorityKeys& keys : response.keys()) {
+      if (keys.authority_id() != pki::IdOf(authority)) continue;
+      return member_.Update([&keys](stelepb::Enrolment* next) { *next->add_keys() = keys; }).ok();
+    }
+  }
+  return false;
+}
+
+absl::Status AuthoritySync::Rotate(const pki::Registry& registry, const storage::ReadView& view) {
+  const Authorities& authorities = registry.authorities;
+  const absl::Time now = absl::Now();
+  if (authorities.step() == Authorities::STABLE) {
+    const auto facts = pki::Describe(authorities.current().client_certificate());
+    const bool is_old = facts.ok() && now > facts->issued + kRotateAtShare * facts->lifetime();
+    return is_old ? MakeNextAuthority(registry) : absl::OkStatus();
+  }
+  if (authorities.step() == Authorities::REQUESTED) return MakeNextAuthority(registry);
+  const auto has_confirmed = [&registry](const stelepb::MemberRecord& member) {
+    return pki::HasConfirmed(registry, member.id());
+  };
+  const auto is_awaited = [&](const auto& client) {
+    return pki::AwaitsRenewal(authorities, client.second, now);
+  };
+  if (!std::ranges::all_of(view.Members(), has_confirmed) ||
+      std::ranges::any_of(registry.clients, is_awaited)) {
+    step_ready_since_ = absl::InfiniteFuture();
+    return absl::OkStatus();
+  }
+  step_ready_since_ = std::min(step_ready_since_, MonotonicNow());
+  if (MonotonicNow() < step_ready_since_ + kStepPause) return absl::OkStatus();
+  step_ready_since_ = absl::InfiniteFuture();
+  const Authorities next = pki::NextStep(authorities);
+  absl::Status status =
+      replica_.Put(pki::kAuthoritiesSetting, next.SerializeAsString(), registry.version);
+  if (status.ok() && next.step() == Authorities::STABLE) {
+    spdlog::info("CA rotation: finished; the CA is now {}", pki::IdOf(next.current()));
+  }
+  return status;
+}
+
+// The keys are on this member's disk before the cluster hears of them.
+absl::Status AuthoritySync::MakeNextAuthority(const pki::Registry& registry) {
+  Authorities next = registry.authorities;
+  next.set_step(Authorities::TRUST);
+  stelepb::AuthorityKeys keys;
+  absl::Status status = pki::NewAuthority(absl::Now(), next.mutable_next(), &keys);
+  if (status.ok()) {
+    status = member_.Update([&keys](stelepb::Enrolment* state) { *state->add_keys() = keys; });
+  }
+  if (status.ok()) {
+    status = replica_.Put(pki::kAuthoritiesSetting, next.SerializeAsString(), registry.version);
+  }
+  if (status.ok()) spdlog::info("CA rotation: started; the next CA is {}", keys.authority_id());
+  return status;
+}
+
+absl::Status AuthoritySync::RemoveStale(const pki::Registry& registry,
+                                        const storage::ReadView& view) const {
+  std::set<std::string> stale;
+  for (const auto& [name, version] : registry.confirmations) stale.insert(name);
+  for (const stelepb::MemberRecord& member : view.Members()) {
+    stale.erase(pki::MemberSetting(pki::kConfirmationsPrefix, member.id()));
+  }
+  const absl::Time now = absl::Now();
+  for (const auto& [name, invite] : registry.invites) {
+    if (absl::FromUnixMillis(invite.expires_ms()) + kKeepExpiredInvites < now) stale.insert(name);
+  }
+  for (const auto& [name, client] : registry.clients) {
+    const absl::Time expires = absl::FromUnixMillis(client.expires_ms());
+    if (client.expires_ms() != 0 && expires + kKeepExpiredClients < now) stale.insert(name);
+  }
+  for (const std::string& name : stale) {
+    if (absl::Status status = replica_.Remove(name); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace stele::server

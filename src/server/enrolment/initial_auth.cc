@@ -1,0 +1,61 @@
+#include "src/server/enrolment/initial_auth.h"
+
+#include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/pki/setting_names.h"
+#include "src/server/auth/password.h"
+#include "src/text/text_file.h"
+
+namespace stele::server {
+
+absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& user,
+                             const std::string& password_hash, const std::string& role) {
+  const absl::StatusOr<Reader::View> view = replica.Read();
+  if (!view.ok()) return view.status();
+  const authpb::User* const known = (*view)->auth().FindUser(user);
+  if (known != nullptr && storage::AuthState::HasRole(*known, role)) return absl::OkStatus();
+  stelepb::Command command;
+  if (known == nullptr) {
+    authpb::User* const added = command.mutable_auth()->mutable_user_add();
+    added->set_name(user);
+    added->set_password(password_hash);
+    added->mutable_options()->set_no_password(password_hash.empty());
+    if (absl::Status status = replica.Propose(command); !status.ok()) return status;
+  }
+  command.mutable_auth()->mutable_user_grant_role()->set_user(user);
+  command.mutable_auth()->mutable_user_grant_role()->set_role(role);
+  return replica.Propose(command);
+}
+
+absl::Status InitializeAuth(const BlockingReplica& replica, const std::string& password_hash) {
+  const absl::StatusOr<Reader::View> view = replica.Read();
+  if (!view.ok()) return view.status();
+  if (FindSetting(**view, pki::kAuthInitializedSetting)) return absl::OkStatus();
+  if (!(*view)->auth().enabled()) {
+    const std::string root(storage::kRootName);
+    stelepb::Command role;
+    role.mutable_auth()->mutable_role_add()->set_name(root);
+    stelepb::Command enable;
+    enable.mutable_auth()->mutable_enable();
+    absl::Status status;
+    if ((*view)->auth().FindRole(root) == nullptr) status = replica.Propose(role);
+    if (status.ok()) status = AddUserWithRole(replica, root, password_hash, root);
+    if (status.ok()) status = replica.Propose(enable);
+    if (!status.ok()) return status;
+  }
+  return replica.Put(pki::kAuthInitializedSetting, "");
+}
+
+absl::StatusOr<std::string> HashPasswordFile(const std::string& path, int bcrypt_cost) {
+  absl::StatusOr<std::string> password = text::ReadTextFile(path);
+  if (!password.ok()) return password;
+  while (password->ends_with('\n')) password->pop_back();
+  absl::Status status = CheckPassword(*password);
+  if (password->empty() || password->find('\n') != std::string::npos) {
+    status = absl::InvalidArgumentError("must have one line, with the password");
+  }
+  if (!status.ok()) return Prefix(path + ": ", status);
+  return HashPassword(*password, bcrypt_cost);
+}
+
+}  // namespace stele::server

@@ -1,0 +1,183 @@
+#include "src/server/enrolment/join_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/time/clock.h"
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/pki/authorities.h"
+#include "src/pki/setting_names.h"
+#include "src/pki/token.h"
+#include "src/server/enrolment/initial_auth.h"
+#include "src/text/time_text.h"
+
+namespace stele::server {
+namespace {
+
+using stelepb::JoinRequest;
+
+constexpr double kClientRenewalShare = 0.5;
+
+absl::Status TokenRefused(const std::string& why) {
+  return absl::PermissionDeniedError(why + "; get a new one with `stele member invite`");
+}
+
+// Errors that another attempt or another member may not have.
+absl::Status Transient(const absl::Status& status) {
+  return status.ok() ? status : absl::UnavailableError(status.message());
+}
+
+// The key is part of the name, so that a host cannot choose to be an existing user.
+std::string AgentUser(const std::string& host, const std::string& key_id) {
+  std::string name = host.substr(0, 40);
+  std::ranges::replace_if(
+      name, [](unsigned char c) { return !absl::ascii_isalnum(c) && c != '.'; }, '-');
+  return fmt::format("agent-{}-{}", name, key_id.substr(0, 12));
+}
+
+}  // namespace
+
+absl::Status CheckInvite(const stelepb::Invite& invite, const stelepb::Authorities& authorities,
+                         bool for_agent, const std::string& key_id, absl::Time now) {
+  if (authorities.step() != stelepb::Authorities::STABLE ||
+      invite.authority_id() != pki::IdOf(authorities.current())) {
+    return TokenRefused("the token is older than a CA rotation");
+  }
+  if (invite.for_agent() != for_agent) {
+    return absl::PermissionDeniedError(
+        for_agent ? "the token is for a member; an agent needs `stele member invite --agent`"
+                  : "the token is for an agent; a member needs `stele member invite`");
+  }
+  if (invite.used_by() == key_id) return absl::OkStatus();
+  if (!invite.used_by().empty()) return TokenRefused("the token was already used");
+  const absl::Time expires = absl::FromUnixMillis(invite.expires_ms());
+  if (now < expires) return absl::OkStatus();
+  return TokenRefused(fmt::format("the token expired at {}, and the member's clock shows {}",
+                                  text::TimeText(expires), text::TimeText(now)));
+}
+
+struct JoinService::Caller {
+  const JoinRequest& request;
+  std::string key_id;
+  Reader::View view;
+  stelepb::Authorities authorities;
+};
+
+JoinService::JoinService(const MemberPki* member, const BlockingReplica& replica)
+    : member_(*member), replica_(replica) {
+  Method row;
+  row.path = kJoinPath;
+  row.on_request = [this](std::shared_ptr<Call> call, std::string_view bytes) {
+    JoinRequest request;
+    if (absl::Status fault = ParseRequest(bytes, &request); !fault.ok()) return call->Finish(fault);
+    requests_.Post([this, call = std::move(call), request = std::move(request)] {
+      if (call->ended()) return;
+      const absl::StatusOr<stelepb::JoinResponse> response = Answer(request);
+      if (!response.ok()) return call->Finish(response.status());
+      if (request.kind() == JoinRequest::ENROL_MEMBER ||
+          request.kind() == JoinRequest::ENROL_AGENT) {
+        spdlog::info("{} has joined with a token as {}", call->peer(),
+                     request.kind() == JoinRequest::ENROL_AGENT ? "an agent" : "a member");
+      }
+      call->Reply(response->SerializeAsString());
+    });
+  };
+  methods_.Add(std::move(row));
+  requests_.set_wake([this] { thread_.Wake(); });
+  thread_.Start();
+}
+
+absl::StatusOr<stelepb::JoinResponse> JoinService::Answer(const JoinRequest& request) const {
+  const stelepb::Enrolment state = member_.state();
+  stelepb::JoinResponse response;
+  response.set_time_ms(absl::ToUnixMillis(absl::Now()));
+  if (request.kind() == JoinRequest::GREET) {
+    *response.mutable_authorities() = state.authorities();
+    return response;
+  }
+  const absl::StatusOr<std::string> key_id = pki::KeyIdOfRequest(request.signing_request());
+  if (!key_id.ok()) return key_id.status();
+  const absl::StatusOr<Reader::View> view = replica_.Read();
+  if (!view.ok()) return Transient(view.status());
+  const Caller caller{request, *key_id, *view,
+                      pki::Registry::Of((*view)->Settings(pki::kAuthoritiesSetting)).authorities};
+  const stelepb::AuthorityKeys* const keys = KeysOf(state, caller.authorities.current());
+  if (keys == nullptr) return absl::UnavailableError("this member lacks the CA's keys");
+  const MemberUrls urls = UrlsOfMembers((*view)->Members());
+  absl::Status status = absl::InvalidArgumentError("unknown kind of request");
+  if (request.kind() == JoinRequest::ENROL_MEMBER) {
+    status = UseToken(caller);
+    *response.add_keys() = *keys;
+    response.mutable_peer_urls()->Assign(urls.peers.begin(), urls.peers.end());
+  } else if (request.kind() == JoinRequest::ENROL_AGENT) {
+    status = EnrolAgent(caller);
+  } else if (request.kind() == JoinRequest::RENEW) {
+    const absl::StatusOr<std::string> certificate = Renew(caller);
+    status = certificate.status();
+    response.set_certificate(certificate.value_or(""));
+  }
+  if (!status.ok()) return status;
+  *response.mutable_authorities() = caller.authorities;
+  response.mutable_client_urls()->Assign(urls.clients.begin(), urls.clients.end());
+  return response;
+}
+
+absl::Status JoinService::UseToken(const Caller& caller) const {
+  const auto setting = FindSetting(*caller.view, pki::InviteSetting(caller.request.secret()));
+  stelepb::Invite invite;
+  if (!setting || !invite.ParseFromString(setting->value())) {
+    return TokenRefused("the cluster does not know the token, which is mistyped or long expired");
+  }
+  absl::Status status =
+      CheckInvite(invite, caller.authorities, caller.request.kind() == JoinRequest::ENROL_AGENT,
+                  caller.key_id, absl::Now());
+  if (!status.ok() || !invite.used_by().empty()) return status;
+  invite.set_used_by(caller.key_id);
+  return Transient(replica_.Put(setting->name(), invite.SerializeAsString(), setting->version()));
+}
+
+absl::Status JoinService::EnrolAgent(const Caller& caller) const {
+  if (absl::Status status = UseToken(caller); !status.ok()) return status;
+  stelepb::ClientRecord record;
+  record.set_user(AgentUser(caller.request.name(), caller.key_id));
+  record.set_lifetime_s(caller.authorities.lifetime_s());
+  absl::Status status = AddUserWithRole(replica_, record.user(), "", pki::kAgentRole);
+  if (status.ok()) {
+    status = replica_.Put(pki::kClientsPrefix + caller.key_id, record.SerializeAsString());
+  }
+  return Transient(status);
+}
+
+absl::StatusOr<std::string> JoinService::Renew(const Caller& caller) const {
+  const auto setting = FindSetting(*caller.view, pki::kClientsPrefix + caller.key_id);
+  stelepb::ClientRecord record;
+  if (!setting || !record.ParseFromString(setting->value())) {
+    return absl::PermissionDeniedError(
+        "the cluster does not know this key; get a certificate with `stele cert issue`, or a "
+        "token for an agent with `stele member invite --agent`");
+  }
+  const stelepb::Authority& signer = pki::SignerOfClients(caller.authorities);
+  const std::string& in_use = caller.request.certificate();
+  const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(in_use);
+  const absl::Time now = absl::Now();
+  if (facts.ok() && facts->key_id == caller.key_id && facts->name == record.user() &&
+      pki::IsSignedBy(in_use, signer.client_certificate()) &&
+      !pki::IsDue(*facts, now, kClientRenewalShare)) {
+    record.set_authority_id(pki::IdOf(signer));
+    record.set_expires_ms(absl::ToUnixMillis(facts->expires));
+    const std::string value = record.SerializeAsString();
+    if (value == setting->value()) return "";
+    const absl::Status noted = replica_.Put(setting->name(), value, setting->version());
+    return noted.ok() ? absl::StatusOr<std::string>("") : Transient(noted);
+  }
+  const stelepb::Enrolment state = member_.state();
+  const stelepb::AuthorityKeys* const keys = KeysOf(state, signer);
+  if (keys == nullptr) return absl::UnavailableError("this member lacks the CA's keys");
+  return pki::Sign({signer.client_certificate(), keys->client_key()},
+                   {record.user(), caller.request.signing_request()}, now,
+                   absl::Seconds(record.lifetime_s()));
+}
+
+}  // namespace stele::server

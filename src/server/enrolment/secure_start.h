@@ -1,0 +1,35 @@
+// The beginning of a start with --init or --join, and of every later start on that data directory:
+// gets the CAs, renews the certificates, and derives the flags that follow from them.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "src/server/enrolment/member_pki.h"
+#include "src/server/flags/options.h"
+
+namespace stele::server {
+
+struct SecureStart {
+  // Whether the addresses in the options are free. Asked before a token is used up.
+  std::function<absl::Status(const Options&)> check_addresses;
+  // Asked while waiting for the cluster; Cancelled when it says so.
+  std::function<bool()> give_up;
+};
+
+// Null for a member that does not manage its certificates. Otherwise `options` gets the URLs, the
+// TLS files and the known members; initial_cluster_state is "new" only for the cluster's founder.
+absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
+                                                         const SecureStart& start);
+
+// HOST:PORT of the join port.
+std::string JoinListenAddress(const pki::Address& address);
+
+// Whether a start would have to found or join a cluster.
+bool LacksMemberData(const std::string& data_dir);
+
+// Sets initial_members to this member and one unnamed member for each of `peer_urls`.
+void ListKnownMembers(const std::vector<std::string>& peer_urls, Options* options);
+
+}  // namespace stele::server

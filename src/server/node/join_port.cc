@@ -1,0 +1,49 @@
+#include "src/server/node/join_port.h"
+
+#include <utility>
+
+#include "src/base/prefix.h"
+#include "src/server/enrolment/secure_start.h"
+#include "src/server/flags/tls_options.h"
+#include "src/server/node/listeners.h"
+#include "src/server/tls/tls_layer.h"
+
+namespace stele::server {
+
+absl::Status JoinPort::Bind(const Options& options) {
+  const TlsPolicy clients = ClientPortPolicy(options);
+  auto tls = TlsLayer::Open({.name = "join port",
+                             .certificate = clients.certificate,
+                             .key = clients.key,
+                             .min_version = clients.min_version,
+                             .max_version = clients.max_version,
+                             .cipher_suites = clients.cipher_suites,
+                             .endpoint = "join"},
+                            TlsRole::kListener);
+  if (!tls.ok()) return tls.status();
+  FrontOptions front;
+  front.tls_listen_addresses = {JoinListenAddress(member_.address())};
+  front.tls = *std::move(tls);
+  front.max_connections = 64;
+  front.max_concurrent_streams = 4;
+  front.max_running_calls = 32;
+  front.max_receive_message_bytes = std::size_t{16} << 10U;
+  front.http2_idle_timeout = absl::Seconds(10);
+  front_ = std::make_unique<Front>(std::move(front));
+  return Prefix("--advertise: the join port: ", front_->Bind(service_.methods(), NoHttpRoutes()));
+}
+
+absl::Status JoinPort::Prepare(std::uint64_t cluster_id) {
+  // Any other error is for the thread to retry.
+  absl::Status status = sync_.Run();
+  if (!status.ok() && member_.state().authorities().cluster_id() != cluster_id) return status;
+  return member_.Update([](stelepb::Enrolment* state) { state->set_is_founding(false); });
+}
+
+absl::Status JoinPort::Serve() {
+  sync_thread_ = std::make_unique<RepeatingTask>(
+      "cannot follow the cluster's CAs", absl::Milliseconds(500), [this] { return sync_.Run(); });
+  return front_->Serve();
+}
+
+}  // namespace stele::server

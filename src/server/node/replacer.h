@@ -1,0 +1,64 @@
+// Acts on the settings under cluster/. Every member publishes its zone, and gives leadership away
+// if it is not to lead. The leader carries out PlanSpares.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "src/server/membership/membership.h"
+#include "src/server/membership/spares.h"
+#include "src/server/node/common.h"
+#include "src/server/node/replica.h"
+
+namespace stele::server {
+
+class Replacer {
+ public:
+  // All outlive this object.
+  Replacer(const Common* common, TaskLoop* peer_loop, Replica* replica, Membership* membership);
+
+  // On the apply thread, or before it runs.
+  void OnSettingsChanged();
+  // On the raft thread.
+  void OnLeaderKnown();
+  // On the peer loop, once a second.
+  void Tick();
+
+  // Any thread. Empty unless this member leads and the number of voters is set.
+  std::optional<stelepb::SpareReport> report() const;
+  std::uint64_t replacements() const { return replacements_; }
+
+ private:
+  std::shared_ptr<const ClusterSettings> settings() const;
+  void AskRaft(void (Replacer::*then)(const raft::Status&));
+  void PublishPlacement();
+  void HandOver(const raft::Status& status);
+  void Lead(const raft::Status& status);
+  void Act(const SpareFacts& facts, const SparePlan& plan);
+  void RemoveStaleSetting(const SpareFacts& facts);
+  // `then` runs on the peer loop if the change has succeeded.
+  void ChangeSetting(stelepb::SettingChange change, std::function<void()> then = nullptr);
+
+  const Options& options_;
+  const Clock& clock_;
+  TaskLoop& peer_loop_;
+  Replica& replica_;
+  Membership& membership_;
+
+  // Of the peer loop.
+  bool is_changing_ = false;  // a setting or the members
+  raft::Term term_;           // of `contacts_`
+  Contacts contacts_;
+  absl::Duration last_replacement_ = -absl::InfiniteDuration();
+
+  std::atomic<std::uint64_t> replacements_ = 0;
+  mutable std::mutex mutex_;  // guards what follows
+  std::shared_ptr<const ClusterSettings> settings_;
+  std::optional<stelepb::SpareReport> report_;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,15 @@
+// The commands of a cluster that manages its own certificates and members.
+#pragma once
+
+#include <vector>
+
+#include "src/command/command.h"
+
+namespace stele::cluster {
+
+std::vector<cli::Command> InviteCommands();  // member invite
+std::vector<cli::Command> CertCommands();    // cert issue, renew, status, forget
+std::vector<cli::Command> RotateCommands();  // cert rotate-ca
+std::vector<cli::Command> PolicyCommands();  // cluster ...
+
+}  // namespace stele::cluster

@@ -1,0 +1,30 @@
+// How the commands of this folder read and write the cluster's settings.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/command/runner.h"
+#include "src/pki/authorities.h"
+
+namespace stele::cluster {
+
+// Says what is needed if a call for the settings is refused.
+absl::Status ExplainSettingsError(const absl::Status& status);
+
+// Fails unless the cluster was started with --init.
+absl::StatusOr<pki::Registry> ReadRegistry(const client::Caller& caller);
+
+// With `if_version`, Aborted unless the setting has that version.
+absl::Status PutSetting(const client::Caller& caller, const std::string& name,
+                        const std::string& value,
+                        std::optional<std::uint64_t> if_version = std::nullopt);
+absl::Status RemoveSetting(const client::Caller& caller, const std::string& name);
+
+// The step of a rotation, and whom it waits for. Safe to print.
+absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,
+                                             const pki::Registry& registry);
+
+}  // namespace stele::cluster

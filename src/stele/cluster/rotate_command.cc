@@ -1,0 +1,94 @@
+// stele cert rotate-ca.
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/pki/setting_names.h"
+#include "src/stele/cluster/commands.h"
+#include "src/stele/cluster/registry.h"
+
+namespace stele::cluster {
+namespace {
+
+class RotateCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("force", &skips_clients_,
+              "Do not wait for clients; those that have not renewed are locked out");
+    flags.Add("detach", &detaches_, "Start the rotation, and do not wait for it");
+  }
+
+  absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
+    if (!arguments.empty()) {
+      return cli::Failure(cli::kExitBadArguments, "cert rotate-ca takes no arguments");
+    }
+    absl::StatusOr<std::string> old_id = Request(caller);
+    while (absl::IsAborted(old_id.status())) old_id = Request(caller);
+    if (!old_id.ok()) return old_id.status();
+    if (!detaches_) return Await(caller, *old_id);
+    cli::Session::Write("The rotation has started; `stele cert status` shows its progress.\n");
+    return absl::OkStatus();
+  }
+
+ private:
+  // Returns the ID of the CA that is to go. A rotation that is under way continues.
+  absl::StatusOr<std::string> Request(const client::Caller& caller) const {
+    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
+    if (!registry.ok()) return registry.status();
+    stelepb::Authorities wanted = registry->authorities;
+    if (wanted.step() == stelepb::Authorities::STABLE) {
+      wanted.set_step(stelepb::Authorities::REQUESTED);
+    }
+    if (skips_clients_) wanted.set_skips_clients(true);
+    const std::string value = wanted.SerializeAsString();
+    if (value != registry->authorities.SerializeAsString()) {
+      const absl::Status put =
+          PutSetting(caller, pki::kAuthoritiesSetting, value, registry->version);
+      if (!put.ok()) return put;
+    }
+    return pki::IdOf(wanted.current());
+  }
+
+  static absl::Status Await(const client::Caller& caller, const std::string& old_id) {
+    constexpr int kFailuresMax = 10;
+    std::string previous;
+    std::string shown;
+    for (int failures = 0;; absl::SleepFor(absl::Milliseconds(700))) {
+      const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
+      if (registry.ok() && pki::IdOf(registry->authorities.current()) != old_id) {
+        cli::Session::Write(absl::StrCat("The CA is now ",
+                                         pki::IdOf(registry->authorities.current()),
+                                         ", and the old one is no longer trusted.\n"));
+        return absl::OkStatus();
+      }
+      const absl::StatusOr<std::string> progress =
+          registry.ok() ? DescribeRotation(caller, *registry) : registry.status();
+      failures = progress.ok() ? 0 : failures + 1;
+      if (failures == kFailuresMax) {
+        cli::Warn("the rotation continues without this command; see `stele cert status`");
+        return progress.status();
+      }
+      // Members take a moment for each step, which is not worth a line.
+      if (progress.ok() && std::exchange(previous, *progress) == *progress && shown != *progress) {
+        shown = *progress;
+        std::cerr << shown + "\n";
+      }
+    }
+  }
+
+  bool skips_clients_ = false;
+  bool detaches_ = false;
+};
+
+}  // namespace
+
+std::vector<cli::Command> RotateCommands() {
+  return {{"cert rotate-ca", "", "Replaces the cluster's CAs and all certificates",
+           "Waits for every member, and for every client whose certificate has not expired. The\n"
+           "rotation continues if this command is interrupted; run it again to follow it.\n",
+           cli::Prepare<RotateCommand>}};
+}
+
+}  // namespace stele::cluster

@@ -1,0 +1,117 @@
+"""Certificates that last seconds: no client notices their renewal, or a rotation of the CAs.
+
+usage: renewal_test.py [TEST...] --server STELED
+"""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import time
+import unittest
+
+from etcdctl_cluster import die_with_parent
+from secure_members import Repeater, SecureTest, plain_environment
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "fleet/process"))
+
+from fake_engine import FakeEngine  # noqa: E402
+
+IS_LONG = float(os.environ.get("STELE_PROCESS_SCALE", 1)) >= 1
+LIFETIME_S, RENEWALS = (20, 5) if IS_LONG else (10, 1)
+
+
+class RenewalTest(SecureTest):
+    def background(self, program, *words):
+        log = self.root / f"{program}.log"
+        with open(log, "ab") as output:
+            process = subprocess.Popen([pathlib.Path(self.server).parent / program, *words],
+                                       cwd=self.root, env=plain_environment(), stdout=output,
+                                       stderr=output, preexec_fn=die_with_parent)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process, log
+
+    def start_agent(self):
+        if not (self.root / "engine").exists():
+            engine = FakeEngine(self.root / "engine")
+            self.addCleanup(engine.server_close)
+            self.addCleanup(engine.shutdown)
+            self.agent_token = self.invite("--agent")
+        return self.background(
+            "stele-agent", f"--join={self.first.address}", f"--join-token-file={self.agent_token}",
+            "--name=h1", "--address=127.0.0.1", "--state-dir=agent", "--dns-listen=off",
+            "--http-listen=off", "--network=off", f"--engine=unix://{self.root}/engine")
+
+    def host_record(self):
+        """Its create_revision changes if the agent ever loses its lease."""
+        found = json.loads(self.stele("get", "/stele/fleet/hosts/h1/agent", "-w", "json"))
+        return found["kvs"][0]["create_revision"] if "kvs" in found else None
+
+    def test_no_request_fails(self):
+        members = self.cluster(3, f"--cert-lifetime={LIFETIME_S}s")
+        _, agent_log = self.start_agent()
+        agent_files = self.root / "agent/pki"
+        self.stele("cert", "issue", "alice", "--role=root", f"--ttl={LIFETIME_S}s")
+        self.background("stele", "cert", "renew", "alice", "--watch")
+        self.first.wait_until("had the agent", self.host_record)
+        registered = self.host_record()
+        for words in ["put", "/other", "1"], ["member", "invite"], ["user", "list"]:
+            self.assertIn("permission denied", self.stele(*words, files=agent_files, code=1))
+        clients = [(program, files) for program in ("stele", "etcdctl")
+                   for files in (members[1].root_files, self.root / "alice", agent_files)]
+
+        def request(number):
+            # Each is a new connection, with a new handshake.
+            program, files = clients[number % len(clients)]
+            return self.run_client(program, "put", "/stele/fleet/test", number, files=files)
+
+        def renewals():
+            return min(agent_log.read_text().count("renewed the certificate"),
+                       *(each.log().count(f"/{name}.crt until") for each in members
+                         for name in ("peer", "server", "root/client")))
+
+        with Repeater(request) as requests:
+            for count in range(1, RENEWALS + 1):
+                self.first.wait_until(f"renewed {count} times", lambda: renewals() >= count)
+            old_ca = (self.first.root_files / "ca.crt").read_text()
+            self.stele("cert", "rotate-ca")
+            self.first.wait_until("the agent dropped the old CA",
+                                  lambda: old_ca not in (agent_files / "ca.crt").read_text())
+        self.assertEqual([each.stderr for each in requests.results if each.returncode], [])
+        self.assertGreater(len(requests.results), 30)
+        print(f"{len(requests.results)} requests, {renewals()} renewals")
+        self.assertEqual(self.host_record(), registered)
+        self.assertNotIn("cannot", agent_log.read_text())
+        self.assertTrue(self.stele("status").startswith("healthy, can lose 1"))
+        # New connections between members, and of the agent, use the new CAs.
+        for member in members:
+            member.stop()
+            member.start().ready()
+        self.stele("fleet", "run", "job", "--image=app", "--detach")
+        self.first.wait_until("the agent ran a job", lambda: "started job-" in agent_log.read_text())
+
+    def test_a_start_after_all_certificates_have_expired(self):
+        members = self.cluster(3, "--cert-lifetime=10s")
+        agent, agent_log = self.start_agent()
+        self.first.wait_until("had the agent", self.host_record)
+        self.stele("put", "kept", "yes")
+        agent.kill()
+        for member in members:
+            member.end()
+        expired_at = time.monotonic() + 11
+        self.first.wait_until("expired", lambda: time.monotonic() > expired_at)
+        self.agent_token.unlink()
+        self.start_agent()
+        members[0].start()
+        members[1].start().ready()
+        members[0].ready()
+        self.assertIn("yes", self.run_client("etcdctl", "get", "kept").stdout)
+        self.stele("fleet", "run", "job", "--image=app", "--detach")
+        self.first.wait_until("the agent ran a job", lambda: "started job-" in agent_log.read_text())
+
+
+if __name__ == "__main__":
+    SecureTest.server = os.path.abspath(sys.argv[-1])
+    unittest.main(argv=sys.argv[:-2], verbosity=2)

@@ -1,0 +1,81 @@
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "src/pki/address.h"
+#include "src/pki/authorities.h"
+#include "src/pki/certificate.h"
+#include "src/pki/private_file.h"
+#include "src/server/enrolment/join_service.h"
+
+namespace stele::pki {
+namespace {
+
+TEST(AddressTest, DerivesTheUrls) {
+  EXPECT_EQ(ParseAddress("10.0.0.1")->PeerUrl(), "https://10.0.0.1:2380");
+  EXPECT_EQ(ParseAddress("fd00::1")->JoinUrl(), "https://[fd00::1]:2382");
+  EXPECT_EQ(ParseAddress("https://[fd00::1]:100")->Text(), "[fd00::1]:100");
+  for (const char* bad : {"", "0.0.0.0", "a,DNS:b", "a:65535", "a:0", "a b", "unix://a"}) {
+    EXPECT_FALSE(ParseAddress(bad).ok()) << bad;
+  }
+}
+
+TEST(AddressTest, FindsThePodsOrdinalInTheFirstLabel) {
+  EXPECT_EQ(WithPodOrdinal("http://a-1-12.b-3.svc:2380", 0), "http://a-1-0.b-3.svc:2380");
+  EXPECT_EQ(PodOrdinalOf("http://a-7:2380"), 7U);
+  for (const char* other : {"http://10.0.0.1:2380", "http://a-.b-3:1", "http://a7:1", "a-1"}) {
+    EXPECT_EQ(PodOrdinalOf(other), std::nullopt) << other;
+  }
+}
+
+TEST(CertificateTest, IsDueByAgeOrWhenTheClockWasSetBack) {
+  const absl::Time now = absl::FromUnixSeconds(1'800'000'000);
+  const Signer signer = *NewSigner("ca", now, absl::Hours(100));
+  const std::string request = *MakeSigningRequest(*NewKey());
+  const std::string certificate = *Sign(signer, {"alice", request}, now, absl::Hours(10));
+  const CertificateFacts facts = *Describe(certificate);
+  EXPECT_EQ(facts.key_id, *KeyIdOfRequest(request));
+  EXPECT_FALSE(IsDue(facts, now + absl::Hours(4), 0.5));
+  EXPECT_TRUE(IsDue(facts, now + absl::Hours(5), 0.5));
+  EXPECT_TRUE(IsDue(facts, now - absl::Hours(2), 0.5));
+  EXPECT_TRUE(IsSignedBy(certificate, signer.certificate));
+  EXPECT_FALSE(IsSignedBy(certificate, NewSigner("ca", now, absl::Hours(1))->certificate));
+}
+
+TEST(InviteTest, OnlyTheKeyThatUsedATokenMayRepeatItAndOnlyUnderTheSameCa) {
+  stelepb::Authorities authorities;
+  stelepb::Invite invite;
+  invite.set_authority_id(IdOf(authorities.current()));
+  invite.set_used_by("key");
+  const auto admits = [&](const char* key) {
+    return server::CheckInvite(invite, authorities, false, key, absl::FromUnixSeconds(1)).ok();
+  };
+  EXPECT_TRUE(admits("key"));
+  EXPECT_FALSE(admits("other"));
+  authorities.mutable_current()->set_client_certificate("next");
+  EXPECT_FALSE(admits("key"));
+}
+
+TEST(EnrolmentTest, ReadsFormat1AndRefusesANewerOne) {
+  std::string bytes = absl::HexStringToBytes(
+      "080112026d311a01682a0c0a060a01501201432014280732280a203662323363306435"
+      "6633356431623131663962363833663062306136313733351201701a01633a0175420176");
+  const std::string directory = ::testing::TempDir() + "/stele-pki-" + RandomHex();
+  ASSERT_TRUE(WritePrivateFile(directory + "/state", bytes).ok());
+  const stelepb::Enrolment state = server::ReadEnrolment(directory).value();
+  EXPECT_EQ(state.name() + state.address() + state.peer_urls(0) + state.client_urls(0), "m1huv");
+  EXPECT_EQ(PeerBundle(state.authorities()) + ClientBundle(state.authorities()), "PC");
+  EXPECT_EQ(state.keys(0).peer_key() + state.keys(0).client_key(), "pc");
+  EXPECT_EQ(state.authorities().lifetime_s(), 20);
+  EXPECT_EQ(state.authorities().cluster_id(), 7U);
+  bytes[1] = 2;
+  ASSERT_TRUE(WritePrivateFile(directory + "/state", bytes).ok());
+  EXPECT_TRUE(absl::StrContains(server::ReadEnrolment(directory).status().message(), "newer"));
+  std::filesystem::remove_all(directory);
+}
+
+}  // namespace
+}  // namespace stele::pki
