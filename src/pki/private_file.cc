@@ -68,6 +68,10 @@ absl::StatusOr<std::string> ReadPrivateFile(const std::string& path) {
 }
 
 absl::Status WritePrivateFile(const std::string& path, const std::string& content) {
+  // The rename would replace a device or a link, such as /dev/stdout.
+  if (struct stat facts{}; lstat(path.c_str(), &facts) == 0 && !S_ISREG(facts.st_mode)) {
+    return absl::FailedPreconditionError(path + ": is not a regular file");
+  }
   if (const auto old = ReadPrivateFile(path); old.ok() && *old == content) return absl::OkStatus();
   if (absl::Status made = MakePrivateDirectory(ParentOf(path)); !made.ok()) return made;
   std::string temporary = path + ".XXXXXX";

@@ -143,11 +143,11 @@ class PodRunner(threading.Thread):
         return path
 
     def network_flags(self, ordinal=None):
-        flags = [*self.podman_flags, "--network=pods", "--pull=never"]
+        flags = [*self.podman_flags, "--network=pods", "--pull=never", "--dns=127.0.0.1"]
         flags += [f"--add-host={self.host(i)}:{address_of(i)}" for i in range(PODS_MAX)]
-        if ordinal is None:
-            return [*flags, "--ip=10.78.0.9"]
         # The same MAC address each time, because the neighbours remember it.
+        if ordinal is None:
+            return [*flags, "--ip=10.78.0.9", "--mac-address=02:00:00:00:00:09"]
         return [*flags, f"--name={self.pod(ordinal)}", f"--ip={address_of(ordinal)}",
                 f"--mac-address=02:00:00:00:00:1{ordinal}"]
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <initializer_list>
 #include <set>
 #include <utility>
 
@@ -32,34 +33,39 @@ namespace {
 
 constexpr absl::Duration kJoinCallTimeout = absl::Seconds(8);
 
-// With one of these, the operator provides the certificates.
-constexpr std::array kOwnTlsFlags = {"cert-file",
-                                     "key-file",
-                                     "trusted-ca-file",
-                                     "auto-tls",
-                                     "peer-cert-file",
-                                     "peer-key-file",
-                                     "peer-auto-tls",
-                                     "peer-trusted-ca-file",
-                                     "peer-client-cert-file"};
-constexpr std::array kOwnClusterFlags = {"initial-cluster", "initial-advertise-peer-urls",
-                                         "discovery-srv", "replicas"};
-
 absl::Status BadStart(const std::string& message) { return absl::FailedPreconditionError(message); }
 
-template <class Flags>
-const char* FirstGiven(const Options& options, const Flags& flags) {
-  const auto found =
-      std::ranges::find_if(flags, [&options](const char* flag) { return options.Given(flag); });
-  return found == flags.end() ? nullptr : *found;
+// The name of the first flag that is set, or null. A configuration file may list empty values.
+const char* FirstSet(std::initializer_list<std::pair<const char*, bool>> flags) {
+  for (const auto& [flag, is_set] : flags) {
+    if (is_set) return flag;
+  }
+  return nullptr;
+}
+
+// With one of these, the operator provides the certificates.
+const char* OwnTlsFlag(const Options& options) {
+  return FirstSet({{"cert-file", !options.cert_file.empty()},
+                   {"trusted-ca-file", !options.trusted_ca_file.empty()},
+                   {"auto-tls", options.auto_tls},
+                   {"peer-cert-file", !options.peer_cert_file.empty()},
+                   {"peer-client-cert-file", !options.peer_client_cert_file.empty()},
+                   {"peer-trusted-ca-file", !options.peer_trusted_ca_file.empty()},
+                   {"peer-auto-tls", options.peer_auto_tls}});
+}
+
+const char* OwnClusterFlag(const Options& options) {
+  return FirstSet({{"discovery-srv", !options.discovery_srv.empty()},
+                   {"replicas", options.replicas > 0},
+                   {"initial-cluster", options.initial_cluster_given},
+                   {"initial-advertise-peer-urls", options.Given("initial-advertise-peer-urls")}});
 }
 
 absl::Status CheckSecureFlags(const Options& options) {
   if (options.init && !options.join.empty()) {
     return BadStart("--init: cannot be given together with --join; only the first member has it");
   }
-  for (const char* flag :
-       {FirstGiven(options, kOwnTlsFlags), FirstGiven(options, kOwnClusterFlags)}) {
+  for (const char* flag : {OwnTlsFlag(options), OwnClusterFlag(options)}) {
     if (flag == nullptr) continue;
     return BadStart(fmt::format(
         "--{}: cannot be given to a member that is started with --init or --join; remove it",
@@ -267,9 +273,9 @@ absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
                                                          const SecureStart& start) {
   const std::string directory = PkiDirectory(options->data_dir);
   if (!options->init && options->join.empty() &&
-      (access((directory + "/state").c_str(), F_OK) != 0 ||
-       FirstGiven(*options, kOwnTlsFlags) != nullptr)) {
-    const char* const useless = FirstGiven(*options, std::array{"advertise", "join-token-file"});
+      (access((directory + "/state").c_str(), F_OK) != 0 || OwnTlsFlag(*options) != nullptr)) {
+    const char* const useless = FirstSet({{"advertise", !options->advertise.empty()},
+                                          {"join-token-file", !options->join_token_file.empty()}});
     if (useless == nullptr) return nullptr;
     return BadStart(fmt::format("--{}: needs --init or --join", useless));
   }

@@ -39,7 +39,8 @@ absl::Status KeptData::SetAsideDamaged(const stelepb::BootRecord& boot) {
   if (status.ok()) status = fs_->SyncDir(data_dir_->member());
   for (const std::string& dir : {data_dir_->wal(), data_dir_->store()}) {
     if (status.ok() && fs_->Exists(dir)) {
-      status = fs_->Rename(dir, part + dir.substr(dir.rfind('/')));
+      // After a power cut in an earlier attempt, both names may exist.
+      status = fs_->Rename(dir, FreePath(fs_, part + dir.substr(dir.rfind('/'))));
     }
   }
   if (status.ok()) status = WriteBootRecord(fs_, part, boot);  // also syncs `part`

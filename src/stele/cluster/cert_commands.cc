@@ -55,11 +55,7 @@ class IssueCommand {
     const std::string& user = arguments[0];
     const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
     if (!registry.ok()) return registry.status();
-    const std::string old = pki::ReadPrivateFile(files_.certificate()).value_or("");
-    if (const auto facts = pki::Describe(old); facts.ok() && facts->name != user) {
-      return absl::FailedPreconditionError(text::Printable(absl::StrCat(
-          files_.certificate(), " is the certificate of ", facts->name, "; give another --out")));
-    }
+    if (absl::Status free = CheckDirectory(user); !free.ok()) return free;
     const auto roles = PrepareUser(caller, user, roles_);
     if (!roles.ok()) return roles.status();
     const absl::StatusOr<std::string> request = pki::SigningRequestOfKeyFile(files_.key());
@@ -93,6 +89,22 @@ class IssueCommand {
   }
 
  private:
+  // A directory such as /etc/kubernetes/pki has another ca.crt, which must not be overwritten.
+  absl::Status CheckDirectory(const std::string& user) const {
+    const auto taken = [](const std::string& path, const std::string& why) {
+      return absl::FailedPreconditionError(
+          text::Printable(absl::StrCat(path, " ", why, "; give another --out")));
+    };
+    const auto ca = pki::Describe(pki::ReadPrivateFile(files_.ca()).value_or(""));
+    const bool is_ours = ca.ok() && ca->name.starts_with(pki::kClientAuthorityName);
+    for (const std::string& path : {files_.ca(), files_.certificate(), files_.environment()}) {
+      if (!is_ours && pki::ReadPrivateFile(path).ok()) return taken(path, "is not Stele's file");
+    }
+    const auto old = pki::Describe(pki::ReadPrivateFile(files_.certificate()).value_or(""));
+    if (!old.ok() || old->name == user) return absl::OkStatus();
+    return taken(files_.certificate(), "is the certificate of " + old->name);
+  }
+
   absl::Status Check(const cli::Arguments& arguments) {
     if (arguments.size() != 1) {
       return cli::Failure(cli::kExitBadArguments, "cert issue needs the name of one user");

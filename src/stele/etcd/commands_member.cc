@@ -107,7 +107,6 @@ absl::Status Add(const MemberFlags& flags, Session& session, const Arguments& ar
 
 bool HasOwnAuthorities(const Session& session, client::Client* client) {
   if (session.flags().cert.empty()) return false;
-  // The member that answered may be the one that was removed.
   const auto listed = client::ListSettings({client, {absl::Seconds(2)}}, pki::kAuthoritiesSetting);
   return listed.ok() && !listed->settings().empty();
 }
@@ -117,11 +116,13 @@ absl::Status Remove(const MemberFlags& /*flags*/, Session& session, const Argume
   if (!id.ok()) return id.status();
   auto client = Begin(session);
   if (!client.ok()) return client.status();
+  // First, because the member that answers may be the one that is removed.
+  const bool has_keys = HasOwnAuthorities(session, *client);
   auto response = (*client)->MemberRemove(*id, session.call_options());
   if (!response.ok()) return CallFailure(session, response.status());
   Session::Write(
       session.MakePrinter()->Done(*response, Sentence(*id, "removed from", response->header())));
-  if (HasOwnAuthorities(session, *client)) {
+  if (has_keys) {
     Warn(
         "the removed member still has the keys of the cluster's CAs. Unless its disk is erased, "
         "run `stele cert rotate-ca`");

@@ -143,6 +143,11 @@ class LifeTest(SecureTest):
             self.assertIn("permission denied", self.stele(*words, files=alice, code=1))
         self.assertIn("certificate of alice",
                       self.stele("cert", "issue", "bob", "--out", alice, code=1))
+        (self.root / "ca.crt").write_text("another CA")
+        self.assertIn("not Stele's file", self.stele("cert", "issue", "bob", "--out=.", code=1))
+        (self.root / "link").symlink_to("ca.crt")
+        self.assertIn("not a regular file", self.stele("member", "invite", "--out=link", code=1))
+        self.assertEqual((self.root / "link").read_text(), "another CA")
         self.assertIn("Not due", self.stele("cert", "renew", alice, files=alice))
         self.stele("cert", "forget", "alice")
         self.assertIn("does not know this key", self.stele("cert", "renew", alice, code=1))
