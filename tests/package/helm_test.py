@@ -53,7 +53,8 @@ class HelmTest(unittest.TestCase):
 
     def helm(self, *words, code=0):
         done = subprocess.run(
-            [PROGRAMS / "helm", f"--kubeconfig={self.api.kubeconfig}", "-n", self.namespace, *words],
+            [PROGRAMS / "helm", f"--kubeconfig={self.api.kubeconfig}", "-n", self.namespace,
+             *words],
             env={"HOME": str(SCRATCH)}, capture_output=True, text=True, timeout=300, check=False)
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stdout + done.stderr
@@ -137,8 +138,8 @@ class HelmTest(unittest.TestCase):
                 run(*self.pods.run_words(pod, ordinal))
             self.check_nobody_serves()
         self.check_nobody_serves()
-        self.assertIn("--force-new-cluster", subprocess.run(
-            ["podman", "logs", self.pods.pod(0)], capture_output=True, text=True, check=True).stderr)
+        logs = subprocess.run(["podman", "logs", self.pods.pod(0)], capture_output=True, check=True)
+        self.assertIn(b"forceNewClusterOnPod", logs.stderr)
         # The way out in docs/helm.md, while the cluster is down.
         self.helm("upgrade", "store", CHART, "--reuse-values", "--set=forceNewClusterOnPod=2")
         with self.pods.lock:

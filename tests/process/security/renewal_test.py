@@ -90,7 +90,7 @@ class RenewalTest(SecureTest):
             member.stop()
             member.start().ready()
         self.stele("fleet", "run", "job", "--image=app", "--detach")
-        self.first.wait_until("the agent ran a job", lambda: "started job-" in agent_log.read_text())
+        self.first.wait_until("ran a job", lambda: "started job-" in agent_log.read_text())
 
     def test_a_start_after_all_certificates_have_expired(self):
         members = self.cluster(3, "--cert-lifetime=10s")
@@ -109,7 +109,7 @@ class RenewalTest(SecureTest):
         members[0].ready()
         self.assertIn("yes", self.run_client("etcdctl", "get", "kept").stdout)
         self.stele("fleet", "run", "job", "--image=app", "--detach")
-        self.first.wait_until("the agent ran a job", lambda: "started job-" in agent_log.read_text())
+        self.first.wait_until("ran a job", lambda: "started job-" in agent_log.read_text())
 
 
 if __name__ == "__main__":
