@@ -70,7 +70,7 @@ std::optional<stelepb::Setting> FindSetting(const storage::ReadView& view,
 }
 
 MemberUrls UrlsOfMembers(std::vector<stelepb::MemberRecord> members, std::uint64_t except) {
-  std::ranges::stable_partition(members, CountsAsVoter);
+  std::stable_partition(members.begin(), members.end(), CountsAsVoter);
   MemberUrls urls;
   for (const stelepb::MemberRecord& member : members) {
     if (member.id() == except) continue;

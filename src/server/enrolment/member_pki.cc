@@ -96,7 +96,7 @@ absl::Status MemberPki::WriteFiles() const {
   std::vector<std::string> hosts = more_hosts_;
   hosts.insert(hosts.end(), {address_.host, "localhost", "127.0.0.1", pki::kMemberHostName});
   std::ranges::sort(hosts);
-  hosts.erase(std::ranges::unique(hosts).begin(), hosts.end());
+  hosts.erase(std::unique(hosts.begin(), hosts.end()), hosts.end());
   std::vector<std::string> endpoints = {address_.ClientUrl()};
   endpoints.insert(endpoints.end(), state_.client_urls().begin(), state_.client_urls().end());
 

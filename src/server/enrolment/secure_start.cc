@@ -32,6 +32,7 @@ namespace stele::server {
 namespace {
 
 constexpr absl::Duration kJoinCallTimeout = absl::Seconds(8);
+constexpr char kUsedTokenName[] = "/used-token";  // has its digest
 
 absl::Status BadStart(const std::string& message) { return absl::FailedPreconditionError(message); }
 
@@ -231,7 +232,7 @@ absl::Status EnrolWith(const pki::Token& token, const Options& options, stelepb:
   *state->mutable_keys() = response->keys();
   *state->mutable_peer_urls() = response->peer_urls();
   state->set_is_founding(false);
-  return absl::OkStatus();
+  return pki::WritePrivateFile(directory + kUsedTokenName, pki::DigestOf(token.Text()));
 }
 
 absl::Status EnrolFirstTime(const Options& options, const SecureStart& start,
@@ -261,6 +262,9 @@ void EnrolAgainIfTokenIsNewer(const Options& options, stelepb::Enrolment* state)
   }
   const absl::StatusOr<pki::Token> token = pki::ReadTokenFile(options.join_token_file);
   if (!token.ok() || token->authority_id == pki::IdOf(state->authorities().current())) return;
+  // A start must not wait for other members because of a token that has done its work.
+  const auto used = pki::ReadPrivateFile(PkiDirectory(options.data_dir) + kUsedTokenName);
+  if (used.value_or("") == pki::DigestOf(token->Text())) return;
   const absl::Status status = EnrolWith(*token, options, state);
   if (!status.ok()) {
     spdlog::info("--join-token-file is not used: {}", std::string(status.message()));

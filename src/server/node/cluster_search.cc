@@ -44,7 +44,7 @@ class ClusterSearch {
       bool all_lack_data = true;
       for (const std::string& url : urls_) {
         if (give_up()) return absl::CancelledError("asked to stop");
-        const absl::Status status = JoinAt(url);
+        absl::Status status = JoinAt(url);
         if (status.ok()) return status;
         causes.emplace_back(status.message());
         all_lack_data &= causes.back().ends_with(kHasNoData);

@@ -22,10 +22,10 @@ constexpr std::array<HelpSubject, 10> kHelpSubjects = {{
     {"History and configuration files", "history diff revert export apply edit"},
     {"Status", "status top watchers locks console"},
     {"Leases, locks and elections", "lease lock elect"},
-    {"Cluster", "member move-leader endpoint cluster"},
+    {"Cluster", "member move-leader endpoint cluster cert"},
     {"Maintenance", "compaction defrag alarm downgrade hashkv check"},
     {"Backup, mirroring and moving from etcd", "snapshot make-mirror migrate"},
-    {"Authentication", "auth user role cert"},
+    {"Authentication", "auth user role"},
     {"Containers, services and hosts", "fleet service reboot-lock"},
     {"Other", ""},
 }};

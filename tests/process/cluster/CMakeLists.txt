@@ -15,4 +15,4 @@ stele_python_test(stele_upgrade_test upgrade_test.py TIMEOUT 300 WEIGHT 2 LONG
   ARGS --release ${last_release})
 stele_python_test(stele_from_etcd_test from_etcd_test.py TIMEOUT 120)
 stele_python_test(stele_spares_test spares_test.py TIMEOUT 240
-  SHORT_ARGS -k test_two_voters_are_lost_in_turn_and_one_returns)
+  SHORT_ARGS SparesTest.test_two_voters_are_lost_in_turn_and_one_returns)

@@ -1,6 +1,6 @@
 """Spares, and the replacement of silent voters.
 
-usage: spares_test.py [TEST...] --server STELED
+usage: spares_test.py --server STELED [TEST...]
 """
 
 import json
@@ -113,5 +113,5 @@ class SparesTest(SecureTest):
 
 
 if __name__ == "__main__":
-    SecureTest.server = os.path.abspath(sys.argv[-1])
-    unittest.main(argv=sys.argv[:-2], verbosity=2)
+    SecureTest.server = os.path.abspath(sys.argv[2])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

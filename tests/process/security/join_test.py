@@ -1,6 +1,6 @@
 """steled --init and --join, tokens, and `stele cert`.
 
-usage: join_test.py [TEST...] --server STELED
+usage: join_test.py --server STELED [TEST...]
 """
 
 import itertools
@@ -222,9 +222,16 @@ class LifeTest(SecureTest):
                       self.stele("member", "remove", f"{self.listed()[third.name]['ID']:x}"))
         kinds = [row["kind"] for row in json.loads(self.stele("cert", "status", "-w", "json"))]
         self.assertEqual(kinds, ["CA", "member", "member", "client"])
+        # A removed member that has missed a rotation gets back in only with a new token.
+        self.stele("cert", "rotate-ca", "--force")
+        (third.data_dir / "member").rename(third.data_dir / "discarded")
+        third.start().wait_for_log("certificate verify failed")
+        third.end()
+        third.start(f"--join-token-file={self.invite()}").ready()
+        self.assertEqual(len(self.listed()), 3)
 
 
 if __name__ == "__main__":
     STRIDE = 1 if float(os.environ.get("STELE_PROCESS_SCALE", 1)) >= 1 else 9
-    SecureTest.server = os.path.abspath(sys.argv[-1])
-    unittest.main(argv=sys.argv[:-2], verbosity=2)
+    SecureTest.server = os.path.abspath(sys.argv[2])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

@@ -1,6 +1,6 @@
 """Certificates that last seconds: no client notices their renewal, or a rotation of the CAs.
 
-usage: renewal_test.py [TEST...] --server STELED
+usage: renewal_test.py --server STELED [TEST...]
 """
 
 import json
@@ -113,5 +113,5 @@ class RenewalTest(SecureTest):
 
 
 if __name__ == "__main__":
-    SecureTest.server = os.path.abspath(sys.argv[-1])
-    unittest.main(argv=sys.argv[:-2], verbosity=2)
+    SecureTest.server = os.path.abspath(sys.argv[2])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
