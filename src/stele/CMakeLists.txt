@@ -7,9 +7,10 @@ add_subdirectory(quota)
 add_subdirectory(etcd)
 add_subdirectory(fleet)
 add_subdirectory(console)
+add_subdirectory(cluster)
 
-stele_library(stele_extensions SOURCES extensions.cc LIBS stele_console)
-target_link_libraries(stele_extensions PUBLIC stele_backup_commands stele_quota_commands)
+stele_library(stele_extensions SOURCES extensions.cc
+  LIBS stele_backup_commands stele_cluster_commands stele_console stele_quota_commands)
 add_executable(stele main.cc)
 target_link_libraries(stele PRIVATE stele_cli stele_extensions)
 stele_optimize(1 stele stele_extensions)

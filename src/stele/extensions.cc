@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/stele/backup/commands.h"
+#include "src/stele/cluster/commands.h"
 #include "src/stele/console/commands.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/history/commands.h"
@@ -20,6 +21,10 @@ std::vector<Command> ExtensionCommands() {
   }
   for (Command& command : backup::Commands()) commands.push_back(std::move(command));
   for (Command& command : quota::Commands()) commands.push_back(std::move(command));
+  for (auto* group : {cluster::InviteCommands, cluster::CertCommands, cluster::RotateCommands,
+                      cluster::PolicyCommands}) {
+    for (Command& command : group()) commands.push_back(std::move(command));
+  }
   return commands;
 }
 

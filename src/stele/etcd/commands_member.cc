@@ -12,6 +12,8 @@
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
+#include "src/command/runner.h"
+#include "src/pki/setting_names.h"
 #include "src/stele/etcd/kv_requests.h"
 
 namespace stele::cli {
@@ -103,15 +105,28 @@ absl::Status Add(const MemberFlags& flags, Session& session, const Arguments& ar
   return absl::OkStatus();
 }
 
+bool HasOwnAuthorities(const Session& session, client::Client* client) {
+  if (session.flags().cert.empty()) return false;
+  const auto listed = client::ListSettings({client, {absl::Seconds(2)}}, pki::kAuthoritiesSetting);
+  return listed.ok() && !listed->settings().empty();
+}
+
 absl::Status Remove(const MemberFlags& /*flags*/, Session& session, const Arguments& arguments) {
   auto id = OneMember(arguments);
   if (!id.ok()) return id.status();
   auto client = Begin(session);
   if (!client.ok()) return client.status();
+  // First, because the member that answers may be the one that is removed.
+  const bool has_keys = HasOwnAuthorities(session, *client);
   auto response = (*client)->MemberRemove(*id, session.call_options());
   if (!response.ok()) return CallFailure(session, response.status());
   Session::Write(
       session.MakePrinter()->Done(*response, Sentence(*id, "removed from", response->header())));
+  if (has_keys) {
+    Warn(
+        "the removed member still has the keys of the cluster's CAs. Unless its disk is erased, "
+        "run `stele cert rotate-ca`");
+  }
   return absl::OkStatus();
 }
 
