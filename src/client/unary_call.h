@@ -4,6 +4,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <thread>
 
@@ -36,7 +37,8 @@ inline void PauseBeforeRetry(int attempt, const TimeLimit& limit) {
 template <typename Service, typename Request, typename Response>
 absl::StatusOr<Response> Call(Connections& connections, CallKind kind,
                               Method<typename Service::Stub, Request, Response> method,
-                              const Request& request, const CallOptions& options) {
+                              const Request& request, const CallOptions& options,
+                              const std::map<std::string, std::string>& metadata = {}) {
   const TimeLimit limit = LimitOf(connections, options);
   int renewals = 0;
   for (int attempt = 1;; ++attempt) {
@@ -44,6 +46,7 @@ absl::StatusOr<Response> Call(Connections& connections, CallKind kind,
     if (!connection.ok()) return connection.status();
     grpc::ClientContext context;
     context.set_deadline(ToDeadline(limit));
+    for (const auto& [name, value] : metadata) context.AddMetadata(name, value);
     typename Service::Stub stub(connection->channel);
     Response response;
     std::string token;

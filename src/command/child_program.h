@@ -11,13 +11,19 @@
 
 namespace stele::cli {
 
+struct ChildOptions {
+  bool keeps_input = false;    // it reads our standard input instead of /dev/null
+  bool has_own_group = false;  // it leads a new process group
+};
+
 class ChildProgram {
  public:
   // Starts words[0], looked up in the PATH, with the rest as its arguments. `variables`
   // (NAME=value) are added to the environment in place of older ones of the same name. Signals that
   // are blocked here are not blocked there. NotFound says in one line what could not be run.
   static absl::StatusOr<ChildProgram> Start(std::vector<std::string> words,
-                                            const std::vector<std::string>& variables);
+                                            const std::vector<std::string>& variables,
+ ChildOptions options = {});
 
   // Waits for its end. OK for exit status 0, else `exit status 3` or `signal: killed`, with the
   // exit code (exit_status.h) that a shell would give.
@@ -25,6 +31,8 @@ class ChildProgram {
 
   // Asks it to end.
   void Terminate() const;
+
+  pid_t pid() const { return pid_; }
 
  private:
   explicit ChildProgram(pid_t pid) : pid_(pid) {}

@@ -1,6 +1,7 @@
 #include "src/command/stele_calls.h"
 
 #include "proto/stele.grpc.pb.h"
+#include "src/base/change_message.h"
 #include "src/client/unary_call.h"
 
 namespace stele::client {
@@ -33,8 +34,11 @@ absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
 }
 
 absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
-                                                 const etcdserverpb::TxnRequest& request) {
-  return CallStele(caller, &Stub::Commit, request, CallKind::kWrite);
+                                                 const etcdserverpb::TxnRequest& request,
+                                                 const std::string& message) {
+  if (message.empty()) return CallStele(caller, &Stub::Commit, request, CallKind::kWrite);
+  return Call<stelepb::Stele>(*caller.client->connections(), CallKind::kWrite, &Stub::Commit,
+                              request, caller.options, {{kChangeMessageHeader, message}});
 }
 
 absl::StatusOr<stelepb::ListSettingsResponse> ListSettings(const Caller& caller,

@@ -18,8 +18,10 @@ absl::StatusOr<stelepb::HistoryResponse> History(const Caller& caller,
 absl::StatusOr<stelepb::RevisionAtResponse> RevisionAt(const Caller& caller, absl::Time time);
 absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
                                                        const stelepb::ListFolderRequest& request);
+// History shows `message` with the changes, if every member runs release 0.3.0 or later.
 absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
-                                                 const etcdserverpb::TxnRequest& request);
+                                                 const etcdserverpb::TxnRequest& request,
+                                                 const std::string& message = "");
 absl::StatusOr<stelepb::ListSettingsResponse> ListSettings(const Caller& caller,
                                                            const std::string& prefix);
 absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& caller,

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "src/base/change_message.h"
 #include "src/server/api/large_answers.h"
 #include "src/server/api/validate.h"
 #include "src/server/metrics/room_meters.h"
@@ -219,6 +220,10 @@ void Kv::Commit(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
   if (!quota->HasRoomFor(storage::CostOf(*request))) return quota->Refuse(std::move(call));
   if (absl::Status invalid = ValidateCommit(*request); !invalid.ok()) return call->Finish(invalid);
   stelepb::Command command;
+  command.set_message(call->Metadata(kChangeMessageHeader).value_or(""));
+  if (command.message().size() > kChangeMessageBytesMax) {
+    return call->Finish(absl::InvalidArgumentError("stele: the message is longer than 1024 bytes"));
+  }
   command.set_allocated_txn(request.release());
   AnswerWithinDeleteLimit<pb::TxnResponse>(call, &command);
 }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "src/storage/mvcc/errors.h"
@@ -135,11 +136,31 @@ class ChangePage {
     added->set_time_ms(change.stamp.time_ms);
     added->set_user(std::string(change.stamp.user));
     added->set_cause(static_cast<stelepb::Change::Cause>(change.stamp.cause));
+    added->set_message(change.stamp.shares_message ? SharedMessage(change.meta.mod.main)
+                                                   : std::string(change.stamp.message));
     if (request_.with_values()) {
       added->mutable_kv()->set_value(std::string(change.value));
       if (change.meta.mod.main > compact_revision_) AddPrevious(change.prev, added);
     }
     page_bytes_ += added->ByteSizeLong();
+  }
+
+  // Below the compact revision, the first change may be gone on some members and not on others.
+  const std::string& SharedMessage(std::int64_t revision) {
+    if (std::exchange(shared_revision_, revision) == revision) return shared_message_;
+    shared_message_.clear();
+    if (revision < compact_revision_) return shared_message_;
+    std::string engine_key;
+    EncodeRevisionKey(Revision{revision, 0}, &engine_key);
+    const auto record = latest_.snapshot().Get(Family::kRev, engine_key);
+    status_.Update(record.status());
+    ChangeRecord first;
+    if (record.ok() && *record && DecodeChange(**record, Revision{revision, 0}, &first)) {
+      shared_message_ = first.stamp.message;
+    } else {
+      status_.Update(DamagedRecord("change with a message"));
+    }
+    return shared_message_;
   }
 
   void AddPrevious(Revision previous, stelepb::Change* change) {
@@ -160,6 +181,8 @@ class ChangePage {
   std::size_t page_bytes_ = 0;
   std::size_t records_read_ = 0;
   std::size_t bytes_read_ = 0;
+  std::int64_t shared_revision_ = 0;
+  std::string shared_message_;
   bool ended_ = false;
   absl::Status status_;
 };

@@ -14,9 +14,23 @@ struct ChangeStamp {
   std::int64_t time_ms = 0;  // since 1970; 0: unknown
   ChangeCause cause = ChangeCause::kRequest;
   std::string_view user;
+  std::string_view message = {};
+  // The message is that of the revision's first change.
+  bool shares_message = false;
 
   friend bool operator==(const ChangeStamp&, const ChangeStamp&) = default;
 };
+
+// The stamp of a revision's change number `sub`. The first changes have their own copy of the
+// message, which outlives a compaction with them. The others refer to the first change.
+inline ChangeStamp StampOfChange(ChangeStamp stamp, std::uint32_t sub) {
+  constexpr std::uint32_t kCopiesMax = 64;
+  if (sub >= kCopiesMax && !stamp.message.empty()) {
+    stamp.message = {};
+    stamp.shares_message = true;
+  }
+  return stamp;
+}
 
 // The newest revision that has a time.
 struct NewestTime {

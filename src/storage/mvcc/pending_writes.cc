@@ -231,7 +231,7 @@ void PendingWrites::Encode(const DraftChange& change, Revision revision) {
   }
   if (change.before) record.prev = change.before->mod;
   record.key = change.key;
-  record.stamp = stamp_;
+  record.stamp = StampOfChange(stamp_, revision.sub);
   EncodeRevisionKey(revision, &engine_key_);
   EncodeChange(record, &engine_value_);
   batch_->Put(Family::kRev, engine_key_, engine_value_);

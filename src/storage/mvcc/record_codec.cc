@@ -15,6 +15,8 @@ constexpr char kPutMark = 'P';
 constexpr char kDeleteMark = 'D';
 // Precedes the other marks if the change has a stamp.
 constexpr char kStampMark = 'S';
+// Follows the stamp if the change has a message.
+constexpr char kMessageMark = 'M';
 
 void AppendVarint(std::uint64_t number, std::string* out) {
   std::uint8_t bytes[kVarintBytesMax];
@@ -68,6 +70,20 @@ void AppendStamp(const ChangeStamp& stamp, std::string* out) {
   end = CodedOutputStream::WriteVarint64ToArray(stamp.user.size(), end);
   out->append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(end - bytes));
   if (!stamp.user.empty()) out->append(stamp.user);
+  if (stamp.message.empty() && !stamp.shares_message) return;
+  out->push_back(kMessageMark);
+  AppendVarint(std::uint64_t{stamp.message.size()}, out);
+  out->append(stamp.message);
+}
+
+bool TakeMessage(std::string_view* bytes, ChangeStamp* stamp) {
+  VarintReader reader(bytes->substr(1));
+  const std::uint64_t size = reader.Next();
+  if (!reader.ok() || size > reader.rest().size()) return false;
+  stamp->message = reader.rest().substr(0, size);
+  stamp->shares_message = size == 0;
+  *bytes = reader.rest().substr(size);
+  return true;
 }
 
 bool TakeStamp(std::string_view* bytes, ChangeStamp* stamp) {
@@ -82,7 +98,7 @@ bool TakeStamp(std::string_view* bytes, ChangeStamp* stamp) {
   stamp->cause = static_cast<ChangeCause>(cause);
   stamp->user = reader.rest().substr(0, user_size);
   *bytes = reader.rest().substr(user_size);
-  return true;
+  return !bytes->starts_with(kMessageMark) || TakeMessage(bytes, stamp);
 }
 
 }  // namespace

@@ -39,6 +39,9 @@ ChangeStamp StampOf(const stelepb::Command& command, const StoredState& state) {
   ChangeStamp stamp;
   stamp.time_ms = TimeToRecord(state.newest_time, state.compact_revision, command.time_ms());
   if (command.has_caller()) stamp.user = command.caller().user();
+  if (static_cast<ApplyRule>(command.apply_rule()) >= ApplyRule::kSettings) {
+    stamp.message = command.message();
+  }
   if (command.has_lease_revoke()) {
     stamp.cause = command.lease_revoke().expired_in_term() == 0 ? ChangeCause::kLeaseRevoked
                                                                 : ChangeCause::kLeaseExpired;
@@ -285,6 +288,9 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     if (writes_->has_spilled()) {
       if (absl::Status status = RollBackPartialRevision(); !status.ok()) return status;
     }
+  }
+  if (!stamp.message.empty() && writes_->current_revision() != state_.current_revision) {
+    state_.needs_format_4 = true;
   }
   if (stamp.time_ms != 0 && writes_->current_revision() != state_.current_revision) {
     state_.newest_time = {writes_->current_revision(), stamp.time_ms};
