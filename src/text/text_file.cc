@@ -3,6 +3,7 @@
 #include <iconv.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
@@ -18,19 +19,6 @@ namespace {
 absl::Status ReadFailure(int error) {
   return {error == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kInvalidArgument,
           absl::StrCat("cannot be read: ", std::generic_category().message(error))};
-}
-
-absl::StatusOr<std::string> ReadBytes(const std::string& path, size_t mebibytes_max) {
-  std::FILE* file = path == "-" ? stdin : std::fopen(path.c_str(), "rbe");
-  if (file == nullptr) return ReadFailure(errno);
-  const size_t bytes_max = mebibytes_max << 20U;
-  std::string bytes(bytes_max + 1, '\0');
-  bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file));
-  const int error = std::ferror(file) != 0 ? errno : 0;
-  if (file != stdin) std::fclose(file);
-  if (error != 0) return ReadFailure(error);
-  if (bytes.size() <= bytes_max) return bytes;
-  return absl::InvalidArgumentError(absl::StrCat("is larger than ", mebibytes_max, " MiB"));
 }
 
 // By the byte order mark, or by the zero bytes of a first character that is ASCII. Null for UTF-8.
@@ -63,6 +51,22 @@ absl::StatusOr<std::string> ToUtf8(std::string bytes) {
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> ReadBytes(const std::string& path, size_t mebibytes_max) {
+  std::FILE* file = path == "-" ? stdin : std::fopen(path.c_str(), "rbe");
+  if (file == nullptr) return ReadFailure(errno);
+  const size_t bytes_max = mebibytes_max << 20U;
+  std::string bytes;
+  std::array<char, 1U << 16U> piece;
+  while (bytes.size() <= bytes_max && std::feof(file) == 0 && std::ferror(file) == 0) {
+    bytes.append(piece.data(), std::fread(piece.data(), 1, piece.size(), file));
+  }
+  const int error = std::ferror(file) != 0 ? errno : 0;
+  if (file != stdin) std::fclose(file);
+  if (error != 0) return ReadFailure(error);
+  if (bytes.size() <= bytes_max) return bytes;
+  return absl::InvalidArgumentError(absl::StrCat("is larger than ", mebibytes_max, " MiB"));
+}
 
 absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t mebibytes_max) {
   absl::StatusOr<std::string> text = ReadBytes(path, mebibytes_max);

@@ -13,4 +13,7 @@ namespace stele::text {
 // file.
 absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t mebibytes_max = 1);
 
+// The same without any conversion.
+absl::StatusOr<std::string> ReadBytes(const std::string& path, size_t mebibytes_max);
+
 }  // namespace stele::text

@@ -1,7 +1,7 @@
 // `.env` and the files of `env_file`.
 #include <string>
 
-#include "src/fleet/compose/env_file.h"
+#include "src/fleet/compose/variables.h"
 #include "src/raft/check.h"
 #include "tests/fuzz/fuzz_target.h"
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/compose/env_file.h"
 #include "src/fleet/compose/merge.h"
+#include "src/fleet/compose/variables.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet::compose {

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/fleet/compose/deploy_keys.h"
-#include "src/fleet/compose/env_file.h"
 #include "src/fleet/compose/file_keys.h"
 #include "src/fleet/compose/mount_keys.h"
 #include "src/fleet/compose/network_keys.h"

@@ -1,5 +1,4 @@
-// Compose's variable substitution: `$NAME`, `${NAME}`, `$$`, and `${NAME-word}` with the operators
-// `-`, `+` and `?`, each with or without a colon.
+// Reads the files of a project with its variables substituted.
 #pragma once
 
 #include <optional>
@@ -8,20 +7,21 @@
 #include <vector>
 
 #include "src/fleet/model/job.h"
+#include "src/text/env_file.h"
 #include "src/text/report.h"
+#include "src/text/substitution.h"
 #include "src/text/text_file.h"
 #include "src/text/yaml_tree.h"
 
 namespace stele::fleet::compose {
 
+using text::EnvFormat;
 using text::Location;
 using text::Node;
+using text::ParseEnvFile;
 using text::ReadTextFile;
 using text::Report;
-
-// Values of variables are not substituted again. Problems go to `report`.
-std::string Substitute(std::string_view text, const StringMap& variables, const Location& where,
-                       Report& report);
+using text::Substitute;
 
 // text::ParseYaml, with these variables.
 std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,

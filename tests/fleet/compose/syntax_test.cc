@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "src/fleet/compose/env_file.h"
 #include "src/fleet/compose/shell_words.h"
 #include "src/fleet/compose/variables.h"
 

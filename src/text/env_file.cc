@@ -1,12 +1,12 @@
-#include "src/fleet/compose/env_file.h"
+#include "src/text/env_file.h"
 
 #include <algorithm>
 #include <optional>
 
 #include "absl/strings/ascii.h"
-#include "src/fleet/compose/variables.h"
+#include "src/text/substitution.h"
 
-namespace stele::fleet::compose {
+namespace stele::text {
 namespace {
 
 // Consumes a text and counts its lines.
@@ -40,42 +40,51 @@ bool IsEnvName(const std::string& name) {
   });
 }
 
-// What a backslash and `c` stand for. Between double quotes, substitution is still to come.
-std::string Unescaped(char c, char quote) {
+// What a backslash and `c` stand for. Substitution may be still to come.
+std::string Unescaped(char c, char quote, EnvFormat format) {
   if (c == quote) return {c};
   if (quote == '"') {
     if (c == 'n') return "\n";
     if (c == 'r') return "\r";
     if (c == 't') return "\t";
     if (c == '\\') return "\\";
-    if (c == '$') return "$$";
+    if (c == '$') return format == EnvFormat::kLiteral ? "$" : "$$";
   }
   return {'\\', c};
 }
 
 // None if the quote is not closed.
-std::optional<std::string> TakeQuoted(EnvText& text) {
+std::optional<std::string> TakeQuoted(EnvText& text, EnvFormat format) {
   const char quote = text.Take(1)[0];
   std::string value;
   while (!text.at_end()) {
     const char c = text.Take(1)[0];
     if (c == quote) return value;
-    value += c == '\\' && !text.at_end() ? Unescaped(text.Take(1)[0], quote) : std::string{c};
+    value +=
+        c == '\\' && !text.at_end() ? Unescaped(text.Take(1)[0], quote, format) : std::string{c};
   }
   return std::nullopt;
 }
 
-std::string TakeEnvValue(EnvText& text, const StringMap& variables, const Location& where,
-                         Report& report) {
+std::string TakeEnvValue(EnvText& text, EnvFormat format, const StringMap& variables,
+                         const Location& where, Report& report) {
+  const auto expanded = [&](const std::string& written) {
+    if (format != EnvFormat::kLiteral) return Substitute(written, variables, where, report);
+    if (written.find("${") != std::string::npos) {
+      report.Warn(where,
+                  "${...} is stored as typed; put the value in single quotes if that is meant");
+    }
+    return written;
+  };
   std::string value = text.TakeWhile(" \t");
   const char quote = text.next();
   if (quote != '"' && quote != '\'') {
     value += text.TakeUntil("\n");
     value = value.substr(0, std::min(value.find(" #"), value.find("\t#")));
     absl::StripAsciiWhitespace(&value);
-    return Substitute(value, variables, where, report);
+    return expanded(value);
   }
-  const std::optional<std::string> quoted = TakeQuoted(text);
+  const std::optional<std::string> quoted = TakeQuoted(text, format);
   text.TakeWhile(" \t");
   if (!quoted) {
     report.Error(where, "the quote is not closed");
@@ -84,7 +93,7 @@ std::string TakeEnvValue(EnvText& text, const StringMap& variables, const Locati
   }
   text.TakeUntil("\n");
   value = quoted.value_or("");
-  return quote == '"' ? Substitute(value, variables, where, report) : value;
+  return quote == '"' ? expanded(value) : value;
 }
 
 }  // namespace
@@ -109,13 +118,18 @@ void ParseEnvFile(std::string_view content, const std::string& file, EnvFormat f
       text.TakeWhile(" \t");
     }
     const bool has_value = text.next() == '=' || text.next() == ':';
-    if (!IsEnvName(name) || (!has_value && text.next() != '\n' && text.next() != '#')) {
+    const bool is_bare =
+        format != EnvFormat::kLiteral && (text.next() == '\n' || text.next() == '#');
+    if (!IsEnvName(name) || (!has_value && !is_bare)) {
       report.Error(where, "expected NAME=VALUE, or a comment that starts with #");
       text.TakeUntil("\n");
     } else if (has_value) {
       text.Take(1);
+      if (format == EnvFormat::kLiteral && values.contains(name)) {
+        report.Warn(where, name + " is set again, and this value is used");
+      }
       values[name] = format == EnvFormat::kRaw ? text.TakeUntil("\n")
-                                               : TakeEnvValue(text, visible, where, report);
+                                               : TakeEnvValue(text, format, visible, where, report);
       if (!outer.contains(name)) visible[name] = values[name];
       bytes += values[name].size();
       if (bytes > kMaxBytes) return report.Error(where, "the values are larger than 4 MiB in all");
@@ -125,4 +139,4 @@ void ParseEnvFile(std::string_view content, const std::string& file, EnvFormat f
   }
 }
 
-}  // namespace stele::fleet::compose
+}  // namespace stele::text

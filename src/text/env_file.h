@@ -4,14 +4,15 @@
 #include <string>
 #include <string_view>
 
-#include "src/fleet/compose/variables.h"
-#include "src/fleet/model/job.h"
+#include "src/text/report.h"
+#include "src/text/words.h"
 
-namespace stele::fleet::compose {
+namespace stele::text {
 
 enum class EnvFormat {
   kCompose,  // with quotes, escapes, comments after values, and substitution
   kRaw,      // a value is the rest of its line
+  kLiteral,  // as kCompose, but `$` is an ordinary character, and each name needs a value
 };
 
 // Adds the variables in `content` to `values`. Substitution looks in `outer` first and then in
@@ -19,4 +20,4 @@ enum class EnvFormat {
 void ParseEnvFile(std::string_view content, const std::string& file, EnvFormat format,
                   const StringMap& outer, StringMap& values, Report& report);
 
-}  // namespace stele::fleet::compose
+}  // namespace stele::text
