@@ -169,6 +169,39 @@ class AllChanges {
   std::int64_t newest_ms_ = 0;
 };
 
+TEST_P(ChangeLogTest, AMessageIsStoredAFewTimesAndListedWithEveryChange) {
+  const auto commit = [this](int count, std::uint32_t rule) {
+    stelepb::Command command;
+    etcdserverpb::TxnRequest* const txn = command.mutable_txn();
+    for (int i = 0; i < count; ++i) {
+      txn->add_success()->mutable_request_put()->set_key(absl::StrCat("k", i));
+    }
+    command.set_time_ms(kStartMs);
+    command.set_message("why");
+    command.set_apply_rule(rule);
+    Apply(command);
+    return (**engine_->engine().Snapshot()->Get(Family::kMeta, kStateKey))[0];
+  };
+  const auto messages = [this] {
+    stelepb::HistoryRequest request;
+    request.set_key("k");
+    request.set_range_end("l");
+    return std::ranges::count_if(History(request), [](const std::string& change) {
+      return change.ends_with("message: \"why\"");
+    });
+  };
+  EXPECT_EQ(commit(1, 3), 3);
+  EXPECT_EQ(commit(0, 4), 3);
+  EXPECT_EQ(messages(), 0);
+  EXPECT_EQ(commit(200, 4), 4);
+  CrashAndReplay(1);
+  Compact(3);
+  EXPECT_EQ(messages(), 200);
+  Put("k0", kStartMs);
+  Compact(4);
+  EXPECT_EQ(messages(), 63);
+}
+
 TEST_P(ChangeLogTest, AgreesWithAListOfAllChanges) {
   constexpr int kEntries = 1500;
   constexpr int kEntriesOfOlderRelease = 100;
