@@ -28,6 +28,7 @@ ALLOWED = {
     "src/command/": COMMANDS,
     "src/http/": ("src/http/", "src/base/"),
     "src/fleet/": ("src/fleet/", "src/http/", *COMMANDS),
+    "src/stele/values/": ("src/stele/values/", "src/text/"),
     "src/stele/history/": ("src/stele/", *COMMANDS),
     "src/stele/status/": ("src/stele/", *COMMANDS),
     "src/stele/offline/": ("src/stele/offline/", "src/member/", "src/storage/", *COMMANDS),

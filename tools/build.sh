@@ -41,7 +41,14 @@ bootstrap() { install_listed packages.txt packages-test.txt; }
 bootstrap_with_references() {
   bootstrap
   [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_references
+  bootstrap_kubernetes_api
   export PATH=$PWD/build/reference/bin:$PATH
+}
+
+# The build works without them.
+bootstrap_kubernetes_api() {
+  [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_kubernetes_api ||
+    say "stele will show Kubernetes objects with numbered fields; tools/unpack_kubernetes_api tries again"
 }
 
 bootstrap_engine() {
@@ -59,6 +66,7 @@ configure() {
     # If the next step fails, the tree must not count as configured.
     rm "build/$preset/build.ninja"
   fi
+  bootstrap_kubernetes_api
   step "Configuring build/$preset" cmake --preset "$preset" "-DSTELE_PROGRAMS_ONLY=$programs_only"
 }
 

@@ -23,6 +23,7 @@ debian_packages() {
 
 tarball() {
   bootstrap
+  bootstrap_kubernetes_api
   programs_only=ON build steled stele
   tools/static/build_libraries
   tools/make_tarball "build/$preset" "$1"

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/stele/console/commands.h"
+#include "src/stele/delivery/commands.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/status/commands.h"
@@ -11,7 +12,8 @@ namespace stele::cli {
 
 std::vector<Command> ExtensionCommands() {
   std::vector<Command> commands;
-  for (auto* group : {history::HistoryCommands, history::FileCommands, history::EditCommands,
+  for (auto* group : {history::HistoryCommands, history::UndoCommands, history::FileCommands,
+                      history::EditCommands, delivery::ExecCommands, delivery::RenderCommands,
                       status::StatusCommands, status::TopCommands, status::ListCommands,
                       console::Commands, fleet::Commands}) {
     for (Command& command : group()) commands.push_back(std::move(command));

@@ -4,6 +4,7 @@
 
 #include "src/raft/check.h"
 #include "src/stele/history/key_file.h"
+#include "src/stele/history/key_source.h"
 #include "src/text/printable.h"
 #include "tests/fuzz/fuzz_target.h"
 
@@ -23,6 +24,10 @@ void Run(std::string_view input) {
   if (text::IsUtf8(input)) {
     const absl::StatusOr<KeyFile> keys = ParseKeyFile(std::string(input), "keys");
     if (keys.ok()) CheckExportIsRead(*keys);
+    for (const SourceFormat format : {SourceFormat::kDetect, SourceFormat::kEnv}) {
+      const auto source = ParseKeySource(std::string(input), "keys", "/", format);
+      if (source.ok()) CheckExportIsRead(source->keys);
+    }
   }
   fuzz::Input parts(input);
   KeyFile keys;

@@ -1,6 +1,7 @@
 # `stele console`: a web server on loopback, and the page that it serves.
 stele_library(stele_console
-  SOURCES api.cc cluster_calls.cc commands.cc guard.cc history_calls.cc key_calls.cc plans.cc
+  SOURCES access_calls.cc
+          api.cc cluster_calls.cc commands.cc guard.cc history_calls.cc key_calls.cc plans.cc
           web_server.cc wire.cc
   LIBS stele_fleet_cli stele_status stele_http)
 stele_optimize(0 stele_console)

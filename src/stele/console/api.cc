@@ -1,22 +1,26 @@
 #include "src/stele/console/api.h"
 
 #include <map>
+#include <utility>
 
+#include "src/stele/console/access_calls.h"
 #include "src/stele/console/history_calls.h"
 #include "src/stele/console/key_calls.h"
 #include "src/stele/status/commands.h"
 
 namespace stele::console {
 
-Api::Api(const cli::Session& session, const client::Caller& caller, bool allows_writes)
+Api::Api(const cli::Session& session, const client::Caller& caller, bool allows_writes,
+         std::shared_ptr<const values::Schema> schema)
     : session_(session),
       caller_(caller),
       allows_writes_(allows_writes),
+      schema_(std::move(schema)),
       members_(status::SurveyorOf(session)),
       plans_(caller, allows_writes) {}
 
 Answer Api::Call(const std::string& name, const Json& request) {
-  Fields fields(request);
+  Fields fields(request, schema_);
   Answer answer = Route(name, fields);
   if (absl::IsUnavailable(answer.status()) || absl::IsDeadlineExceeded(answer.status())) {
     return absl::UnavailableError(cli::CallFailure(session_, answer.status()).message());
@@ -35,6 +39,8 @@ Answer Api::Route(const std::string& name, Fields& fields) {
                 {"endpoints", session_.flags().endpoints},
                 {"user", session_.flags().user}};
   }
+  if (name == "access") return ReadAccess(caller_, session_.flags());
+  if (name == "lookup") return LookUpKey(caller_, fields);
   if (name == "overview") return members_.Overview();
   if (name == "watchers") return members_.Watchers();
   if (name == "preview-revert") return plans_.PreviewRevert(fields);

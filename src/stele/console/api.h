@@ -1,6 +1,7 @@
 // The calls that the page can make.
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "src/command/session.h"
@@ -14,7 +15,8 @@ namespace stele::console {
 class Api {
  public:
   // The session must outlive it.
-  Api(const cli::Session& session, const client::Caller& caller, bool allows_writes);
+  Api(const cli::Session& session, const client::Caller& caller, bool allows_writes,
+      std::shared_ptr<const values::Schema> schema);
 
   // The messages of errors are meant for the user.
   Answer Call(const std::string& name, const Json& request);
@@ -25,6 +27,7 @@ class Api {
   const cli::Session& session_;
   const client::Caller caller_;
   const bool allows_writes_;
+  const std::shared_ptr<const values::Schema> schema_;
   Members members_;
   Plans plans_;
 };

@@ -16,6 +16,7 @@ class ConsoleCommand {
   void Register(cli::FlagSet& flags) {
     flags.Add("listen", &listen_, "Loopback address to serve on; port 0 takes a free port");
     flags.Add("allow-writes", &allows_writes_, "Let the console edit, delete and revert keys");
+    history::RegisterDescriptors(flags, &descriptors_);
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
@@ -29,7 +30,9 @@ class ConsoleCommand {
     }
     const absl::StatusOr<std::string> token = RandomToken();
     if (!token.ok()) return token.status();
-    Api api(session, caller, allows_writes_);
+    const auto schema = history::LoadSchema(descriptors_);
+    if (!schema.ok()) return schema.status();
+    Api api(session, caller, allows_writes_, *schema);
     return Serve(*address, *token, api, [&](const std::string& url) {
       cli::Session::Write(absl::StrCat(
           "Open ", url, "#token=", *token, "\n",
@@ -41,6 +44,7 @@ class ConsoleCommand {
 
  private:
   std::string listen_ = "127.0.0.1:2390";
+  std::string descriptors_;
   bool allows_writes_ = false;
 };
 

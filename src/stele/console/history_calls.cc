@@ -50,18 +50,19 @@ absl::StatusOr<stelepb::HistoryResponse> HistoryByRanges(const client::Caller& c
   return history;
 }
 
-Json ChangeJson(const stelepb::Change& change) {
+Json ChangeJson(const stelepb::Change& change, const values::ViewOptions& view) {
   client::KeyChange sides;
   if (change.has_prev_kv()) sides.before = change.prev_kv();
   if (change.type() != stelepb::Change::DELETE) sides.after = change.kv();
   Json json = sides.before || sides.after
-                  ? DiffJson(sides, {"before", "after"})
+                  ? DiffJson(sides, {"before", "after"}, view)
                   : Json{{"key", Encoded(change.kv().key())}, {"diff", ""}, {"is_cut", false}};
   json["type"] = absl::AsciiStrToLower(stelepb::Change::Type_Name(change.type()));
   json["cause"] = absl::AsciiStrToLower(stelepb::Change::Cause_Name(change.cause()));
   json["revision"] = change.kv().mod_revision();
   json["time_ms"] = change.time_ms();
   json["user"] = fleet::Printable(change.user());
+  json["message"] = Encoded(change.message());
   json["has_before"] = change.has_prev_kv() || change.type() == stelepb::Change::CREATE;
   return json;
 }
@@ -76,13 +77,16 @@ Answer ReadHistory(const client::Caller& caller, Fields& fields) {
   request.set_page(fields.Bytes("page"));
   request.set_limit(kChangesInPage);
   request.set_with_values(true);
+  const values::ViewOptions view = fields.View();
   if (!fields.status().ok()) return fields.status();
   absl::StatusOr<stelepb::HistoryResponse> history = client::History(caller, request);
   const bool is_partial = absl::IsUnimplemented(history.status());
   if (is_partial) history = HistoryByRanges(caller, request);
   if (!history.ok()) return history.status();
   Json changes = Json::array();
-  for (const stelepb::Change& change : history->changes()) changes.push_back(ChangeJson(change));
+  for (const stelepb::Change& change : history->changes()) {
+    changes.push_back(ChangeJson(change, view));
+  }
   return Json{{"changes", std::move(changes)},
               {"next_page", Encoded(history->next_page())},
               {"compact_revision", history->compact_revision()},

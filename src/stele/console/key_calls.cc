@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "src/stele/history/point.h"
+#include "src/stele/values/json_text.h"
 
 namespace stele::console {
 namespace {
@@ -146,18 +148,45 @@ Answer SearchKeys(const client::Caller& caller, Fields& fields) {
   return search.Result();
 }
 
+Answer LookUpKey(const client::Caller& caller, Fields& fields) {
+  const std::string prefix = fields.Bytes("prefix");
+  const std::string text = fields.Bytes("text");
+  if (!fields.status().ok()) return fields.status();
+  std::set<std::string> candidates = {prefix + text, text};
+  if (prefix.empty()) candidates.insert("/" + text);
+  Json keys = Json::array();
+  for (const std::string& key : candidates) {
+    const auto exact = caller.client->Range(
+        client::GetOf(client::KeyRange::One(key), {.keys_only = true}), caller.options);
+    if (exact.ok() && !exact->kvs().empty()) keys.push_back(Encoded(key));
+    if (absl::IsUnavailable(exact.status())) return exact.status();
+  }
+  return Json{{"keys", std::move(keys)}};
+}
+
 Answer ReadKey(const client::Caller& caller, Fields& fields) {
   const client::KeyRange range = client::KeyRange::One(fields.Range().key);
   const std::int64_t revision = fields.Number("revision");
+  const values::ViewOptions options = fields.View();
   if (!fields.status().ok()) return fields.status();
   const auto read =
       caller.client->Range(client::GetOf(range, {.revision = revision}), caller.options);
   if (!read.ok()) return client::ExplainRevisionError(caller, range, revision, read.status());
   const mvccpb::KeyValue& kv =
       read->kvs().empty() ? mvccpb::KeyValue::default_instance() : read->kvs(0);
-  return Json{{"exists", !read->kvs().empty()},    {"value", Encoded(kv.value())},
-              {"version", kv.version()},           {"create_revision", kv.create_revision()},
-              {"mod_revision", kv.mod_revision()}, {"lease", LeaseText(kv.lease())}};
+  const values::View view = values::ViewOf(kv.key(), kv.value(), options);
+  const bool is_json = view.form == values::Form::kJson && !view.is_masked;
+  return Json{{"exists", !read->kvs().empty()},
+              {"value", Encoded(view.is_masked ? view.Text() : kv.value())},
+              {"size", kv.value().size()},
+              {"is_masked", view.is_masked},
+              {"kind", view.kind},
+              {"yaml", view.form == values::Form::kYaml ? view.Text() : ""},
+              {"indented", is_json ? values::ForEditing(kv.value()) : ""},
+              {"version", kv.version()},
+              {"create_revision", kv.create_revision()},
+              {"mod_revision", kv.mod_revision()},
+              {"lease", LeaseText(kv.lease())}};
 }
 
 }  // namespace stele::console

@@ -15,7 +15,13 @@ Answer ReadFolder(const client::Caller& caller, Fields& fields);
 // One call reads a bounded number of keys, so a page that is not the last may have no matches.
 Answer SearchKeys(const client::Caller& caller, Fields& fields);
 
-// {key, revision} -> {exists, value, version, create_revision, mod_revision, lease}
+// {prefix, text} -> {keys}: the keys that the text names exactly, with or without the prefix or a
+// leading slash. It scans nothing, and leaves out keys that the user may not read.
+Answer LookUpKey(const client::Caller& caller, Fields& fields);
+
+// {key, revision, shows_secrets} -> {exists, value, size, is_masked, kind, yaml, indented, version,
+// create_revision, mod_revision, lease}. If "is_masked" is set, "value" is not what is stored.
+// "yaml" is a decoded Kubernetes object, and "indented" is JSON as the editor shows it.
 Answer ReadKey(const client::Caller& caller, Fields& fields);
 
 }  // namespace stele::console

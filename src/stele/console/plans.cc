@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/point.h"
+#include "src/stele/values/json_text.h"
 
 namespace stele::console {
 namespace {
@@ -35,7 +36,7 @@ absl::StatusOr<absl::TimeZone> BrowserZone(Fields& fields) {
 
 }  // namespace
 
-Json Plans::Offer(client::ChangePlan plan) {
+Json Plans::Offer(client::ChangePlan plan, const values::ViewOptions& view) {
   Json preview = {{"summary", history::PlanSummary(plan)},
                   {"total", plan.changes.size()},
                   {"changes", Json::array()},
@@ -44,7 +45,7 @@ Json Plans::Offer(client::ChangePlan plan) {
   for (std::size_t i = 0; i < kKeysPreviewed; ++i) {
     if (i < plan.changes.size()) {
       const client::KeyChange& change = plan.changes[i];
-      Json& shown = preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}));
+      Json& shown = preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}, view));
       shown["type"] = !change.before ? "create" : change.after ? "update" : "delete";
     }
     if (i < plan.skipped.size()) preview["skipped"].push_back(Encoded(plan.skipped[i]));
@@ -67,6 +68,7 @@ Answer Plans::PreviewRevert(Fields& fields) {
   const client::KeyRange range = fields.Range();
   const std::string to = fields.Text("to");
   const bool includes_leased = fields.Flag("includes_leased");
+  const values::ViewOptions view = fields.View();
   const absl::StatusOr<absl::TimeZone> zone = BrowserZone(fields);
   if (!fields.status().ok()) return fields.status();
   if (!zone.ok()) return zone.status();
@@ -75,7 +77,7 @@ Answer Plans::PreviewRevert(Fields& fields) {
   absl::StatusOr<client::ChangePlan> plan =
       client::PlanRevert(caller_, range, target->revision, includes_leased);
   if (!plan.ok()) return plan.status();
-  Json preview = Offer(*std::move(plan));
+  Json preview = Offer(*std::move(plan), view);
   preview["target"] = target->revision;
   preview["asked_ms"] = target->asked_ms;
   preview["written_ms"] = target->written_ms;
@@ -88,8 +90,17 @@ Answer Plans::PreviewEdit(Fields& fields) {
   std::map<std::string, std::string> wanted;
   if (!deletes) wanted[range.key] = fields.Bytes("value");
   const std::int64_t expected = fields.Number("mod_revision");
+  const bool is_json = fields.Flag("is_json") && !deletes;
+  const values::ViewOptions view = fields.View();
   if (!fields.status().ok()) return fields.status();
   if (!range.end.empty()) return absl::InvalidArgumentError("edit one key at a time");
+  if (is_json) {
+    client::RangeReader stored(caller_, range, 0);
+    const mvccpb::KeyValue* const kv = stored.Peek();
+    const absl::Status valid =
+        kv == nullptr ? stored.status() : values::AfterEditing(kv->value(), &wanted[range.key]);
+    if (!valid.ok()) return valid;
+  }
   absl::StatusOr<client::ChangePlan> plan = client::PlanValues(caller_, range, wanted, deletes);
   if (!plan.ok()) return plan.status();
   if (fields.Has("mod_revision") && !plan->changes.empty()) {
@@ -103,19 +114,29 @@ Answer Plans::PreviewEdit(Fields& fields) {
                        before->mod_revision()));
     }
   }
-  return Offer(*std::move(plan));
+  return Offer(*std::move(plan), view);
 }
 
 Answer Plans::Commit(Fields& fields) {
   const std::int64_t id = fields.Number("plan");
+  const std::string message = fields.Text("message");
   if (!fields.status().ok()) return fields.status();
+  if (const absl::Status valid = history::CheckMessage(message); !valid.ok()) {
+    return absl::InvalidArgumentError(valid.message());
+  }
   std::unique_lock lock(mutex_);
   const auto plan = plans_.extract(id);
   lock.unlock();
   if (plan.empty()) return absl::AbortedError("this preview has expired; preview the change again");
+  plan.mapped().message = message;
   const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller_, plan.mapped());
   if (!revision.ok()) return revision.status();
-  return Json{{"revision", *revision}};
+  Json answer = {{"revision", *revision}};
+  if (const std::string lost = history::LostMessageWarning(caller_, plan.mapped(), *revision);
+      !lost.empty()) {
+    answer["warning"] = lost;
+  }
+  return answer;
 }
 
 }  // namespace stele::console

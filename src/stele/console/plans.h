@@ -25,15 +25,15 @@ class Plans {
   // names as "target", and "asked_ms" and "written_ms" as in client::Target. `to` is read in the
   // IANA zone `zone`, or at `utc_offset` ("-05:00") if this host lacks that, or else in the host's.
   Answer PreviewRevert(Fields& fields);
-  // {key, value or deletes, mod_revision} -> a preview. Aborted: `mod_revision` is given, and the
-  // key has another.
+  // {key, value or deletes, mod_revision, is_json} -> a preview. Aborted: `mod_revision` is given,
+  // and the key has another. "is_json" checks the value, and gives it the style of the stored one.
   Answer PreviewEdit(Fields& fields);
-  // {plan} -> {revision}. Aborted: the keys have changed since the preview.
+  // {plan, message} -> {revision, warning}. Aborted: the keys have changed since the preview.
   Answer Commit(Fields& fields);
 
  private:
   // Keeps the plan for a commit, and forgets the oldest.
-  Json Offer(client::ChangePlan plan);
+  Json Offer(client::ChangePlan plan, const values::ViewOptions& view);
 
   const client::Caller caller_;
   const bool allows_writes_;

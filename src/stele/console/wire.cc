@@ -50,15 +50,20 @@ client::KeyRange Fields::Range() {
   return client::KeyRange::One(key);
 }
 
+values::ViewOptions Fields::View() {
+  return {.decodes = true, .masks = !Flag("shows_secrets"), .schema = schema_};
+}
+
 std::string Encoded(const std::string& bytes) { return absl::Base64Escape(bytes); }
 
 std::string LeaseText(std::int64_t lease) {
   return lease == 0 ? "" : absl::StrCat(absl::Hex(lease, absl::kZeroPad16));
 }
 
-Json DiffJson(const client::KeyChange& change, const history::DiffLabels& labels) {
+Json DiffJson(const client::KeyChange& change, const history::DiffLabels& labels,
+              const values::ViewOptions& view) {
   constexpr std::size_t kDiffBytesMax = std::size_t{32} << 10U;
-  const std::string diff = history::UnifiedDiff(change, labels);
+  const std::string diff = history::UnifiedDiff(change, labels, view);
   return {{"key", Encoded(change.key())},
           {"diff", diff.substr(0, kDiffBytesMax)},
           {"is_cut", diff.size() > kDiffBytesMax}};

@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "src/stele/history/diff_text.h"
@@ -20,7 +22,8 @@ using Answer = absl::StatusOr<Json>;
 // status() then names it.
 class Fields {
  public:
-  explicit Fields(const Json& object) : object_(object) {}
+  Fields(const Json& object, std::shared_ptr<const values::Schema> schema)
+      : object_(object), schema_(std::move(schema)) {}
 
   bool Has(const char* name) const { return object_.contains(name); }
   std::string Text(const char* name);
@@ -29,6 +32,8 @@ class Fields {
   bool Flag(const char* name);
   // "key" alone, or with "is_prefix" the keys that begin with it.
   client::KeyRange Range();
+  // Values are decoded, and masked without "shows_secrets".
+  values::ViewOptions View();
 
   const absl::Status& status() const { return status_; }
 
@@ -38,6 +43,7 @@ class Fields {
   void Reject(const char* name, const char* kind);
 
   const Json& object_;
+  const std::shared_ptr<const values::Schema> schema_;
   absl::Status status_;
 };
 
@@ -46,6 +52,7 @@ std::string Encoded(const std::string& bytes);
 std::string LeaseText(std::int64_t lease);
 
 // {"key", "diff", "is_cut"}. The diff is cut after 32 KiB.
-Json DiffJson(const client::KeyChange& change, const history::DiffLabels& labels);
+Json DiffJson(const client::KeyChange& change, const history::DiffLabels& labels,
+              const values::ViewOptions& view);
 
 }  // namespace stele::console

@@ -12,38 +12,13 @@ namespace {
 
 // Bounds the memory of a plan. The server's limit on a request is usually far lower.
 constexpr std::size_t kPlannedBytesMax = std::size_t{256} << 20U;
+constexpr std::size_t kBatchedBytesMax = std::size_t{1} << 30U;
+constexpr char kLongerPrefixAdvice[] = "; use a longer prefix to change fewer keys";
 
 absl::Status TooLarge(absl::string_view why) {
   return absl::ResourceExhaustedError(
-      absl::StrCat("nothing was changed: ", why, "; use a longer prefix to change fewer keys"));
+      absl::StrCat("nothing was changed: ", why, kLongerPrefixAdvice));
 }
-
-class Planner {
- public:
-  explicit Planner(const KeyRange& range) { plan_.range = range; }
-
-  absl::Status Add(KeyChange change) {
-    if (change.before) bytes_ += change.before->ByteSizeLong();
-    if (change.after) bytes_ += change.after->ByteSizeLong();
-    plan_.changes.push_back(std::move(change));
-    if (plan_.changes.size() > kPlannedKeysMax) {
-      return TooLarge(absl::StrCat("one revision can change at most ", kPlannedKeysMax, " keys"));
-    }
-    return bytes_ > kPlannedBytesMax ? TooLarge("the values are too large for one revision")
-                                     : absl::OkStatus();
-  }
-  void Skip(const std::string& key) { plan_.skipped.push_back(key); }
-
-  ChangePlan Finish(const RangeReader& current) {
-    plan_.revision = current.revision();
-    plan_.key_count = current.key_count();
-    return std::move(plan_);
-  }
-
- private:
-  ChangePlan plan_;
-  std::size_t bytes_ = 0;
-};
 
 void CompareModRevision(const KeyRange& range, etcdserverpb::Compare::CompareResult result,
                         std::int64_t revision, etcdserverpb::TxnRequest* txn) {
@@ -96,8 +71,9 @@ absl::Status ExplainCommitError(const absl::Status& status) {
 }
 
 absl::StatusOr<etcdserverpb::TxnResponse> Send(const Caller& caller,
-                                               const etcdserverpb::TxnRequest& txn) {
-  absl::StatusOr<etcdserverpb::TxnResponse> response = Commit(caller, txn);
+                                               const etcdserverpb::TxnRequest& txn,
+                                               const std::string& message) {
+  absl::StatusOr<etcdserverpb::TxnResponse> response = Commit(caller, txn, message);
   if (absl::IsUnimplemented(response.status())) response = caller.client->Txn(txn, caller.options);
   if (!response.ok()) return ExplainCommitError(response.status());
   return response;
@@ -114,7 +90,7 @@ bool HasLease(const std::optional<mvccpb::KeyValue>& kv) { return kv && kv->leas
 bool Conflicts(const ChangePlan& plan, const KeyChange& other) {
   const bool is_only_leased =
       (!other.before || HasLease(other.before)) && (!other.after || HasLease(other.after));
-  return !is_only_leased ||
+  return (plan.guards_range && !is_only_leased) ||
          std::ranges::binary_search(plan.changes, other.key(), {}, &KeyChange::key);
 }
 
@@ -144,42 +120,89 @@ bool ExceedsQuota(const Caller& caller, const ChangePlan& plan) {
          status->dbsize() + static_cast<std::int64_t>(cost) >= status->dbsizequota();
 }
 
+// Aborted: a compare has failed.
+absl::StatusOr<std::int64_t> TryCommit(const Caller& caller, const ChangePlan& plan,
+                                       std::optional<std::int64_t> unchanged_since) {
+  const auto response = Send(caller, TxnOf(plan, unchanged_since), plan.message);
+  if (absl::IsDeadlineExceeded(response.status()) || absl::IsUnavailable(response.status())) {
+    return absl::UnknownError(
+        absl::StrCat(response.status().message(),
+                     "; the change may or may not have been made, so read the keys again"));
+  }
+  if (!response.ok()) return response.status();
+  if (!response->succeeded()) return Conflict(plan);
+  return response->header().revision();
+}
+
 }  // namespace
 
+bool IsTooLargeForOneRevision(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && absl::EndsWith(status.message(), kLongerPrefixAdvice);
+}
+
+absl::Status Planner::Add(KeyChange change) {
+  if (change.before) bytes_ += change.before->ByteSizeLong();
+  if (change.after) bytes_ += change.after->ByteSizeLong();
+  plan_.changes.push_back(std::move(change));
+  if (size_ == PlanSize::kBatches) {
+    constexpr std::size_t kMemoryPerKey = 400;
+    if (bytes_ + plan_.changes.size() * kMemoryPerKey <= kBatchedBytesMax) return absl::OkStatus();
+    return absl::ResourceExhaustedError(
+        "nothing was changed: the change needs more than 1 GiB of memory; make it in parts, with "
+        "longer prefixes");
+  }
+  if (plan_.changes.size() > kPlannedKeysMax) {
+    return TooLarge(absl::StrCat("one revision can change at most ", kPlannedKeysMax, " keys"));
+  }
+  return bytes_ > kPlannedBytesMax ? TooLarge("the values are too large for one revision")
+                                   : absl::OkStatus();
+}
+
+absl::Status Planner::Restore(const Caller& caller, KeyChange change, bool includes_leased) {
+  if (!includes_leased && (HasLease(change.before) || HasLease(change.after))) {
+    Skip(change.key());
+    return absl::OkStatus();
+  }
+  const std::int64_t lease = change.after ? change.after->lease() : 0;
+  if (!lease_exists_.contains(lease)) {
+    const auto found = caller.client->LeaseTimeToLive(lease, /*keys=*/false, caller.options);
+    if (!found.ok()) return found.status();
+    lease_exists_[lease] = found->ttl() >= 0;
+  }
+  if (lease_exists_[lease]) return Add(std::move(change));
+  Skip(change.key());
+  return absl::OkStatus();
+}
+
+ChangePlan Planner::Finish(std::int64_t revision, std::int64_t key_count) {
+  plan_.revision = revision;
+  plan_.key_count = key_count;
+  return std::move(plan_);
+}
+
 absl::StatusOr<ChangePlan> PlanRevert(const Caller& caller, const KeyRange& range,
-                                      std::int64_t revision, bool includes_leased) {
-  Planner planner(range);
+                                      std::int64_t revision, bool includes_leased, PlanSize size) {
+  Planner planner(range, size);
   RangeReader current(caller, range, 0);
   RangeReader target(caller, range, revision);
-  std::map<std::int64_t, bool> lease_exists = {{0, true}};
   const absl::Status status = DiffKeys(&current, &target, [&](KeyChange change) {
-    if (!includes_leased && (HasLease(change.before) || HasLease(change.after))) {
-      planner.Skip(change.key());
-      return absl::OkStatus();
-    }
-    const std::int64_t lease = change.after ? change.after->lease() : 0;
-    if (!lease_exists.contains(lease)) {
-      const auto found = caller.client->LeaseTimeToLive(lease, /*keys=*/false, caller.options);
-      if (!found.ok()) return found.status();
-      lease_exists[lease] = found->ttl() >= 0;
-    }
-    if (lease_exists[lease]) return planner.Add(std::move(change));
-    planner.Skip(change.key());
-    return absl::OkStatus();
+    return planner.Restore(caller, std::move(change), includes_leased);
   });
   if (!status.ok()) return status;
-  return planner.Finish(current);
+  return planner.Finish(current.revision(), current.key_count());
 }
 
 absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& range,
-                                      const std::map<std::string, std::string>& wanted,
-                                      bool prunes) {
-  Planner planner(range);
+                                      const std::map<std::string, std::string>& wanted, bool prunes,
+                                      PlanSize size) {
+  Planner planner(range, size);
   RangeReader current(caller, range, 0);
   for (auto next = wanted.begin();;) {
     mvccpb::KeyValue* const kv = current.Peek();
     if (!current.status().ok()) return current.status();
-    if (next == wanted.end() && (kv == nullptr || !prunes)) return planner.Finish(current);
+    if (next == wanted.end() && (kv == nullptr || !prunes)) {
+      return planner.Finish(current.revision(), current.key_count());
+    }
     KeyChange change;
     const bool is_wanted = next != wanted.end() && (kv == nullptr || next->first <= kv->key());
     if (kv != nullptr && (!is_wanted || next->first == kv->key())) {
@@ -204,6 +227,7 @@ absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& rang
 }
 
 absl::StatusOr<std::int64_t> CommitPlan(const Caller& caller, const ChangePlan& plan) {
+  if (!plan.guards_range) return TryCommit(caller, plan, std::nullopt);
   // Leased keys may be written so often that the compare of the range never succeeds. The last
   // attempt does without it, just after the range was found to have no conflict.
   constexpr int kAttempts = 4;
@@ -218,26 +242,27 @@ absl::StatusOr<std::int64_t> CommitPlan(const Caller& caller, const ChangePlan& 
       valid_at = Revalidate(caller, plan, *valid_at);
       if (!valid_at.ok()) return valid_at;
     }
-    const auto response =
-        Send(caller, TxnOf(plan, attempt < kAttempts ? std::optional(*valid_at) : std::nullopt));
-    if (absl::IsDeadlineExceeded(response.status()) || absl::IsUnavailable(response.status())) {
-      return absl::UnknownError(
-          absl::StrCat(response.status().message(),
-                       "; the change may or may not have been made, so read the keys again"));
-    }
-    if (!response.ok()) return response.status();
-    if (response->succeeded()) return response->header().revision();
+    absl::StatusOr<std::int64_t> revision =
+        TryCommit(caller, plan, attempt < kAttempts ? std::optional(*valid_at) : std::nullopt);
+    if (revision.status() != Conflict(plan)) return revision;
   }
   return Conflict(plan);
 }
 
 absl::Status CheckPlan(const Caller& caller, const ChangePlan& plan) {
-  if (ExceedsQuota(caller, plan)) {
-    return absl::ResourceExhaustedError(
-        "nothing was changed: the store would exceed --quota-backend-bytes; see `stele status`");
-  }
+  if (absl::Status room = CheckQuota(caller, plan); !room.ok()) return room;
   // No revision is negative, so the compare fails and nothing is written.
-  return Send(caller, TxnOf(plan, -1)).status();
+  return Send(caller, TxnOf(plan, -1), plan.message).status();
+}
+
+absl::Status CheckQuota(const Caller& caller, const ChangePlan& plan) {
+  if (!ExceedsQuota(caller, plan)) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      "nothing was changed: the store would exceed --quota-backend-bytes; see `stele status`");
+}
+
+absl::Status CheckUnchanged(const Caller& caller, const ChangePlan& plan) {
+  return Revalidate(caller, plan, plan.revision).status();
 }
 
 }  // namespace stele::client

@@ -5,7 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/change_message.h"
+#include "src/stele/history/open_prefix.h"
 #include "src/stele/history/point.h"
+#include "src/text/printable.h"
+#include "src/text/text_file.h"
 
 namespace stele::history {
 
@@ -32,6 +36,76 @@ absl::StatusOr<client::KeyRange> KeyArgument::Range(const Arguments& arguments) 
   return is_prefix() ? client::KeyRange::Prefix(*text) : client::KeyRange::One(*text);
 }
 
+absl::Status RefuseOpenPrefix(const std::string& prefix) {
+  if (!IsOpenPrefix(prefix)) return absl::OkStatus();
+  return cli::Failure(cli::kExitBadArguments, OpenPrefixWarning(prefix));
+}
+
+void ViewFlags::Register(cli::FlagSet& flags) {
+  flags.AddSwitchOrValue(
+      "decode", &decode_,
+      "Show JSON and Kubernetes objects field by field, and mask secrets; auto: on a terminal");
+  flags.Add("show-secrets", &shows_secrets_, "Do not mask passwords and Kubernetes Secrets");
+  RegisterDescriptors(flags, &descriptors_);
+}
+
+absl::StatusOr<values::ViewOptions> ViewFlags::Options(bool is_default) const {
+  if (decode_ != "auto" && decode_ != "true" && decode_ != "false") {
+    return cli::Failure(cli::kExitBadArguments, "--decode must be true, false or auto");
+  }
+  if (decode_ == "false" || (decode_ == "auto" && !is_default && !cli::OutputIsTerminal())) {
+    return values::ViewOptions();
+  }
+  const auto schema = LoadSchema(descriptors_);
+  if (!schema.ok()) return schema.status();
+  return values::ViewOptions{.decodes = true, .masks = !shows_secrets_, .schema = *schema};
+}
+
+void RegisterDescriptors(cli::FlagSet& flags, std::string* path) {
+  flags.Add("descriptors", path,
+            "A protobuf descriptor set with the field names of Kubernetes' kinds");
+}
+
+absl::StatusOr<std::shared_ptr<const values::Schema>> LoadSchema(std::string path) {
+  constexpr std::size_t kMebibytesMax = 16;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
+  if (const char* set = std::getenv("STELE_DESCRIPTORS"); path.empty() && set != nullptr) {
+    path = set;
+  }
+  if (path.empty()) return std::shared_ptr<const values::Schema>();
+  const absl::StatusOr<std::string> bytes = text::ReadBytes(path, kMebibytesMax);
+  auto schema = bytes.ok() ? values::Schema::Parse(*bytes) : bytes.status();
+  if (schema.ok()) return schema;
+  return cli::Failure(cli::kExitInvalidInput,
+                      absl::StrCat(text::Printable(path), " ", schema.status().message()));
+}
+
+void RegisterMessage(cli::FlagSet& flags, std::string* message) {
+  flags.Add("message", message, "Why the keys are changed; history shows it");
+  flags.Shorthand('m');
+}
+
+absl::Status CheckMessage(const std::string& message) {
+  if (message.size() <= kChangeMessageBytesMax) return absl::OkStatus();
+  return cli::Failure(cli::kExitBadArguments,
+                      absl::StrCat("the message has ", message.size(), " bytes; shorten it to ",
+                                   kChangeMessageBytesMax));
+}
+
+std::string LostMessageWarning(const client::Caller& caller, const client::ChangePlan& plan,
+                               std::int64_t revision) {
+  if (plan.message.empty()) return "";
+  stelepb::HistoryRequest request;
+  request.set_key(plan.changes[0].key());
+  request.set_min_revision(revision);
+  request.set_max_revision(revision);
+  const absl::StatusOr<stelepb::HistoryResponse> found = client::History(caller, request);
+  const bool is_lost = found.ok() ? !found->changes().empty() && found->changes(0).message().empty()
+                                  : absl::IsUnimplemented(found.status());
+  return is_lost ? "the message was not stored; that needs Stele 0.3.0 or later on every member"
+                 : "";
+}
+
 absl::StatusOr<std::int64_t> RevisionOfFlag(const client::Caller& caller, const std::string& flag,
                                             const std::string& text) {
   absl::StatusOr<std::int64_t> revision = client::RevisionOfText(caller, text);
@@ -39,10 +113,11 @@ absl::StatusOr<std::int64_t> RevisionOfFlag(const client::Caller& caller, const 
   return revision;
 }
 
-void PrintDiff(const client::KeyChange& change, const DiffLabels& labels) {
+void PrintDiff(const client::KeyChange& change, const DiffLabels& labels,
+               const values::ViewOptions& options) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
   static const bool is_coloured = cli::OutputIsTerminal() && std::getenv("NO_COLOR") == nullptr;
-  const std::string diff = UnifiedDiff(change, labels);
+  const std::string diff = UnifiedDiff(change, labels, options);
   cli::Session::Write(is_coloured ? Coloured(diff) : diff);
 }
 

@@ -8,6 +8,7 @@
 namespace stele::history {
 
 std::vector<cli::Command> HistoryCommands();  // history, diff, revert
+std::vector<cli::Command> UndoCommands();     // undo
 std::vector<cli::Command> FileCommands();     // export, apply
 std::vector<cli::Command> EditCommands();     // edit
 

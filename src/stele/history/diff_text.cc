@@ -7,7 +7,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
@@ -22,41 +21,21 @@ constexpr std::size_t kContextLines = 3;
 // last difference, all of them are shown as replaced.
 constexpr std::size_t kComparedLinesMax = 4000;
 
-using Lines = std::vector<std::string>;
+using values::Line;
+using values::Lines;
 
 struct DiffLine {
   char mark;  // ' ', '-' or '+'
-  const std::string* text;
+  const Line* line;
 };
 
-bool LooksBinary(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const cli::Rune rune = cli::DecodeRune(bytes);
-    if (!rune.valid || rune.code_point == 0) return true;
-    bytes.remove_prefix(rune.length);
-  }
-  return false;
-}
-
-// Each line keeps its line feed, so that a missing one at the end is a difference.
-Lines LinesOf(const std::string& value, bool as_hex) {
-  constexpr std::size_t kHexLineBytes = 32;
-  Lines lines;
-  for (std::size_t at = 0; at < value.size();) {
-    const std::size_t end =
-        std::min(as_hex ? at + kHexLineBytes - 1 : value.find('\n', at), value.size() - 1) + 1;
-    const std::string line = value.substr(at, end - at);
-    lines.push_back(as_hex ? absl::BytesToHexString(line) + "\n" : line);
-    at = end;
-  }
-  return lines;
-}
-
 std::vector<DiffLine> CompareLines(const Lines& before, const Lines& after) {
-  const auto [old_first, new_first] = std::ranges::mismatch(before, after);
+  const auto [old_first, new_first] =
+      std::ranges::mismatch(before, after, {}, &Line::compared, &Line::compared);
   auto old_end = before.end();
   auto new_end = after.end();
-  while (old_end != old_first && new_end != new_first && old_end[-1] == new_end[-1]) {
+  while (old_end != old_first && new_end != new_first &&
+         old_end[-1].compared == new_end[-1].compared) {
     --old_end;
     --new_end;
   }
@@ -64,7 +43,7 @@ std::vector<DiffLine> CompareLines(const Lines& before, const Lines& after) {
   const auto add_all = [&lines](char mark, auto first, auto end) {
     for (; first != end; ++first) lines.push_back({mark, &*first});
   };
-  add_all(' ', before.begin(), old_first);
+  add_all(' ', after.begin(), new_first);
   auto old_line = old_first;
   auto new_line = new_first;
   const auto differing = static_cast<std::size_t>((old_end - old_first) + (new_end - new_first));
@@ -73,24 +52,24 @@ std::vector<DiffLine> CompareLines(const Lines& before, const Lines& after) {
     const auto numbered = [&numbers](auto first, auto end) {
       std::vector<std::size_t> sequence;
       for (; first != end; ++first) {
-        sequence.push_back(numbers.emplace(*first, numbers.size()).first->second);
+        sequence.push_back(numbers.emplace(first->compared, numbers.size()).first->second);
       }
       return sequence;
     };
     dtl::Diff<std::size_t> diff(numbered(old_first, old_end), numbered(new_first, new_end));
     diff.compose();
     for (const auto& [number, edit] : diff.getSes().getSequence()) {
-      if (edit.type == dtl::SES_ADD) {
-        lines.push_back({'+', &*new_line++});
+      if (edit.type == dtl::SES_DELETE) {
+        lines.push_back({'-', &*old_line++});
       } else {
-        lines.push_back({edit.type == dtl::SES_DELETE ? '-' : ' ', &*old_line++});
-        if (edit.type == dtl::SES_COMMON) ++new_line;
+        lines.push_back({edit.type == dtl::SES_ADD ? '+' : ' ', &*new_line++});
+        if (edit.type == dtl::SES_COMMON) ++old_line;
       }
     }
   }
   add_all('-', old_line, old_end);
   add_all('+', new_line, new_end);
-  add_all(' ', old_end, before.end());
+  add_all(' ', new_end, after.end());
   // In each run of changes, removals come first.
   for (auto run = lines.begin(); run != lines.end();) {
     const auto end = std::find_if(run, lines.end(), [](DiffLine line) { return line.mark == ' '; });
@@ -132,7 +111,7 @@ std::string Hunks(const std::vector<DiffLine>& lines, bool notes_line_feed) {
       old_lines += lines[i].mark == '+' ? 0 : 1;
       new_lines += lines[i].mark == '-' ? 0 : 1;
       if (!is_hunk) continue;
-      std::string_view line = *lines[i].text;
+      std::string_view line = lines[i].line->shown;
       const bool has_line_feed = line.ends_with('\n');
       if (has_line_feed) line.remove_suffix(1);
       body.append(1, lines[i].mark).append(PrintableLine(line)).push_back('\n');
@@ -149,11 +128,14 @@ std::string Hunks(const std::vector<DiffLine>& lines, bool notes_line_feed) {
 }
 
 std::string Heading(absl::string_view mark, const std::string& key, const std::string& label,
-                    const std::optional<mvccpb::KeyValue>& kv, bool as_hex) {
+                    const std::optional<mvccpb::KeyValue>& kv, const values::View& view) {
   std::string text = absl::StrCat(mark, " ", text::Printable(key), "\t", label);
   if (!kv) return text + ", does not exist\n";
   if (kv->value().empty()) text += ", empty";
-  if (as_hex) absl::StrAppend(&text, ", ", kv->value().size(), " bytes in hex");
+  if (view.form == values::Form::kHex) {
+    absl::StrAppend(&text, ", ", kv->value().size(), " bytes in hex");
+  }
+  if (view.is_masked) text += ", secrets masked";
   if (kv->lease() != 0) absl::StrAppendFormat(&text, ", lease %x", kv->lease());
   return text + "\n";
 }
@@ -171,18 +153,18 @@ bool IsPlainText(std::string_view bytes) {
   return true;
 }
 
-std::string UnifiedDiff(const client::KeyChange& change, const DiffLabels& labels) {
-  const std::string none;
-  const std::string& old_value = change.before ? change.before->value() : none;
-  const std::string& new_value = change.after ? change.after->value() : none;
-  const bool as_hex = LooksBinary(old_value) || LooksBinary(new_value);
-  const Lines before = LinesOf(old_value, as_hex);
-  const Lines after = LinesOf(new_value, as_hex);
+std::string UnifiedDiff(const client::KeyChange& change, const DiffLabels& labels,
+                        const values::ViewOptions& options) {
+  const auto [before, after, left_out] =
+      values::Compare(change.key(), change.before ? &change.before->value() : nullptr,
+                      change.after ? &change.after->value() : nullptr, options);
   const bool ends_differ =
-      !before.empty() && !after.empty() && old_value.ends_with('\n') != new_value.ends_with('\n');
-  return Heading("---", change.key(), labels.before, change.before, as_hex) +
-         Heading("+++", change.key(), labels.after, change.after, as_hex) +
-         Hunks(CompareLines(before, after), ends_differ);
+      !before.lines.empty() && !after.lines.empty() &&
+      before.lines.back().shown.ends_with('\n') != after.lines.back().shown.ends_with('\n');
+  return Heading("---", change.key(), labels.before, change.before, before) +
+         Heading("+++", change.key(), labels.after, change.after, after) +
+         Hunks(CompareLines(before.lines, after.lines), ends_differ) +
+         (left_out.empty() ? "" : absl::StrCat("\\ Not shown: ", left_out, "\n"));
 }
 
 std::string Coloured(std::string_view diff) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "src/stele/history/key_diff.h"
+#include "src/stele/values/view.h"
 
 namespace stele::history {
 
@@ -18,8 +19,9 @@ struct DiffLabels {
 };
 
 // The headings and hunks for one key. Control characters are escaped, and values that are not text
-// are shown as a hex dump.
-std::string UnifiedDiff(const client::KeyChange& change, const DiffLabels& labels);
+// and are not decoded are shown as a hex dump.
+std::string UnifiedDiff(const client::KeyChange& change, const DiffLabels& labels,
+                        const values::ViewOptions& options = {});
 
 // The same text with a terminal's colours.
 std::string Coloured(std::string_view diff);

@@ -12,6 +12,9 @@
 #include "src/command/child_program.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
+#include "src/stele/history/plan_review.h"
+#include "src/stele/values/json_text.h"
+#include "src/stele/values/kubernetes.h"
 
 namespace stele::history {
 namespace {
@@ -27,7 +30,8 @@ std::string EditorCommand() {
 }
 
 // In a directory that only the user can read. Keeps the key's extension, for syntax colours.
-absl::StatusOr<fs::path> WriteDraft(const std::string& key, const std::string& value) {
+absl::StatusOr<fs::path> WriteDraft(const std::string& key, const std::string& value,
+                                    bool is_json) {
   std::error_code error;
   std::string directory = (fs::temp_directory_path(error) / "stele-edit-XXXXXX").string();
   const absl::Status failure = absl::UnknownError(
@@ -37,7 +41,8 @@ absl::StatusOr<fs::path> WriteDraft(const std::string& key, const std::string& v
   const std::string extension = key.substr(key.rfind('.') + 1);
   const bool has_extension = extension.size() < std::min(key.size(), kExtensionBytesMax) &&
                              std::ranges::all_of(extension, absl::ascii_isalnum);
-  const fs::path path = fs::path(directory) / (has_extension ? "value." + extension : "value");
+  const std::string suffix = has_extension ? "." + extension : is_json ? ".json" : "";
+  const fs::path path = fs::path(directory) / ("value" + suffix);
   std::ofstream file(path, std::ios::binary);
   file << value;
   file.close();
@@ -72,17 +77,40 @@ absl::StatusOr<std::string> RunEditor(const fs::path& draft, const std::string& 
   return value;
 }
 
+// RunEditor for a draft from values::ForEditing. Aborted also if valid JSON has become invalid, and
+// the user does not correct it.
+absl::StatusOr<std::string> RunEditorAndCheck(const fs::path& draft, const std::string& original) {
+  while (true) {
+    absl::StatusOr<std::string> value = RunEditor(draft, values::ForEditing(original));
+    if (!value.ok()) return value;
+    const absl::Status valid = values::AfterEditing(original, &*value);
+    if (valid.ok()) return value;
+    if (!HasTerminal() ||
+        !IsAnsweredWithYes(absl::StrCat("Not saved: ", valid.message(), ".\nEdit it again?"))) {
+      return absl::AbortedError(absl::StrCat("nothing was changed: ", valid.message(),
+                                             ", or add --decode=false to save any text"));
+    }
+  }
+}
+
 class EditCommand {
  public:
-  void Register(cli::FlagSet& /*flags*/) {}
+  void Register(cli::FlagSet& flags) {
+    RegisterMessage(flags, &message_);
+    view_.Register(flags);
+  }
 
-  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                          const Arguments& arguments) {
+  absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                   const Arguments& arguments) const {
     if (arguments.size() != 1 || arguments[0].empty()) {
       return cli::Failure(cli::kExitBadArguments, "name one key");
     }
+    if (absl::Status valid = CheckMessage(message_); !valid.ok()) return valid;
+    const absl::StatusOr<values::ViewOptions> view = view_.Options();
+    if (!view.ok()) return view.status();
     const std::string& key = arguments[0];
     client::ChangePlan plan;
+    plan.message = message_;
     plan.range = client::KeyRange::One(key);
     client::RangeReader reader(caller, plan.range, 0);
     client::KeyChange change;
@@ -91,10 +119,18 @@ class EditCommand {
     plan.revision = reader.revision();
     plan.key_count = reader.key_count();
     const std::string original = change.before ? change.before->value() : "";
-    const absl::StatusOr<fs::path> draft = WriteDraft(key, original);
+    if (view->decodes && values::HasKubernetesMagic(original)) {
+      return absl::FailedPreconditionError(
+          "the value is a Kubernetes object in protobuf, which an editor would damage; use "
+          "`kubectl edit`");
+    }
+    const bool is_json = view->decodes && values::ParseJson(original).has_value();
+    const absl::StatusOr<fs::path> draft =
+        WriteDraft(key, is_json ? values::ForEditing(original) : original, is_json);
     if (!draft.ok()) return draft.status();
 
-    const absl::StatusOr<std::string> value = RunEditor(*draft, original);
+    const absl::StatusOr<std::string> value =
+        is_json ? RunEditorAndCheck(*draft, original) : RunEditor(*draft, original);
     absl::Status status = value.status();
     if (value.ok() && *value == original) {
       cli::Session::Write("Nothing to change.\n");
@@ -103,7 +139,7 @@ class EditCommand {
       change.after->set_key(key);
       change.after->set_value(*value);
       plan.changes = {change};
-      status = Save(caller, plan);
+      status = Save(caller, plan, *view);
     }
     if (value.ok() ? !status.ok() : absl::IsAborted(status)) {
       return absl::UnknownError(
@@ -115,22 +151,28 @@ class EditCommand {
   }
 
  private:
-  static absl::Status Save(const client::Caller& caller, const client::ChangePlan& plan) {
+  static absl::Status Save(const client::Caller& caller, const client::ChangePlan& plan,
+                           const values::ViewOptions& view) {
     const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, plan);
     const std::string read_at = absl::StrCat("revision ", plan.revision);
     if (revision.ok()) {
-      PrintDiff(plan.changes[0], {read_at, absl::StrCat("revision ", *revision)});
+      PrintDiff(plan.changes[0], {read_at, absl::StrCat("revision ", *revision)}, view);
       cli::Session::Write(absl::StrCat("Saved in revision ", *revision, ".\n"));
+      const std::string lost = LostMessageWarning(caller, plan, *revision);
+      if (!lost.empty()) Warn(lost);
     } else if (absl::IsAborted(revision.status())) {
       client::RangeReader reader(caller, plan.range, 0);
       client::KeyChange theirs{.before = plan.changes[0].before, .after = std::nullopt};
       if (const mvccpb::KeyValue* kv = reader.Peek()) theirs.after = *kv;
       if (reader.status().ok() && (theirs.before || theirs.after)) {
-        PrintDiff(theirs, {read_at, "another client's change"});
+        PrintDiff(theirs, {read_at, "another client's change"}, view);
       }
     }
     return revision.status();
   }
+
+  ViewFlags view_;
+  std::string message_;
 };
 
 }  // namespace
@@ -139,7 +181,8 @@ std::vector<cli::Command> EditCommands() {
   return {
       {"edit", "<key>", "Opens the value of a key in your editor",
        "  EDITOR=nano stele edit /config/app.yaml\n\n"
-       "If another client changes the key meanwhile, nothing is written and your file is kept.\n",
+       "If another client changes the key meanwhile, nothing is written and your file is kept.\n"
+       "On a terminal, JSON on one line is indented for editing, and JSON must stay valid.\n",
        Prepare<EditCommand>}};
 }
 

@@ -3,21 +3,20 @@
 #include <cstddef>
 #include <cstdio>
 #include <iostream>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/history/key_file.h"
+#include "src/stele/history/key_source.h"
 #include "src/stele/history/open_prefix.h"
 #include "src/stele/history/plan_review.h"
 #include "src/text/printable.h"
-#include "src/text/text_file.h"
 
 namespace stele::history {
 namespace {
-
-constexpr std::size_t kFileMebibytesMax = 16;
 
 class ExportCommand {
  public:
@@ -72,49 +71,97 @@ class ExportCommand {
 class ApplyCommand {
  public:
   void Register(cli::FlagSet& flags) {
-    flags.AddRepeated("file", &paths_,
-                      "A YAML or JSON file as `stele export` writes it; - for stdin");
+    flags.AddRepeated("file", &paths_, "A file or, with --prefix, a directory; - for stdin");
     flags.Shorthand('f');
-    flags.Add("prune", &prunes_, "Delete keys under the file's prefix that it does not list");
-    flags.Add("dry-run", &is_dry_run_, "Only show the diff");
-    flags.Add("yes", &is_confirmed_, "Do not ask before --prune deletes keys");
-    flags.Shorthand('y');
+    flags.Add("prefix", &prefix_, "Where the keys go; not needed for a file from `stele export`");
+    flags.Add("format", &format_,
+              "With --prefix: nested, env, consul or export; by default it is detected");
+    flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
+    flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
+    review_.Register(flags, "Do not ask before --prune deletes keys");
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const Arguments& arguments) const {
-    if (absl::Status refused = session.Refuse(cli::Format::kJson); !refused.ok()) return refused;
+    absl::StatusOr<Review> review = review_.Begin(session, /*decodes=*/checks_ || has_prefix());
+    if (!review.ok()) return review.status();
     if (paths_.size() + arguments.size() != 1) {
       return cli::Failure(cli::kExitBadArguments,
                           "name one file with -f; for several files, run apply once for each");
     }
     const std::string& path = paths_.empty() ? arguments[0] : paths_[0];
-    const std::string name = path == "-" ? "standard input" : text::Printable(path);
-    const absl::StatusOr<std::string> text = text::ReadTextFile(path, kFileMebibytesMax);
-    if (!text.ok()) {
-      return cli::Failure(cli::kExitInvalidInput, absl::StrCat(name, " ", text.status().message()));
+    const absl::StatusOr<KeySource> source = Read(path);
+    if (!source.ok()) return source.status();
+    const KeyFile& file = source->keys;
+    for (const std::string& warning : source->warnings) Warn(warning);
+    WarnOfPrefix(file);
+    absl::StatusOr<client::ChangePlan> plan =
+        client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes_,
+                           checks_ ? client::PlanSize::kBatches : review_.size());
+    if (!plan.ok()) return SuggestBatches(plan.status());
+    plan->message = review_.message();
+    review->verb = "apply";
+    review->past_verb = "Applied";
+    review->target = SourceName(path);
+    review->skip_reason = "it has a lease";
+    if (!prunes_) WarnOfLongerLists(caller, *source);
+    if (checks_) return Check(*plan, *review);
+    if (has_prefix() && file.prefix.empty() && prunes_) {
+      // As with --prefix "$UNSET".
+      review_.RequireConfirmation(
+          absl::StrCat("The prefix is empty, so --prune covers the whole store.\nApply ",
+                       PlanSummary(*plan), "?"),
+          &*review);
+    } else if (!review_.is_confirmed()) {
+      GuardDeletes(file.prefix, *plan, &*review);
     }
-    std::vector<std::string> warnings;
-    const absl::StatusOr<KeyFile> file = ParseKeyFile(*text, name, &warnings);
-    if (!file.ok()) {
-      return cli::Failure(cli::kExitInvalidInput, std::string(file.status().message()));
-    }
-    for (const std::string& warning : warnings) Warn(warning);
-    WarnOfPrefix(*file);
-    const absl::StatusOr<client::ChangePlan> plan =
-        client::PlanValues(caller, client::KeyRange::Prefix(file->prefix), file->values, prunes_);
-    if (!plan.ok()) return plan.status();
-    Review review;
-    review.verb = "apply";
-    review.past_verb = "Applied";
-    review.target = name;
-    review.skip_reason = "it has a lease";
-    review.is_dry_run = is_dry_run_;
-    if (!is_confirmed_) GuardDeletes(file->prefix, *plan, &review);
-    return ReviewAndCommit(caller, *plan, review);
+    return ReviewAndCommit(caller, *std::move(plan), *review);
   }
 
  private:
+  bool has_prefix() const { return !prefix_.empty(); }
+
+  absl::StatusOr<KeySource> Read(const std::string& path) const {
+    const std::optional<SourceFormat> format = SourceFormatNamed(format_);
+    if (!format) {
+      return cli::Failure(cli::kExitBadArguments, "--format must be nested, env, consul or export");
+    }
+    if (prefix_.size() > 1 ||
+        (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {
+      return cli::Failure(cli::kExitBadArguments, "give --prefix once, to say where the keys go");
+    }
+    if (absl::Status closed = has_prefix() ? RefuseOpenPrefix(prefix_[0]) : absl::OkStatus();
+        !closed.ok()) {
+      return closed;
+    }
+    absl::StatusOr<KeySource> source =
+        ReadKeySource(path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, *format);
+    if (source.ok()) return source;
+    return cli::Failure(cli::kExitInvalidInput, std::string(source.status().message()));
+  }
+
+  static absl::Status Check(const client::ChangePlan& plan, const Review& review) {
+    PrintPlan(plan, review);
+    if (plan.changes.empty()) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat("the store differs from ", review.target,
+                                                      "; apply would write ", PlanSummary(plan)));
+  }
+
+  // A list that has become shorter leaves its last items behind.
+  static void WarnOfLongerLists(const client::Caller& caller, const KeySource& source) {
+    if (source.lists.empty()) return;
+    client::RangeReader reader(caller, client::KeyRange::Prefix(source.keys.prefix), 0,
+                               /*keys_only=*/true);
+    for (const mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr;
+         reader.Next(), kv = reader.Peek()) {
+      if (IsLeftInList(source, kv->key())) {
+        return Warn(
+            absl::StrCat(text::Quoted(kv->key()),
+                         " is no longer in its list, and stays in the store; --prune deletes it"));
+      }
+    }
+  }
+
   // A terminal is asked about any delete. A script needs --yes only to delete neighbours.
   static void GuardDeletes(const std::string& prefix, const client::ChangePlan& plan,
                            Review* review) {
@@ -147,9 +194,11 @@ class ApplyCommand {
   }
 
   std::vector<std::string> paths_;
+  std::vector<std::string> prefix_;  // "" is a prefix too
+  std::string format_;
+  ReviewFlags review_;
   bool prunes_ = false;
-  bool is_dry_run_ = false;
-  bool is_confirmed_ = false;
+  bool checks_ = false;
 };
 
 }  // namespace
@@ -163,7 +212,10 @@ std::vector<cli::Command> FileCommands() {
        Prepare<ExportCommand>},
       {"apply", "-f <file>", "Makes the keys under a prefix match a file",
        "  stele apply -f config.yaml --dry-run\n"
-       "  stele apply -f config.yaml --prune\n\n"
+       "  stele apply -f config.yaml --prune -m \"release 12\"\n"
+       "  stele apply -f values.yaml --prefix /config/    also JSON, .env, Consul's export, a "
+       "directory\n"
+       "  stele apply -f config/ --prefix /config/ --prune --check\n\n"
        "Shows the diff and applies it in one revision, or fails if the keys change meanwhile.\n"
        "On a terminal, --prune asks before it deletes keys.\n",
        Prepare<ApplyCommand>},

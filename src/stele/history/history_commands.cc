@@ -1,9 +1,12 @@
 // stele history, diff and revert.
 #include <algorithm>
 #include <iostream>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "src/command/json_message.h"
 #include "src/command/listing.h"
@@ -12,6 +15,7 @@
 #include "src/stele/history/open_prefix.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/history/point.h"
+#include "src/stele/values/kubernetes.h"
 #include "src/text/printable.h"
 
 namespace stele::history {
@@ -38,7 +42,48 @@ std::string ValueText(const stelepb::Change& change) {
   return is_short ? value : absl::StrCat("(", change.value_size(), " bytes)");
 }
 
-void PrintAsDiff(const stelepb::Change& change) {
+// The same for text in any script, with secrets masked and Kubernetes objects named.
+std::string DecodedValueText(const stelepb::Change& change, const values::ViewOptions& options) {
+  constexpr std::ptrdiff_t kShownCharactersMax = 48;
+  const std::string& value = change.kv().value();
+  const auto characters = std::ranges::count_if(value, [](char c) { return (c & 0xc0) != 0x80; });
+  if (characters <= kShownCharactersMax && text::Printable(value) == value) {
+    const values::View view = values::ViewOf(change.kv().key(), value, {.masks = options.masks});
+    return std::string(absl::StripSuffix(view.Text(), "\n"));
+  }
+  const std::string kind = values::HasKubernetesMagic(value)
+                               ? values::ViewOf(change.kv().key(), value, options).kind
+                               : "";
+  return absl::StrCat("(", kind, kind.empty() ? "" : ", ", change.value_size(), " bytes)");
+}
+
+// The column of messages is there only if a change has one.
+class HistoryTable {
+ public:
+  explicit HistoryTable(values::ViewOptions options) : options_(std::move(options)) {}
+
+  void Add(const stelepb::Change& change) {
+    const std::string revision = absl::StrCat(change.kv().mod_revision());
+    rows_.push_back({revision, client::OutputTimeText(change.time_ms()), UserText(change),
+                     ChangeText(change), change.kv().key(),
+                     options_.decodes ? DecodedValueText(change, options_) : ValueText(change)});
+    if (change.message().empty() || revision == revision_with_message_) return;
+    if (revision_with_message_.empty()) rows_.front().emplace_back("MESSAGE");
+    revision_with_message_ = revision;
+    rows_.back().push_back(change.message().substr(0, change.message().find('\n')));
+  }
+
+  void Print() const {
+    if (rows_.size() > 1) cli::Session::Write(text::Columns(rows_));
+  }
+
+ private:
+  const values::ViewOptions options_;
+  std::vector<text::Words> rows_ = {{"REVISION", "TIME", "USER", "CHANGE", "KEY", "VALUE"}};
+  std::string revision_with_message_;  // the last one
+};
+
+void PrintAsDiff(const stelepb::Change& change, const values::ViewOptions& options) {
   const std::int64_t revision = change.kv().mod_revision();
   client::KeyChange sides;
   if (change.has_prev_kv()) sides.before = change.prev_kv();
@@ -47,11 +92,14 @@ void PrintAsDiff(const stelepb::Change& change) {
                                    client::OutputTimeText(change.time_ms()), ", user ",
                                    text::Printable(UserText(change)), ": ", ChangeText(change), " ",
                                    text::Printable(change.kv().key()), "\n"));
+  for (const absl::string_view line : absl::StrSplit(change.message(), '\n', absl::SkipEmpty())) {
+    cli::Session::Write(absl::StrCat("    ", text::Printable(std::string(line)), "\n"));
+  }
   if (change.type() != stelepb::Change::CREATE && !sides.before) {
     cli::Session::Write("The version before it is compacted.\n");
   } else {
-    PrintDiff(sides,
-              {absl::StrCat("revision ", revision - 1), absl::StrCat("revision ", revision)});
+    PrintDiff(sides, {absl::StrCat("revision ", revision - 1), absl::StrCat("revision ", revision)},
+              options);
   }
   cli::Session::Write("\n");
 }
@@ -63,6 +111,7 @@ class HistoryCommand {
     flags.Add("since", &since_, "Only changes after this revision or time, such as 1h");
     flags.Add("limit", &limit_, "The most changes to show; 0 for all");
     flags.Add("diff", &shows_diffs_, "Show each change as a diff");
+    view_.Register(flags);
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
@@ -70,7 +119,9 @@ class HistoryCommand {
     absl::StatusOr<stelepb::HistoryRequest> request = MakeRequest(arguments);
     if (!request.ok()) return request.status();
     const bool is_json = session.format() == cli::Format::kJson;
-    std::vector<text::Words> rows = {{"REVISION", "TIME", "USER", "CHANGE", "KEY", "VALUE"}};
+    const absl::StatusOr<values::ViewOptions> view = view_.Options();
+    if (!view.ok()) return view.status();
+    HistoryTable table(*view);
     std::int64_t shown = 0;
     std::int64_t compact_revision = 0;
     do {
@@ -89,18 +140,16 @@ class HistoryCommand {
         if (is_json) {
           cli::Session::Write(cli::Serialize(cli::ToJson(change)) + "\n");
         } else if (shows_diffs_) {
-          PrintAsDiff(change);
+          PrintAsDiff(change, *view);
         } else {
-          rows.push_back({absl::StrCat(change.kv().mod_revision()),
-                          client::OutputTimeText(change.time_ms()), UserText(change),
-                          ChangeText(change), change.kv().key(), ValueText(change)});
+          table.Add(change);
         }
       }
       shown += page->changes_size();
       compact_revision = page->compact_revision();
       request->set_page(page->next_page());
     } while (!request->page().empty() && (limit_ <= 0 || shown < limit_));
-    if (rows.size() > 1) cli::Session::Write(text::Columns(rows));
+    table.Print();
     if (request->since_ms() > absl::ToUnixMillis(absl::Now() + absl::Seconds(1))) {
       Warn(absl::StrCat("--since is in the future: ", client::TimeText(request->since_ms() - 1)));
     }
@@ -139,6 +188,7 @@ class HistoryCommand {
   }
 
   KeyArgument keys_;
+  ViewFlags view_;
   std::string since_;
   std::int64_t limit_ = 100;
   bool shows_diffs_ = false;
@@ -150,6 +200,7 @@ class DiffCommand {
     keys_.Register(flags);
     flags.Add("from", &from_, "A revision, a time, or a time ago such as 10m");
     flags.Add("to", &to_, "The same; by default the newest revision");
+    view_.Register(flags);
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
@@ -160,6 +211,8 @@ class DiffCommand {
     if (!from.ok()) return from.status();
     const absl::StatusOr<std::int64_t> to = to_.empty() ? 0 : RevisionOfFlag(caller, "--to", to_);
     if (!to.ok()) return to.status();
+    const absl::StatusOr<values::ViewOptions> view = view_.Options();
+    if (!view.ok()) return view.status();
     client::RangeReader before(caller, *range, *from);
     client::RangeReader after(caller, *range, *to);
     bool differs = false;
@@ -171,8 +224,10 @@ class DiffCommand {
         if (change.after) line["after"] = cli::ToJson(*change.after);
         cli::Session::Write(cli::Serialize(line) + "\n");
       } else {
-        PrintDiff(change, {absl::StrCat("revision ", before.revision()),
-                           absl::StrCat("revision ", after.revision())});
+        PrintDiff(change,
+                  {absl::StrCat("revision ", before.revision()),
+                   absl::StrCat("revision ", after.revision())},
+                  *view);
       }
       return absl::OkStatus();
     });
@@ -185,6 +240,7 @@ class DiffCommand {
 
  private:
   KeyArgument keys_;
+  ViewFlags view_;
   std::string from_;
   std::string to_;
 };
@@ -202,24 +258,24 @@ class RevertCommand {
   void Register(cli::FlagSet& flags) {
     keys_.Register(flags);
     flags.Add("to", &to_, "A revision, a time, or a time ago such as 10m");
-    flags.Add("dry-run", &is_dry_run_, "Only show the diff");
     flags.Add("include-leased", &includes_leased_,
               "Also revert keys that have or had a lease, which can break locks and elections");
-    flags.Add("yes", &is_confirmed_, "Do not ask for confirmation");
-    flags.Shorthand('y');
+    review_.Register(flags, "Do not ask for confirmation");
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const Arguments& arguments) const {
-    if (absl::Status refused = session.Refuse(cli::Format::kJson); !refused.ok()) return refused;
+    absl::StatusOr<Review> review = review_.Begin(session, /*decodes=*/false);
+    if (!review.ok()) return review.status();
     const absl::StatusOr<client::KeyRange> range = keys_.Range(arguments);
     if (!range.ok()) return range.status();
     const absl::StatusOr<client::Target> to =
         client::ResolveTarget(caller, *range, to_, client::LocalZone());
     if (!to.ok()) return BlameFlag("--to", to.status());
-    const absl::StatusOr<client::ChangePlan> plan =
-        client::PlanRevert(caller, *range, to->revision, includes_leased_);
-    if (!plan.ok()) return plan.status();
+    absl::StatusOr<client::ChangePlan> plan =
+        client::PlanRevert(caller, *range, to->revision, includes_leased_, review_.size());
+    if (!plan.ok()) return SuggestBatches(plan.status());
+    plan->message = review_.message();
     PrintTarget(*to);
     const std::string prefix = keys_.Text(arguments).value_or("");
     if (std::ranges::any_of(plan->changes, [&prefix](const client::KeyChange& change) {
@@ -227,35 +283,19 @@ class RevertCommand {
         })) {
       Warn(OpenPrefixWarning(prefix));
     }
-    return ReviewAndCommit(caller, *plan, ReviewOf(*plan, to->revision));
+    review->verb = "revert";
+    review->past_verb = "Reverted";
+    review->target = absl::StrCat("revision ", to->revision);
+    review->resume = absl::StrCat("run the same command again with --to ", to->revision);
+    ExplainLeases(*plan, includes_leased_, &*review);
+    review_.RequireConfirmation(absl::StrCat("Revert ", PlanSummary(*plan), "?"), &*review);
+    return ReviewAndCommit(caller, *std::move(plan), *review);
   }
 
  private:
-  Review ReviewOf(const client::ChangePlan& plan, std::int64_t revision) const {
-    Review review;
-    review.verb = "revert";
-    review.past_verb = "Reverted";
-    review.target = absl::StrCat("revision ", revision);
-    review.is_dry_run = is_dry_run_;
-    review.skip_reason =
-        includes_leased_ ? "its lease of that time has ended" : "it has or had a lease";
-    review.skip_note = absl::StrCat(
-        "Left out ", plan.skipped.size(), plan.skipped.size() == 1 ? " key" : " keys",
-        " with a lease", includes_leased_ ? "" : "; --include-leased reverts such keys too", ".\n");
-    if (is_dry_run_ || is_confirmed_) return review;
-    if (HasTerminal()) {
-      review.question = absl::StrCat("Revert ", PlanSummary(plan), "?");
-    } else {
-      review.refusal = absl::FailedPreconditionError(
-          "nothing was changed: there is no terminal to confirm on; add --yes");
-    }
-    return review;
-  }
-
   KeyArgument keys_;
+  ReviewFlags review_;
   std::string to_;
-  bool is_dry_run_ = false;
-  bool is_confirmed_ = false;
   bool includes_leased_ = false;
 };
 
@@ -265,7 +305,8 @@ std::vector<cli::Command> HistoryCommands() {
   return {
       {"history", "<key>", "Shows who changed a key or a prefix, and when",
        "  stele history /config/db/host\n"
-       "  stele history --prefix /config/ --since 1h --diff\n",
+       "  stele history --prefix /config/ --since 1h --diff\n"
+       "  stele history /registry/deployments/default/web --diff --decode | less\n",
        Prepare<HistoryCommand>},
       {"diff", "<key> --from <revision or time>", "Shows how a key or a prefix has changed",
        "  stele diff --prefix /config/ --from 10m\n"
@@ -274,7 +315,8 @@ std::vector<cli::Command> HistoryCommands() {
       {"revert", "<key> --to <revision or time>", "Restores earlier values of a key or a prefix",
        "  stele revert --prefix /config/ --to 10m\n\n"
        "Shows the diff and asks first. The revert is one new revision of at most 10,000 keys, and\n"
-       "fails if the keys change meanwhile. Keys that have or had a lease are left out.\n",
+       "fails if the keys change meanwhile. Keys that have or had a lease are left out.\n"
+       "With --batch-size it may be larger, and takes several revisions.\n",
        Prepare<RevertCommand>},
   };
 }

@@ -1,20 +1,15 @@
 #include "src/stele/history/key_file.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
+#include "src/stele/history/documents.h"
 #include "src/text/printable.h"
 #include "src/text/report.h"
-#include "src/text/utf8.h"
 #include "src/text/yaml_tree.h"
 
 namespace stele::history {
@@ -22,81 +17,6 @@ namespace {
 
 using text::Node;
 using Kind = Node::Kind;
-
-// Builds the tree that YAML would give, with numbers as they were typed. yaml-cpp reads most JSON,
-// but not its surrogate pairs or indentation with tabs.
-class JsonTree final : public nlohmann::json_sax<nlohmann::json> {
- public:
-  bool null() override { return Scalar("null"); }
-  bool boolean(bool value) override { return Scalar(value ? "true" : "false"); }
-  // Only a number with a minus sign comes here.
-  bool number_integer(number_integer_t value) override {
-    return Scalar(value == 0 ? "-0" : std::to_string(value));
-  }
-  bool number_unsigned(number_unsigned_t value) override { return Scalar(std::to_string(value)); }
-  bool number_float(number_float_t /*value*/, const string_t& text) override {
-    return Scalar(text);
-  }
-  bool string(string_t& value) override { return Scalar(value); }
-  bool binary(binary_t& /*value*/) override { return false; }
-  bool start_object(std::size_t /*size*/) override { return Open(Kind::kMap); }
-  bool start_array(std::size_t /*size*/) override { return Open(Kind::kList); }
-  bool end_object() override { return Close(); }
-  bool end_array() override { return Close(); }
-  bool key(string_t& value) override {
-    key_ = value;
-    return true;
-  }
-  bool parse_error(std::size_t position, const std::string& /*token*/,
-                   const nlohmann::detail::exception& /*error*/) override {
-    error_position_ = position;
-    return false;
-  }
-
-  std::vector<Node> TakeDocuments() { return std::move(open_.front().children); }
-  // The offset behind the first token that is not JSON.
-  std::size_t error_position() const { return error_position_; }
-
- private:
-  bool Scalar(std::string text) { return Add({Kind::kScalar, 0, key_, std::move(text)}); }
-  // Keeps only what a key file can have: the document, its sections, their values and `base64`. One
-  // item is enough to refuse a list, and two to refuse a map that is a value.
-  bool Add(Node node) {
-    constexpr std::size_t kValueDepth = 4;
-    Node& parent = open_.back();
-    const bool may_be_long = parent.kind == Kind::kMap && open_.size() < kValueDepth;
-    if (open_.size() <= kValueDepth && (may_be_long || parent.children.size() < 2)) {
-      parent.children.push_back(std::move(node));
-    }
-    return true;
-  }
-  bool Open(Kind kind) {
-    constexpr std::size_t kDepthMax = 64;
-    open_.push_back({kind, 0, key_});
-    return open_.size() <= kDepthMax;
-  }
-  bool Close() {
-    Node done = std::move(open_.back());
-    open_.pop_back();
-    return Add(std::move(done));
-  }
-
-  std::vector<Node> open_ = {Node{Kind::kList}};
-  std::string key_;
-  std::size_t error_position_ = 0;
-};
-
-// yaml-cpp gives the escapes \_ and \N as one byte of Latin-1 each. The file itself is UTF-8.
-std::string WithEscapesInUtf8(std::string_view rest) {
-  std::string text;
-  while (!rest.empty()) {
-    const cli::Rune rune = cli::DecodeRune(rest);
-    if (!rune.valid) text += '\xc2';
-    text += rest.substr(0, rune.length);
-    rest.remove_prefix(rune.length);
-  }
-  return text;
-}
 
 class KeyFileReader {
  public:
@@ -109,7 +29,9 @@ class KeyFileReader {
     });
     // Without this check, --prune would take a file that was cut short for an empty list.
     if (document.kind != Kind::kMap || prefix == document.children.end() || !has_keys) {
-      Error(document, "the file needs `prefix:` and `keys:`; `stele export` writes an example");
+      Error(document,
+            "the file needs `prefix:` and `keys:`; `stele export` writes an example. For any other "
+            "file, add --prefix");
       return {};
     }
     if (prefix->kind == Kind::kNull) Error(*prefix, "the prefix is missing; \"\" means all keys");
@@ -174,48 +96,6 @@ class KeyFileReader {
   KeyFile keys_;
 };
 
-// Reports the first line that is not UTF-8, as in a file saved in Latin-1.
-void CheckEncoding(const std::string& text, const std::string& file, text::Report* report) {
-  int line = 1;
-  for (std::string_view rest = text; !rest.empty();) {
-    const cli::Rune rune = cli::DecodeRune(rest);
-    if (!rune.valid) return report->Error({file, line}, "is not UTF-8; save the file as UTF-8");
-    if (rune.code_point == '\n') ++line;
-    rest.remove_prefix(rune.length);
-  }
-}
-
-bool LooksLikeJson(const std::string& text) {
-  absl::string_view rest = absl::StripLeadingAsciiWhitespace(text);
-  if (absl::StartsWith(rest, "//") || absl::StartsWith(rest, "/*")) return true;
-  return absl::ConsumePrefix(&rest, "{") &&
-         absl::StartsWith(absl::StripLeadingAsciiWhitespace(rest), "\"");
-}
-
-// Text that is not JSON is read as YAML, which allows a trailing comma and text without quotes.
-std::optional<std::vector<Node>> ParseJsonOrYaml(const std::string& text, const std::string& file,
-                                                 text::Report* report) {
-  std::size_t error_position = 0;
-  {
-    JsonTree json;
-    if (nlohmann::json::sax_parse(text, &json, nlohmann::json::input_format_t::json,
-                                  /*strict=*/true, /*ignore_comments=*/true)) {
-      return json.TakeDocuments();
-    }
-    error_position = json.error_position();
-  }
-  if (!LooksLikeJson(text)) return text::ParseLiteralYaml(text, file, *report);
-  // YAML also reads much broken JSON, with another meaning.
-  text::Report doubts;
-  auto documents = text::ParseLiteralYaml(text, file, doubts);
-  if (doubts.status().ok() && doubts.warnings().empty()) return documents;
-  const std::string_view read = std::string_view(text).substr(0, error_position);
-  report->Error({file, 1 + static_cast<int>(std::ranges::count(read, '\n'))},
-                absl::StrCat("invalid JSON at column ", read.size() - (read.rfind('\n') + 1),
-                             "; check the commas, quotes and brackets before it"));
-  return std::nullopt;
-}
-
 }  // namespace
 
 absl::StatusOr<KeyFile> ParseKeyFile(const std::string& text, const std::string& file,
@@ -223,7 +103,8 @@ absl::StatusOr<KeyFile> ParseKeyFile(const std::string& text, const std::string&
   text::Report report;
   CheckEncoding(text, file, &report);
   if (!report.status().ok()) return report.status();
-  const std::optional<std::vector<Node>> documents = ParseJsonOrYaml(text, file, &report);
+  const std::optional<std::vector<Node>> documents =
+      ParseJsonOrYaml(text, file, Depth::kKeyFile, &report);
   KeyFile keys;
   if (documents && documents->size() > 1) {
     report.Error({file, (*documents)[1].line}, "a second document; use one file for each prefix");

@@ -2,13 +2,19 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdio>
 #include <iostream>
+#include <optional>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "src/stele/history/command_parts.h"
+#include "absl/strings/strip.h"
+#include "src/command/progress.h"
+#include "src/stele/history/batches.h"
 #include "src/text/printable.h"
 
 namespace stele::history {
@@ -24,9 +30,150 @@ bool IsLarge(const client::ChangePlan& plan) {
   return bytes > kLargeBytes;
 }
 
+absl::Status WithRerunAdvice(const absl::Status& status) {
+  if (!absl::IsAborted(status)) return SuggestBatches(status);
+  return absl::AbortedError(
+      absl::StrCat(status.message(), "; run the command again to see the new diff"));
+}
+
+// After the diff. OK and false: this is a dry run.
+absl::StatusOr<bool> MayWrite(const Review& review, const std::string& summary) {
+  if (!review.refusal.ok()) return review.refusal;
+  if (review.is_dry_run) {
+    cli::Session::Write(absl::StrCat("Would ", review.verb, " ", summary, ".\n"));
+    return false;
+  }
+  if (review.question.empty() || IsAnsweredWithYes(review.question)) return true;
+  return absl::CancelledError("nothing was changed");
+}
+
+absl::Status CommitInOneRevision(const client::Caller& caller, const client::ChangePlan& plan,
+                                 const Review& review) {
+  // Nobody should be asked about, or read megabytes of, a change that the server refuses.
+  const bool checks = review.is_dry_run || !review.question.empty() || IsLarge(plan);
+  absl::Status refusal =
+      checks ? SuggestBatches(client::CheckPlan(caller, plan)) : absl::OkStatus();
+  if (absl::IsResourceExhausted(refusal) && IsLarge(plan)) return refusal;
+  PrintPlan(plan, review);
+  if (!refusal.ok()) return refusal;
+  const absl::StatusOr<bool> writes = MayWrite(review, PlanSummary(plan));
+  if (!writes.value_or(false)) return writes.status();
+  const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, plan);
+  if (!revision.ok()) return WithRerunAdvice(revision.status());
+  cli::Session::Write(
+      absl::StrCat(review.past_verb, " ", PlanSummary(plan), " in revision ", *revision, ".\n"));
+  if (const std::string lost = LostMessageWarning(caller, plan, *revision); !lost.empty()) {
+    Warn(lost);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CommitInBatches(const client::Caller& caller, client::ChangePlan plan,
+                             const Review& review) {
+  const std::string summary = PlanSummary(plan);
+  const std::int64_t total = std::ssize(plan.changes);
+  PrintPlan(plan, review);
+  std::optional<cli::Progress> progress(std::in_place, "checking", total);
+  const auto batches =
+      client::Batches::Split(caller, std::move(plan), review.batch_size,
+                             [&progress](std::int64_t keys) { progress->Advance(keys); });
+  progress.reset();
+  if (!batches.ok()) return batches.status();
+  const std::string revisions =
+      absl::StrCat(batches->size(), batches->size() == 1 ? " revision" : " revisions");
+  if (batches->size() > 1) {
+    cli::Session::Write(absl::StrCat("This is not atomic: clients see each of its ", revisions,
+                                     ". If it stops, ", review.resume, ".\n"));
+  }
+  const absl::StatusOr<bool> writes = MayWrite(review, absl::StrCat(summary, " in ", revisions));
+  if (!writes.value_or(false)) return writes.status();
+  if (const absl::Status same = client::CheckUnchanged(caller, batches->plan()); !same.ok()) {
+    return WithRerunAdvice(same);
+  }
+  progress.emplace("writing", total);
+  std::vector<std::int64_t> written;
+  std::int64_t keys = 0;
+  while (written.size() < batches->size()) {
+    const client::ChangePlan batch = batches->At(written.size());
+    const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, batch);
+    if (!revision.ok()) {
+      return absl::UnknownError(absl::StrCat(
+          "stopped after ", keys, " of ", total, " keys, at ", text::Quoted(batch.changes[0].key()),
+          ": ", absl::StripPrefix(revision.status().message(), "nothing was changed: "),
+          "; to go on, ", review.resume));
+    }
+    written.push_back(*revision);
+    keys += std::ssize(batch.changes);
+    progress->Advance(std::ssize(batch.changes));
+  }
+  progress.reset();
+  cli::Session::Write(absl::StrCat(review.past_verb, " ", summary, " in ", revisions, ", from ",
+                                   written.front(), " to ", written.back(), ".\n"));
+  const std::string lost = LostMessageWarning(caller, batches->plan(), written.front());
+  if (!lost.empty()) Warn(lost);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void ReviewFlags::Register(cli::FlagSet& flags, const std::string& yes) {
+  flags.Add("dry-run", &is_dry_run_, "Only show the diff");
+  flags.Add("yes", &is_confirmed_, yes);
+  flags.Shorthand('y');
+  RegisterMessage(flags, &message_);
+  flags.Add("batch-size", &batch_size_,
+            "Write at most this many keys in each revision, which is not atomic");
+  view_.Register(flags);
+}
+
+absl::StatusOr<Review> ReviewFlags::Begin(const cli::Session& session, bool decodes) const {
+  if (absl::Status refused = session.Refuse(cli::Format::kJson); !refused.ok()) return refused;
+  if (absl::Status valid = CheckMessage(message_); !valid.ok()) return valid;
+  if (batch_size_ < 0 || std::cmp_greater(batch_size_, client::kPlannedKeysMax)) {
+    return cli::Failure(cli::kExitBadArguments,
+                        absl::StrCat("--batch-size must be from 1 to ", client::kPlannedKeysMax));
+  }
+  const absl::StatusOr<values::ViewOptions> view = view_.Options(decodes);
+  if (!view.ok()) return view.status();
+  Review review;
+  review.is_dry_run = is_dry_run_;
+  review.view = *view;
+  review.batch_size = batch_size_;
+  review.resume = "run the same command again";
+  return review;
+}
+
+void ReviewFlags::RequireConfirmation(const std::string& question, Review* review) const {
+  if (is_dry_run_ || is_confirmed_) return;
+  if (HasTerminal()) {
+    review->question = question;
+  } else {
+    review->refusal.Update(absl::FailedPreconditionError(
+        "nothing was changed: there is no terminal to confirm on; add --yes"));
+  }
+}
+
+absl::Status SuggestBatches(const absl::Status& status) {
+  if (!client::IsTooLargeForOneRevision(status)) return status;
+  return absl::ResourceExhaustedError(
+      absl::StrCat(status.message(), ", or add --batch-size 1000, which is not atomic"));
+}
+
+void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review* review) {
+  review->skip_reason =
+      includes_leased ? "its lease of that time has ended" : "it has or had a lease";
+  review->skip_note = absl::StrCat(
+      "Left out ", plan.skipped.size(), plan.skipped.size() == 1 ? " key" : " keys",
+      " with a lease", includes_leased ? "" : "; --include-leased reverts such keys too", ".\n");
+}
+
 void PrintPlan(const client::ChangePlan& plan, const Review& review) {
   const DiffLabels labels{absl::StrCat("now, revision ", plan.revision), review.target};
-  for (const client::KeyChange& change : plan.changes) PrintDiff(change, labels);
+  const std::size_t shown = std::min(plan.changes.size(), client::kPlannedKeysMax);
+  for (std::size_t i = 0; i < shown; ++i) PrintDiff(plan.changes[i], labels, review.view);
+  if (shown < plan.changes.size()) {
+    cli::Session::Write(absl::StrCat(plan.changes.size() - shown, " more keys are not shown.\n"));
+  }
   for (const std::string& key : plan.skipped) {
     cli::Session::Write(
         absl::StrCat("Skipped ", text::Printable(key), ": ", review.skip_reason, "\n"));
@@ -34,6 +181,8 @@ void PrintPlan(const client::ChangePlan& plan, const Review& review) {
   if (!plan.skipped.empty()) cli::Session::Write(review.skip_note);
   if (plan.changes.empty()) cli::Session::Write("Nothing to change.\n");
 }
+
+bool HasTerminal() { return ::isatty(STDIN_FILENO) != 0; }
 
 bool IsAnsweredWithYes(const std::string& question) {
   std::clearerr(stdin);  // `apply -f -` has read up to an end of file
@@ -44,37 +193,14 @@ bool IsAnsweredWithYes(const std::string& question) {
   return answer == "y" || answer == "yes";
 }
 
-}  // namespace
-
-bool HasTerminal() { return ::isatty(STDIN_FILENO) != 0; }
-
-absl::Status ReviewAndCommit(const client::Caller& caller, const client::ChangePlan& plan,
+absl::Status ReviewAndCommit(const client::Caller& caller, client::ChangePlan plan,
                              const Review& review) {
-  // Nobody should be asked about, or read megabytes of, a change that the server refuses.
-  const bool checks =
-      !plan.changes.empty() && (review.is_dry_run || !review.question.empty() || IsLarge(plan));
-  absl::Status refusal = checks ? client::CheckPlan(caller, plan) : absl::OkStatus();
-  if (absl::IsResourceExhausted(refusal) && IsLarge(plan)) return refusal;
-  PrintPlan(plan, review);
-  if (plan.changes.empty()) return absl::OkStatus();
-  refusal.Update(review.refusal);
-  if (!refusal.ok()) return refusal;
-  if (review.is_dry_run) {
-    cli::Session::Write(absl::StrCat("Would ", review.verb, " ", PlanSummary(plan), ".\n"));
+  if (plan.changes.empty()) {
+    PrintPlan(plan, review);
     return absl::OkStatus();
   }
-  if (!review.question.empty() && !IsAnsweredWithYes(review.question)) {
-    return absl::CancelledError("nothing was changed");
-  }
-  const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, plan);
-  if (absl::IsAborted(revision.status())) {
-    return absl::AbortedError(
-        absl::StrCat(revision.status().message(), "; run the command again to see the new diff"));
-  }
-  if (!revision.ok()) return revision.status();
-  cli::Session::Write(
-      absl::StrCat(review.past_verb, " ", PlanSummary(plan), " in revision ", *revision, ".\n"));
-  return absl::OkStatus();
+  return review.batch_size == 0 ? CommitInOneRevision(caller, plan, review)
+                                : CommitInBatches(caller, std::move(plan), review);
 }
 
 }  // namespace stele::history

@@ -1,11 +1,13 @@
-// The steps between a plan and its commit that `revert` and `apply` share: the diff, the dry run
-// and the confirmation.
+// The steps between a plan and its commit that `revert`, `undo` and `apply` share: the diff, the
+// dry run and the confirmation.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
 #include "src/stele/history/change_plan.h"
+#include "src/stele/history/command_parts.h"
 
 namespace stele::history {
 
@@ -18,13 +20,50 @@ struct Review {
   bool is_dry_run = false;
   std::string question;  // if not empty, it must be answered with yes on a terminal
   absl::Status refusal;  // if not OK, it is returned after the diff
+  values::ViewOptions view;
+  std::int64_t batch_size = 0;  // 0: one revision
+  std::string resume;           // how to go on after batches have stopped
 };
+
+// The flags of a command that writes a plan.
+class ReviewFlags {
+ public:
+  // `yes` describes the flag of that name.
+  void Register(cli::FlagSet& flags, const std::string& yes);
+
+  // A review with what the flags determine. `decodes` is as in ViewFlags::Options.
+  absl::StatusOr<Review> Begin(const cli::Session& session, bool decodes) const;
+  // Makes the review ask, or refuse without a terminal, unless --yes or --dry-run is given.
+  void RequireConfirmation(const std::string& question, Review* review) const;
+
+  client::PlanSize size() const {
+    return batch_size_ == 0 ? client::PlanSize::kOneRevision : client::PlanSize::kBatches;
+  }
+  const std::string& message() const { return message_; }
+  bool is_confirmed() const { return is_confirmed_; }
+
+ private:
+  ViewFlags view_;
+  std::string message_;
+  std::int64_t batch_size_ = 0;
+  bool is_dry_run_ = false;
+  bool is_confirmed_ = false;
+};
+
+// Adds the flag that helps to an error about a plan that is too large for one revision.
+absl::Status SuggestBatches(const absl::Status& status);
+
+// Sets what the review says of the keys that a revert or an undo skips.
+void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review* review);
+
+void PrintPlan(const client::ChangePlan& plan, const Review& review);
 
 // Whether a question can be asked.
 bool HasTerminal();
+bool IsAnsweredWithYes(const std::string& question);
 
 // Prints the diff. Unless the plan is empty or this is a dry run, it then commits and says so.
-absl::Status ReviewAndCommit(const client::Caller& caller, const client::ChangePlan& plan,
+absl::Status ReviewAndCommit(const client::Caller& caller, client::ChangePlan plan,
                              const Review& review);
 
 }  // namespace stele::history

@@ -3,3 +3,4 @@ stele_python_test(stele_console_browser_test browser_test.py TIMEOUT 900 LONG WE
 if(NOT STELE_SANITIZE)
   stele_python_test(stele_console_scale_test scale_test.py TIMEOUT 900 LONG SERIAL)
 endif()
+stele_python_test(stele_kubernetes_values_test kubernetes_values_test.py TIMEOUT 600 LONG WEIGHT 2)

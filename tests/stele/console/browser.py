@@ -43,8 +43,7 @@ class Browser:
                 "goog:loggingPrefs": {"browser": "SEVERE"},
                 "goog:chromeOptions": {"binary": shutil.which("chromium"), "args": flags}}})
             self.url += f"/session/{session['sessionId']}"
-            self._devtools("Emulation.setDeviceMetricsOverride", width=1280, height=800,
-                           deviceScaleFactor=1, mobile=False)
+            self.set_width(1280)
         except BaseException:
             self._kill()
             raise
@@ -81,6 +80,10 @@ class Browser:
                 if time.monotonic() > deadline:
                     raise
                 time.sleep(0.2)
+
+    def set_width(self, width):
+        self._devtools("Emulation.setDeviceMetricsOverride", width=width, height=800,
+                       deviceScaleFactor=1, mobile=False)
 
     def set_time_zone(self, name):
         """An empty name gives the system's zone."""

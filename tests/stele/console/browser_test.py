@@ -4,53 +4,20 @@ If STELE_SCREENSHOTS names a directory, every page is saved there in both themes
 """
 
 import json
-import os
-import pathlib
 import re
 import shutil
+import signal
 import sys
-import tempfile
 import time
 import unittest
 
-from browser import DOWN, ENTER, ESCAPE, LEFT, RIGHT, Browser, missing_programs
-from console_case import ConsoleCase, b64, main
-
-COMMIT = "#commit:enabled"
+from browser import DOWN, ENTER, ESCAPE, LEFT, RIGHT, missing_programs
+from browser_case import COMMIT, BrowserCase
+from console_case import b64, main
 
 
 def database(size, host="db-1.internal"):
     return json.dumps({"host": host, "port": 5432, "pool_size": size}, indent=2)
-
-
-class BrowserCase(ConsoleCase):
-    @classmethod
-    def setUpClass(cls):
-        temporary = tempfile.TemporaryDirectory(prefix="stele-browser-")
-        cls.addClassCleanup(temporary.cleanup)
-        cls.browser = Browser(temporary.name)
-        cls.addClassCleanup(cls.browser.close)
-
-    def tearDown(self):
-        self.browser.open("about:blank")
-        self.assertEqual(self.browser.script_errors(), [])
-
-    def visit(self, route, *flags):
-        """Starts a console, opens its URL, and then goes to the route."""
-        self.start_console(*flags)
-        self.browser.open(f"{self.url}#token={self.token}")
-        self.browser.wait_for(".verdict")
-        self.go(route)
-
-    def go(self, route):
-        self.browser.open(f"{self.url}#/{route}")
-
-    def snap(self, name):
-        if directory := os.environ.get("STELE_SCREENSHOTS"):
-            for theme in ("dark", "light"):
-                self.browser.run("document.documentElement.dataset.theme = arguments[0]", theme)
-                path = pathlib.Path(directory, f"{name}-{theme}.png")
-                path.write_bytes(self.browser.screenshot())
 
 
 class KeysTest(BrowserCase):
@@ -292,6 +259,115 @@ class KeysTest(BrowserCase):
             for text in texts:
                 page.wait_for("td", text)
             self.snap(route)
+
+
+class ValuesTest(BrowserCase):
+    def test_json_is_masked_edited_and_saved_in_its_style(self):
+        stored = '{"ttl": 30, "db": {"password": "hunter2", "pool": 20}}'
+        self.put("/app/config", stored)
+        page = self.browser
+        self.visit("keys?key=/app/config", "--allow-writes")
+        page.wait_for(".value", '"password": "********"')
+        page.wait_for(".change", "secrets masked")
+        self.assertNotIn("hunter2", page.texts("body")[0])
+        page.click("#edit")
+        page.wait_for("textarea")
+        indented = page.run("return document.querySelector('textarea').value")
+        self.assertIn('\n    "password": "hunter2",\n', indented)
+        page.fill("textarea", indented.replace("30,", "30"))
+        page.click("#preview")
+        page.wait_for("dialog [role=alert]", "invalid at line 3")
+        page.fill("textarea", indented.replace("20", "40"))
+        page.click("#preview")
+        page.wait_for("dialog .added", '"pool": 40')
+        page.fill("#message", "more <b>clients</b>")
+        self.snap("json-edit")
+        page.click(COMMIT)
+        page.wait_for(".message", "more <b>clients</b>")
+        self.assertEqual(self.values("/app/")[b"/app/config"].decode(), stored.replace("20", "40"))
+        self.snap("json")
+        page.click("#secrets")
+        page.wait_for(".value", "hunter2")
+        page.wait_for(".diff", "hunter2")
+        self.go("keys?folder=/app/")
+        page.wait_for(".change", "secrets masked")
+
+    def test_text_in_any_script_stays_text(self):
+        text = "می\u200cخواهم 👩\u200d💻 שלום\u200f"
+        self.put("k", text)
+        self.put("long", "x" + "日" * 50_000)
+        page = self.browser
+        self.visit("keys?key=k", "--allow-writes")
+        page.wait_for(".value", text[:-1])
+        page.click("#edit")
+        page.wait_for("textarea")
+        self.assertEqual(page.run("return document.querySelector('textarea').value"), text)
+        self.go("keys?key=long")
+        page.wait_for(".value", "x日日日")
+
+    def test_a_restricted_user_is_offered_their_prefixes(self):
+        for key in ("/team/a/db", "/team/b/db", "/shared/motd", "/other/x"):
+            self.put(key, "x")
+        for command in ("user add root:pw", "user grant-role root root", "user add alice:pw",
+                        "role add r", "user grant-role alice r",
+                        "role grant-permission r read --prefix /team/a/",
+                        "role grant-permission r readwrite --prefix /team/b/",
+                        "role grant-permission r write --prefix /other/",
+                        "role grant-permission r read /shared/motd", "auth enable"):
+            self.stele(*command.split())
+        page = self.browser
+        self.visit("keys", "--user=alice:pw")
+        page.wait_for(".change", "/team/a/db")
+        self.assertEqual(page.texts(".offers a"), ["/team/a/", "/team/b/", "/shared/motd"])
+        page.click(".offers a", "/team/b/")
+        page.wait_for(".entry[title='/team/b/db']")
+        self.snap("restricted")
+        page.click(".offers a", "motd")
+        page.wait_for(".value", "x")
+        self.assertEqual(page.texts("[role=alert]"), [])
+
+    def test_an_exact_key_comes_first(self):
+        self.put_all((f"/a/z/{i}", "") for i in range(150))
+        self.put("/z/", "x")
+        self.visit("keys")
+        self.browser.fill("input[type=search]", "/z/")
+        self.browser.wait_for(".listing", "100 found in the first")
+        self.assertEqual(self.browser.texts(".listing:not([hidden]) .entry")[0], "/z/exact")
+        self.snap("exact")
+
+    def test_it_shows_when_it_is_loading(self):
+        self.put("/app/db", "x")
+        self.visit("keys")
+        self.browser.wait_for(".entry", "app/")
+        self.cluster[0].process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.cluster[0].process.send_signal, signal.SIGCONT)
+        self.browser.click(".entry", "app/")
+        self.browser.wait_for("body.busy .listing .loading")
+        self.snap("loading")
+        self.cluster[0].process.send_signal(signal.SIGCONT)
+        self.browser.wait_for("body:not(.busy) .entry", "db")
+        self.eventually(lambda: not self.browser.texts(".loading"))
+
+    def test_it_fits_a_narrow_window(self):
+        key = "/config/checkout/a-rather-long-name-for-a-database"
+        self.put(key, database(20))
+        self.put(key, database(2))
+        self.add_queue("/locks/migration", [""], 1)
+        self.add_fleet()
+        page = self.browser
+        self.addCleanup(page.set_width, 1280)
+        self.visit("overview", "--allow-writes")
+        for width in (360, 768):
+            page.set_width(width)
+            for route, selector in [("overview", ".verdict"), (f"keys?key={key}", ".change"),
+                                    ("leases", "td"), ("locks", "td"), ("fleet", "td")]:
+                self.go(route)
+                page.wait_for("h1")
+                page.wait_for(selector)
+                self.snap(f"narrow-{width}-{route[:4]}")
+                self.assertEqual(page.run(
+                    "return Array.from(document.querySelectorAll('html, header'),"
+                    " (each) => each.scrollWidth - each.clientWidth)"), [0, 0], (width, route))
 
 
 class ClusterTest(BrowserCase):

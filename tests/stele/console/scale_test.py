@@ -44,6 +44,7 @@ class ScaleTest(ConsoleCase):
                 ("the top folder", "folder", "entries", {"prefix": b64("/")}),
                 ("a folder of half the keys", "folder", "entries", {"prefix": b64("/flat/")}),
                 ("a folder of 250 folders", "folder", "entries", {"prefix": b64("/tree/")}),
+                ("the last key, by its name", "lookup", "keys", {"text": b64(key_of(KEYS - 1))}),
                 ("a key's history", "history", "changes", {"key": b64(edited)}),
                 ("a folder's changes", "history", "changes",
                  {"key": b64("/tree/"), "is_prefix": True})]:

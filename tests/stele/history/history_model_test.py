@@ -1,10 +1,13 @@
-"""History, diff and revert against a copy of every revision, under random writes, compactions and
-crashes. usage: history_model_test.py --server STELED [--steps N] [--seed N]"""
+"""History, diff, revert and undo against a copy of every revision, under random writes,
+compactions and crashes.
+
+usage: history_model_test.py --server STELED [--steps N] [--seed N]"""
 
 import argparse
 import base64
 import json
 import random
+import re
 import urllib.error
 
 from command_case import CommandCase, b64, main, under
@@ -32,14 +35,17 @@ class ModelTest(CommandCase):
         self.random = random.Random(ARGUMENTS.seed)
         self.states = [None, {}]  # by revision
         self.changes = []  # (revision, key, value or None)
+        self.messages = {}  # by revision
         self.oldest = 1
 
-    def record(self, changed):
-        if not changed:
-            return
-        state = {**self.states[-1], **changed}
-        self.changes += [(len(self.states), key, value) for key, value in changed.items()]
-        self.states.append({key: value for key, value in state.items() if value is not None})
+    def record(self, changed, batch_size=len(KEYS), message=""):
+        items = list(changed.items())
+        for first in range(0, len(items), batch_size):
+            batch = dict(items[first:first + batch_size])
+            state = {**self.states[-1], **batch}
+            self.messages[len(self.states)] = message
+            self.changes += [(len(self.states), key, value) for key, value in batch.items()]
+            self.states.append({key: value for key, value in state.items() if value is not None})
         self.assertEqual(self.revision(), len(self.states) - 1)
 
     def readable_revision(self):
@@ -94,6 +100,8 @@ class ModelTest(CommandCase):
         self.assertEqual([(each["kv"]["mod_revision"], text(each["kv"], "key"),
                            None if each.get("type") == 2 else text(each["kv"], "value"))
                           for each in listed], expected)
+        self.assertEqual([text(each, "message") for each in listed],
+                         [self.messages[change[0]] for change in expected])
         times = [each["time_ms"] for each in listed]
         self.assertEqual(times, sorted(times, reverse=True))
 
@@ -113,9 +121,57 @@ class ModelTest(CommandCase):
         found = {key.decode(): value.decode() for key, value in self.values(prefix).items()}
         self.assertEqual(found, within(self.states[revision], prefix))
 
+    def check_state(self):
+        found = {key.decode(): value.decode()
+                 for prefix in PREFIXES for key, value in self.values(prefix).items()}
+        self.assertEqual(found, self.states[-1])
+
+    def revert_in_batches(self):
+        """Is sometimes killed after its first batch, and then run again."""
+        prefix, revision = self.random.choice(PREFIXES), self.readable_revision()
+        size, message = self.random.randint(1, 3), f"revert {len(self.states)}"
+        words = ["revert", "--prefix", prefix, "--to", revision, "--yes", "--batch-size", size,
+                 "-m", message]
+        changed = {key: new for key, _, new in self.differences(prefix, -1, revision)}
+        if self.random.random() < 0.5:
+            process = self.start(*words)
+            while process.poll() is None and self.revision() < len(self.states):
+                pass
+            process.kill()
+            process.wait()
+            # A write that changes nothing waits for a batch that was still on its way.
+            self.call("kv/deleterange", key=b64("none"))
+        self.stele(*words)
+        self.record(changed, size, message)
+        self.check_state()
+
+    def undo(self):
+        revision = self.random.randrange(max(self.oldest, len(self.states) - 6), len(self.states))
+        prefix, skips = self.random.choice(["", *PREFIXES]), self.random.random() < 0.5
+        size = self.random.choice([0, 1, 2])
+        code, output = self.run_stele("undo", revision, "--prefix", prefix, "--yes", "-m", "undo",
+                                      f"--skip-conflicts={skips}", "--batch-size", size)
+        keys = sorted(key for at, key, _ in self.changes
+                      if at == revision and key.startswith(prefix))
+        if revision == self.oldest or not keys:
+            self.assertIn("compacted" if revision == self.oldest > 1 else "changed no keys", output)
+            self.assertEqual(code, 1)
+            return self.record({})
+        before, after, now = self.states[revision - 1], self.states[revision], self.states[-1]
+        open_keys = [key for key in keys if now.get(key) != before.get(key)]
+        conflicts = [key for key in open_keys if now.get(key) != after.get(key)]
+        last_change = {key: at for at, key, _ in self.changes}
+        self.assertEqual(re.findall(r"Conflict: (\S+) was changed again in revision (\d+)", output),
+                         [(key, str(last_change[key])) for key in conflicts])
+        self.assertEqual(code, 1 if conflicts and not skips else 0, output)
+        undone = [key for key in open_keys if code == 0 and key not in conflicts]
+        self.record({key: before.get(key) for key in undone}, size or len(KEYS), "undo")
+        return self.check_state()
+
     def test_against_the_model(self):
         weights = {self.write: 20, self.delete: 4, self.compact: 2, self.crash: 1,
-                   self.check_history: 4, self.check_diff: 4, self.revert: 4}
+                   self.check_history: 4, self.check_diff: 4, self.revert: 4,
+                   self.revert_in_batches: 4, self.undo: 8}
         steps = self.random.choices(list(weights), weights.values(), k=ARGUMENTS.steps)
         for step in [*steps, *weights]:
             step()

@@ -8,6 +8,18 @@ export const session = {allows_writes: false, endpoints: /** @type {string[]} */
 /** The time that the console's server has spent on this page's calls. */
 export const spent = {ms: 0};
 
+/** Secrets are masked until the user asks, and again when they go to another key or page. */
+export const secrets = {areShown: false};
+
+const BUSY_AFTER_MS = 300;
+let slowCalls = 0;
+
+/** @param {number} more slow calls that are under way */
+function showBusy(more) {
+  slowCalls += more;
+  document.body.classList.toggle('busy', slowCalls > 0);
+}
+
 /** @typedef {Error & {status?: number}} Failure a CallError, or an error of the page's own */
 
 /** Its message is meant for the user. */
@@ -30,14 +42,19 @@ export function takeToken() {
 /** @param {string} name @param {object} [request] @returns {Promise<any>} */
 export async function call(name, request = {}) {
   let response;
+  let isSlow = false;
+  const timer = setTimeout(() => { isSlow = true; showBusy(1); }, BUSY_AFTER_MS);
   try {
     response = await fetch(`/api/${name}`, {
       method: 'POST',
       headers: {'Content-Type': 'application/json', 'X-Stele-Token': localStorage.getItem(TOKEN) ?? ''},
-      body: JSON.stringify(request),
+      body: JSON.stringify({shows_secrets: secrets.areShown, ...request}),
     });
   } catch {
     throw new CallError(0, 'the console does not answer; run `stele console` and open its URL');
+  } finally {
+    clearTimeout(timer);
+    if (isSlow) showBusy(-1);
   }
   spent.ms += Number(response.headers.get('X-Stele-Took-Ms'));
   if (response.ok) return response.json();

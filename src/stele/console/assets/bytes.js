@@ -31,11 +31,12 @@ export function fromHex(hex) {
 }
 
 /**
- * Escapes the characters that are invisible or that reorder text, except tabs and line feeds.
+ * Escapes the characters that are invisible or that reorder text, except tabs and line feeds, and
+ * the two joiners, which scripts and emoji need.
  * @param {string} text @returns {string}
  */
 export const visible = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
-  (found) => ('\n\t'.includes(found) ? found : toHex(fromText(found), '\\x')));
+  (found) => ('\n\t\u200c\u200d'.includes(found) ? found : toHex(fromText(found), '\\x')));
 
 /** @param {Bytes} bytes @returns {string} text in which every byte can be seen */
 export const printableLines = (bytes) =>
@@ -45,5 +46,12 @@ export const printableLines = (bytes) =>
 export const printable = (bytes) =>
   printableLines(bytes).replace(/[\n\t]/g, (byte) => toHex(byte, '\\x'));
 
-/** @param {Bytes} bytes @returns {boolean} whether a text field keeps and shows all of them */
-export const isPlainText = (bytes) => toText(bytes) === printableLines(bytes);
+/** @param {Bytes} bytes @returns {boolean} whether they are text that a text field keeps */
+export const isPlainText = (bytes) => !/[^\P{Cc}\n\t]/u.test(toText(bytes) ?? '\0');
+
+/** @param {Bytes} bytes @param {number} size @returns {Bytes} at most that many, and no part of a character */
+export function firstBytes(bytes, size) {
+  let end = size;
+  while (end > size - 3 && /[\x80-\xbf]/.test(bytes[end] ?? '')) end--;
+  return bytes.slice(0, end);
+}

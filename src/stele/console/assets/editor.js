@@ -7,26 +7,34 @@ import {linkTo} from './routes.js';
 
 /**
  * @param {import('./bytes.js').Bytes} key for a new key, the folder that it goes into
- * @param {?{value: import('./bytes.js').Bytes, modRevision: number}} current null for a new key
+ * @param {?{value: string, indented: string, mod_revision: number}} current as the server gave it,
+ *     with no mask; null for a new key
  */
 export function editKey(key, current) {
-  const {value, modRevision} = current ?? {value: '', modRevision: 0};
+  const value = atob(current?.value ?? '');
+  const modRevision = current?.mod_revision ?? 0;
   // A text field would change other bytes, such as carriage returns.
   const isHex = !isPlainText(value);
   const name = el('input.grow.mono', {id: 'name', 'aria-label': 'Name of the key', placeholder: 'name'});
   const field = el('textarea', {'aria-label': 'Value', spellcheck: 'false'});
   field.value = isHex ? toHex(value, ' ').replace(/ (.{47})/g, '$1\n').replace(/^ /m, '') : toText(value) ?? '';
+  const isJson = el('input', {type: 'checkbox', id: 'json'});
+  isJson.checked = !isHex && Boolean(current?.indented);
+  if (isJson.checked) field.value = current?.indented ?? '';
   const fullKey = () => key + fromText(name.value);
   openPreview({
     title: current ? `Edit ${printable(key)}` : 'New key',
     verb: 'Save',
     form: el('div.stack', !current && el('label.row.mono', printable(key), name),
-      isHex && el('p.muted', 'This value is not plain text, so it is edited in hex.'), field),
+      isHex && el('p.muted', 'This value is not plain text, so it is edited in hex.'), field,
+      isJson.checked && el('label.row.muted', isJson, 'Check the JSON, and save it in the layout that it had')),
     async ask(isRetry) {
       const edited = isHex ? fromHex(field.value) : fromText(field.value);
       if (edited === null) throw new Error('write two hex digits for each byte');
-      return call('preview-edit',
-        {key: btoa(fullKey()), value: btoa(edited), mod_revision: isRetry ? undefined : modRevision});
+      return call('preview-edit', {
+        key: btoa(fullKey()), value: btoa(edited), mod_revision: isRetry ? undefined : modRevision,
+        is_json: isJson.checked, shows_secrets: true,
+      });
     },
     onWritten() { location.hash = linkTo('keys', {key: fullKey()}); },
   });

@@ -1,15 +1,15 @@
 // What is shown of the chosen key or folder.
-import {call, session} from './api.js';
-import {printable} from './bytes.js';
+import {call, secrets, session} from './api.js';
+import {printable, visible} from './bytes.js';
 import {el, fill, redraw} from './dom.js';
 import {editKey} from './editor.js';
 import {number, size} from './format.js';
-import {follow} from './live.js';
+import {follow, refreshNow} from './live.js';
 import {previewDelete, previewRevert} from './preview.js';
 import {linkTo} from './routes.js';
 import {Timeline} from './timeline.js';
 import {valueCard} from './value_card.js';
-import {empty} from './widgets.js';
+import {empty, toast} from './widgets.js';
 
 /** @typedef {import('./bytes.js').Bytes} Bytes */
 
@@ -29,12 +29,35 @@ const writeButton = (id, label, onclick) => el('button', {
   title: !session.allows_writes && 'Start the console with --allow-writes to change keys',
 }, label);
 
+/** @param {Timeline} timeline @returns {HTMLElement} hidden until something is masked */
+function secretsButton(timeline) {
+  const button = el('button', {id: 'secrets', hidden: '', onclick() {
+    secrets.areShown = !secrets.areShown;
+    button.textContent = secrets.areShown ? 'Mask secrets' : 'Show secrets';
+    timeline.reset();
+    refreshNow();
+  }}, 'Show secrets');
+  timeline.onMasked = () => { button.hidden = false; };
+  return button;
+}
+
+/** @param {Bytes} key @param {any} kv the version that is shown, whose secrets the editor needs */
+async function edit(key, kv) {
+  try {
+    const current = kv.is_masked ? await call('key', {key: btoa(key), shows_secrets: true}) : kv;
+    editKey(key, {...current, mod_revision: kv.mod_revision});
+  } catch (error) {
+    toast(/** @type {Error} */ (error).message);
+  }
+}
+
 /** @param {HTMLElement} root @param {AbortSignal} signal @param {Bytes} prefix */
 export function showFolder(root, signal, prefix) {
   const errors = el('div');
   const timeline = new Timeline(prefix, true);
   fill(root, el('div.stack',
-    el('div.row', pathHeading(prefix), writeButton('create', 'New key', () => editKey(prefix, null)),
+    el('div.row', pathHeading(prefix), secretsButton(timeline),
+      writeButton('create', 'New key', () => editKey(prefix, null)),
       el('button', {id: 'revert', onclick: () => previewRevert(prefix, true, '')}, 'Compare or revert…')),
     errors, timeline.element));
   follow({signal, errors, key: () => prefix, refresh: () => timeline.refresh()});
@@ -44,22 +67,23 @@ export function showFolder(root, signal, prefix) {
 export function showKey(root, signal, key, at) {
   const [errors, actions, value] = [el('div'), el('div.row'), el('div.stack')];
   const timeline = new Timeline(key, false);
-  fill(root, el('div.stack', el('div.row', pathHeading(key), actions), errors, value, timeline.element));
+  const reveal = secretsButton(timeline);
+  fill(root, el('div.stack', el('div.row', pathHeading(key), reveal, actions), errors, value, timeline.element));
   const choice = {format: ''};
   async function refresh() {
     const kv = await call('key', {key: btoa(key), revision: at});
-    const current = {value: atob(kv.value), modRevision: kv.mod_revision};
+    if (kv.is_masked) reveal.hidden = false;
     redraw(actions, kv, () => (at > 0
       ? el('button', {onclick: () => previewRevert(key, false, String(at))}, 'Restore this version…')
-      : [writeButton('edit', kv.exists ? 'Edit' : 'Create', () => editKey(key, current)),
+      : [writeButton('edit', kv.exists ? 'Edit' : 'Create', () => edit(key, kv)),
         kv.exists && writeButton('delete', 'Delete…', () => previewDelete(key, kv.mod_revision)),
         el('button', {id: 'revert', onclick: () => previewRevert(key, false, '')}, 'Compare or revert…')]));
-    const facts = [size(current.value.length), `version ${number(kv.version)}`,
+    const facts = [visible(kv.kind), size(kv.size), `version ${number(kv.version)}`,
       `revision ${kv.mod_revision}`, kv.lease && `lease ${kv.lease}`].filter(Boolean).join(' · ');
     redraw(value, kv, () => [
       at > 0 && el('p.notice.warn', `This is the key at revision ${at}. `,
         el('a', {href: linkTo('keys', {key})}, 'Show it as it is now')),
-      kv.exists ? valueCard(current.value, facts, choice)
+      kv.exists ? valueCard(kv, facts, choice)
         : el('div.card', empty('This key does not exist', 'If it was deleted, undo that in the timeline.'))]);
     await timeline.refresh();
   }

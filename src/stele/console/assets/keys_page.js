@@ -1,11 +1,13 @@
 // The tree or the search on the left, and the chosen key or folder on the right.
-import {fromText, printable} from './bytes.js';
+import {readAccess} from './access.js';
+import {fromText, printable, toText} from './bytes.js';
 import {el, fill} from './dom.js';
 import {showFolder, showKey} from './key_panel.js';
 import {follow, refreshNow} from './live.js';
 import {linkTo} from './routes.js';
 import {Search} from './search.js';
 import {Tree} from './tree.js';
+import {loading} from './widgets.js';
 
 const TYPING_PAUSE_MS = 300;
 
@@ -25,10 +27,20 @@ export function showKeys({root, params, signal}) {
   const inValues = el('input', {type: 'checkbox', onchange: search});
   const under = el('input.grow', {placeholder: 'Only under this prefix', 'aria-label': 'Only under this prefix',
     onchange() {
-      tree.setRoot(fromText(under.value));
+      setRoot(fromText(under.value));
       location.hash = linkTo('keys', {folder: tree.root});
-      search();
     }});
+  const offers = el('div.row.offers', {hidden: ''});
+  /** Null until it is known. @type {?import('./access.js').Access} */
+  let access = null;
+  let chosen = params;
+
+  /** @param {import('./bytes.js').Bytes} prefix */
+  function setRoot(prefix) {
+    under.value = toText(prefix) ?? printable(prefix);
+    tree.setRoot(prefix);
+    search();
+  }
 
   function search() {
     matches.hidden = text.value === '';
@@ -41,8 +53,13 @@ export function showKeys({root, params, signal}) {
   let leavePanel = new AbortController();
   signal.addEventListener('abort', () => leavePanel.abort());
 
-  /** @param {import('./routes.js').Params} chosen */
-  function choose({key, folder, at}) {
+  /** @param {import('./routes.js').Params} link */
+  function choose(link) {
+    chosen = link;
+    if (!access) return;
+    const {key, folder, at} = access.startAt(link);
+    const readable = access.prefixOf(key || folder || '');
+    if (readable !== undefined && !tree.root.startsWith(readable)) setRoot(readable);
     leavePanel.abort();
     leavePanel = new AbortController();
     const prefix = folder ?? tree.root;
@@ -50,12 +67,25 @@ export function showKeys({root, params, signal}) {
     if (key) showKey(panel, leavePanel.signal, key, Math.max(0, parseInt(at, 10) || 0));
     else showFolder(panel, leavePanel.signal, prefix);
     tree.select(key || prefix, !key);
+    // In a narrow window, the panel is below the tree.
+    if (key && panel.offsetTop > finder.offsetTop + finder.offsetHeight) panel.scrollIntoView();
   }
 
-  fill(root, el('div.browser', el('aside.card',
-    el('div.finder', el('div.row', text, el('label.muted', inValues, ' and values')), el('div.row', under)),
-    errors, tree.element, matches), panel));
-  choose(params);
-  follow({signal, errors, key: () => tree.root, refresh: () => (found ?? tree).refresh()});
+  const finder = el('aside.card',
+    el('div.finder', el('div.row', text, el('label.muted', inValues, ' and values')), el('div.row', under), offers),
+    errors, tree.element, matches);
+  fill(root, el('div.browser', finder, panel));
+  fill(panel, loading());
+  readAccess().then((known) => {
+    if (signal.aborted) return;
+    access = known;
+    offers.hidden = !known.isRestricted;
+    fill(offers, known.offers());
+    const [first] = known.prefixes;
+    if (first !== undefined) setRoot(first);
+    choose(chosen);
+    if (known.isRestricted && first === undefined) return;
+    follow({signal, errors, key: () => tree.root, refresh: () => (found ?? tree).refresh()});
+  });
   return choose;
 }

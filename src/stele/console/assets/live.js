@@ -3,7 +3,7 @@
 import {call, spent} from './api.js';
 import {pagePart, redraw} from './dom.js';
 import {span} from './format.js';
-import {errorNotice} from './widgets.js';
+import {errorNotice, loading} from './widgets.js';
 
 /** @typedef {import('./api.js').Failure} Failure */
 
@@ -46,6 +46,7 @@ export async function follow({signal, refresh, errors, key, fixedPauseMs}) {
   let endPause = () => {};
   wakeUps.addEventListener('wake', () => { isWoken = true; endPause(); }, {signal});
   signal.addEventListener('abort', () => endPause());
+  redraw(errors, 'loading', loading);
   while (!signal.aborted) {
     const state = {pauseMs: fixedPauseMs ?? PAUSE_MS, isFailing: false};
     const isForced = isWoken || !key;

@@ -1,5 +1,5 @@
 // Starts the console, and shows the page that the address names.
-import {call, session, takeToken} from './api.js';
+import {call, secrets, session, takeToken} from './api.js';
 import {el, fill, pagePart} from './dom.js';
 import {showFleet} from './fleet_page.js';
 import {onKey, showShortcuts} from './keyboard.js';
@@ -42,6 +42,7 @@ let shown = {page: '', leave: new AbortController(), update: undefined};
 function showRoute() {
   const {page, params} = currentRoute();
   document.querySelector('dialog')?.close();
+  secrets.areShown = false;
   if (page === shown.page && shown.update) {
     shown.update(params);
     return;

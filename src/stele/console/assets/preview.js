@@ -46,7 +46,8 @@ export function openPreview({title, verb, form, ask, skipReason = () => '', star
   const result = el('div.stack');
   const previewButton = el('button', {id: 'preview', onclick: () => show(false)}, 'Preview');
   const commitButton = el('button.primary', {id: 'commit', disabled: true, onclick: commit}, verb);
-  const dialog = openDialog(title, form, result, el('footer.row',
+  const message = el('input.grow', {id: 'message', placeholder: 'Why? History shows it.', 'aria-label': 'Message'});
+  const dialog = openDialog(title, form, result, el('footer.row', session.allows_writes && message,
     !session.allows_writes && el('span.grow.muted', 'To write, start the console with --allow-writes.'),
     el('button', {onclick: () => dialog.close()}, 'Cancel'), previewButton, commitButton));
   let plan = 0;
@@ -85,9 +86,9 @@ export function openPreview({title, verb, form, ask, skipReason = () => '', star
   async function commit() {
     commitButton.disabled = true;
     try {
-      const {revision} = await call('commit', {plan});
+      const {revision, warning} = await call('commit', {plan, message: message.value});
       dialog.close();
-      toast(`Written in revision ${revision}.`);
+      toast(`Written in revision ${revision}${warning ? `, but ${warning}` : ''}.`);
       onWritten?.();
     } catch (error) {
       fail(/** @type {Failure} */ (error));

@@ -1,12 +1,12 @@
-// The keys that contain a text. Each page reads a bounded number of keys, and only the user asks for
-// another.
+// The keys that contain a text. The key that it names exactly comes first, at once. Each page
+// reads a bounded number of keys, and only the user asks for another.
 import {call} from './api.js';
 import {printable} from './bytes.js';
 import {el, redraw} from './dom.js';
 import {counted, number} from './format.js';
 import {moveInList} from './keyboard.js';
 import {linkTo} from './routes.js';
-import {errorNotice} from './widgets.js';
+import {errorNotice, pill} from './widgets.js';
 
 /** @typedef {import('./bytes.js').Bytes} Bytes */
 /** @typedef {import('./api.js').Failure} Failure */
@@ -16,6 +16,8 @@ export class Search {
   #foot = el('div.padded.muted', 'Searching…');
   element = el('div', this.#list, this.#foot);
   #request;
+  /** @type {string[]} */
+  #exact = [];
   /**
    * The answers so far, each with the page token that it was read with.
    * @type {{page: string, keys: string[], scanned: number, next_page: string}[]}
@@ -35,6 +37,8 @@ export class Search {
   async refresh() {
     const last = this.#lastPage;
     try {
+      this.#exact = (await call('lookup', this.#request)).keys;
+      this.#drawList();
       Object.assign(last, await call('search', {...this.#request, page: last.page}));
       if (last === this.#lastPage) this.#draw();
     } catch (caught) {
@@ -49,14 +53,22 @@ export class Search {
     this.refresh();
   }
 
+  #drawList() {
+    const keys = [...new Set([...this.#exact, ...this.#pages.flatMap((page) => page.keys)])];
+    redraw(this.#list, [keys, this.#exact], () => keys.map((encoded) => {
+      const key = atob(encoded);
+      return el('a.entry', {href: linkTo('keys', {key}), title: printable(key)}, el('span.name.mono', printable(key)),
+        this.#exact.includes(encoded) && pill('exact'));
+    }));
+  }
+
   #draw() {
-    const keys = this.#pages.flatMap((page) => page.keys);
+    this.#drawList();
+    const count = this.#pages.reduce((sum, page) => sum + page.keys.length, 0);
     const scanned = this.#pages.reduce((sum, page) => sum + page.scanned, 0);
     const hasMore = this.#lastPage.next_page !== '';
-    redraw(this.#list, keys, () => keys.map((encoded) => atob(encoded)).map((key) =>
-      el('a.entry', {href: linkTo('keys', {key}), title: printable(key)}, el('span.name.mono', printable(key)))));
-    redraw(this.#foot, [keys.length, scanned, hasMore], () => [
-      el('p', `${number(keys.length)} found in ${hasMore ? 'the first ' : ''}${counted(scanned, 'key')}`),
+    redraw(this.#foot, [count, scanned, hasMore], () => [
+      el('p', `${this.#exact.length > 0 && count === 0 ? 'No others' : number(count)} found in ${hasMore ? 'the first ' : ''}${counted(scanned, 'key')}`),
       hasMore && el('button', {onclick: () => this.#searchFurther()}, 'Search further')]);
   }
 }

@@ -1,5 +1,6 @@
 // The changes of a key or in a folder, newest first, with their diffs.
 import {call} from './api.js';
+import {printableLines} from './bytes.js';
 import {diffView} from './diff_view.js';
 import {el, redraw} from './dom.js';
 import {time} from './format.js';
@@ -20,6 +21,8 @@ const CAUSES = {lease_revoked: 'its lease was revoked', lease_expired: 'its leas
 
 export class Timeline {
   element = el('div');
+  /** Called when a diff has a mask. */
+  onMasked = () => {};
   #key;
   #isPrefix;
   /** The answers so far, joined. @type {History} */
@@ -42,6 +45,11 @@ export class Timeline {
     this.#draw(this.#isExtended && overlap < 0 && newest.changes.length > 0);
   }
 
+  /** Makes the next refresh drop the older pages. */
+  reset() {
+    this.#isExtended = false;
+  }
+
   /** @param {string} page @returns {Promise<History>} */
   #read(page) {
     return call('history', {key: btoa(this.#key), is_prefix: this.#isPrefix, page});
@@ -62,7 +70,7 @@ export class Timeline {
   }
 
   #showNewest() {
-    this.#isExtended = false;
+    this.reset();
     this.refresh().catch((error) => toast(error.message));
   }
 
@@ -74,6 +82,7 @@ export class Timeline {
       end = 'This server records no times or users, and shows no versions from before a delete or a ' +
         'compaction. Stele 0.2.0 and later record times and users, and list deletes.';
     }
+    if (changes.some(({diff}) => /^(---|\+\+\+) .*, secrets masked/m.test(diff))) this.onMasked();
     /** @param {MouseEvent} event */
     const showOlder = (event) => this.#showOlder(/** @type {HTMLButtonElement} */ (event.target));
     redraw(this.element, [changes, nextPage, end, isBehind], () => card(
@@ -104,6 +113,7 @@ export class Timeline {
         change.has_before && revert('Undo…', 'Return this key to how it was before this change', key, false),
         change.has_before && this.#isPrefix &&
           revert('Undo all since…', 'Return the whole folder to how it was before this change', this.#key, true)),
+      change.message && el('p.message', printableLines(atob(change.message))),
       !change.has_before && el('p.muted', 'The version before this one is compacted.'),
       change.diff && diffView(change));
   }

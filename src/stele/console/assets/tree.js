@@ -5,7 +5,7 @@ import {el, redraw} from './dom.js';
 import {number} from './format.js';
 import {moveInList} from './keyboard.js';
 import {linkTo} from './routes.js';
-import {empty, errorNotice} from './widgets.js';
+import {empty, errorNotice, loading} from './widgets.js';
 
 /** @typedef {import('./bytes.js').Bytes} Bytes */
 /**
@@ -88,6 +88,7 @@ export class Tree {
   #setOpen(prefix, isOpen) {
     if (isOpen) {
       this.#open.add(prefix);
+      this.#draw();
       this.#show(prefix, true);
     } else {
       this.#open.delete(prefix);
@@ -103,7 +104,7 @@ export class Tree {
       const before = this.#drawn;
       this.#drawn = new Map();
       const rows = this.#rows(this.root, 0, before);
-      return rows.length > 0 ? rows : empty('No keys here', '`stele put KEY VALUE` writes one.');
+      return rows.length > 0 || !this.#folders.has(this.root) ? rows : empty('No keys here', '`stele put KEY VALUE` writes one.');
     });
     const entries = /** @type {HTMLElement[]} */ ([...this.element.querySelectorAll('a.entry')]);
     const link = focused || this.#selectedLink;
@@ -115,7 +116,7 @@ export class Tree {
   /** @param {Bytes} prefix @param {number} depth @param {Map<string, string>} before @returns {HTMLElement[]} */
   #rows(prefix, depth, before) {
     const folder = this.#folders.get(prefix);
-    if (!folder) return [];
+    if (!folder) return depth > 0 ? [loading()] : [];
     const rows = folder.entries.flatMap((entry) => [
       this.#row(prefix, entry, depth, before),
       ...(entry.is_folder && this.#open.has(entry.key) ? this.#rows(entry.key, depth + 1, before) : [])]);

@@ -1,5 +1,5 @@
 // A value, in the format that the user chooses.
-import {isPlainText, printableLines, toArray, toText, visible} from './bytes.js';
+import {firstBytes, fromText, isPlainText, printableLines, toArray, toText, visible} from './bytes.js';
 import {el, fill} from './dom.js';
 import {size} from './format.js';
 import {hexDump, jsonText, parseJson, yamlText} from './value_text.js';
@@ -32,13 +32,15 @@ function download(bytes) {
 }
 
 /**
- * @param {import('./bytes.js').Bytes} bytes
+ * @param {{value: string, yaml: string, is_masked: boolean}} kv as the server gave it
  * @param {string} facts shown beside the title
  * @param {{format: string}} choice keeps the user's format when the value changes
  * @returns {HTMLElement}
  */
-export function valueCard(bytes, facts, choice) {
-  const shown = bytes.slice(0, SHOWN_BYTES);
+export function valueCard({value, yaml, is_masked: isMasked}, facts, choice) {
+  const bytes = atob(value);
+  const shown = firstBytes(bytes, SHOWN_BYTES);
+  const isCut = Math.max(bytes.length, fromText(yaml).length) > SHOWN_BYTES;
   const text = toText(shown);
   const json = text === null ? null : parseJson(text);
   /** @type {Record<string, false | (() => import('./dom.js').Child)>} */
@@ -46,11 +48,13 @@ export function valueCard(bytes, facts, choice) {
     JSON: json !== null && (() => highlighted(visible(jsonText(json)))),
     YAML: text !== null && (() => highlighted(visible(json === null ? text : yamlText(json)))),
     Text: () => printableLines(shown),
-    Hex: () => hexDump(shown),
+    Hex: !isMasked && (() => hexDump(shown)),
   };
+  if (yaml) formats.YAML = () => highlighted(printableLines(firstBytes(fromText(yaml), SHOWN_BYTES)));
   let guess = 'Text';
-  if (json !== null && typeof json !== 'string') guess = 'JSON';
-  else if (!isPlainText(bytes.replaceAll('\r\n', '\n'))) guess = 'Hex';
+  if (yaml) guess = 'YAML';
+  else if (json !== null && typeof json !== 'string') guess = 'JSON';
+  else if (!isMasked && !isPlainText(bytes.replaceAll('\r\n', '\n'))) guess = 'Hex';
   else if (/^(---|[\w.-]+:( .*)?)$/m.test(text ?? '')) guess = 'YAML';
 
   const body = el('pre.value', {tabindex: 0});
@@ -69,7 +73,8 @@ export function valueCard(bytes, facts, choice) {
   }
   draw();
   return card('Value',
-    [body, shown !== bytes &&
+    [body, isCut &&
       el('p.padded.muted', `These are the first ${size(SHOWN_BYTES)}. Download the value to see it all.`)],
-    [el('span.muted', facts), el('span', buttons), el('button.quiet', {onclick: () => download(bytes)}, 'Download')]);
+    [el('span.muted', facts), el('span', buttons),
+      el('button.quiet', {disabled: isMasked, onclick: () => download(bytes)}, 'Download')]);
 }

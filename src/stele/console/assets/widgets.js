@@ -49,6 +49,9 @@ export function errorNotice(error) {
   return element;
 }
 
+/** @returns {HTMLElement} appears only if it stays for a moment */
+export const loading = () => el('p.loading.muted', {role: 'status'}, 'Loading…');
+
 /** @param {string} title @param {string} advice @returns {HTMLElement} */
 export const empty = (title, advice) => el('div.empty', el('h2', title), el('p', prose(advice)));
 

@@ -1,0 +1,70 @@
+#include "src/stele/delivery/environment.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "src/text/printable.h"
+
+namespace stele::delivery {
+namespace {
+
+// Linux's limit on one variable, and half of its default limit on all of them with the arguments.
+constexpr std::size_t kVariableBytesMax = (std::size_t{128} << 10U) - 1;
+constexpr std::size_t kEnvironmentBytesMax = std::size_t{1} << 20U;
+
+std::string VariableName(std::string name, bool keeps_case) {
+  for (char& each : name) {
+    const auto c = static_cast<unsigned char>(each);
+    if (absl::ascii_isascii(c) && !absl::ascii_isalnum(c)) each = '_';
+  }
+  return keeps_case ? name : absl::AsciiStrToUpper(name);
+}
+
+// The loader and shells act on these. A key named `path` is also an easy mistake.
+bool IsReserved(const std::string& name) {
+  constexpr std::array<std::string_view, 10> kNames = {
+      "BASH_ENV",        "BASHOPTS",   "GCONV_PATH", "IFS", "LD_AUDIT",
+      "LD_LIBRARY_PATH", "LD_PRELOAD", "PATH",       "PS4", "SHELLOPTS"};
+  return std::ranges::count(kNames, name) > 0;
+}
+
+}  // namespace
+
+absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case) {
+  text::StringMap key_of;
+  for (const auto& [key, value] : keys) {
+    if (key.empty()) continue;  // the prefix itself, which some tools write for a folder
+    const auto [other, is_new] = key_of.emplace(VariableName(key, keeps_case), key);
+    if (!is_new) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the keys ", text::Quoted(other->second), " and ", text::Quoted(key),
+                       " both give the variable ", text::Printable(other->first), "; delete one"));
+    }
+  }
+  Environment environment;
+  std::size_t bytes = 0;
+  for (const auto& [name, key] : key_of) {
+    if (IsReserved(name)) {
+      environment.left_out.push_back(name);
+      continue;
+    }
+    const std::string& variable =
+        environment.variables.emplace_back(absl::StrCat(name, "=", keys.at(key)));
+    if (variable.size() > kVariableBytesMax || variable.find('\0') != std::string::npos) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the value of ", text::Quoted(key),
+          " has a zero byte or more than 128 KiB, so it cannot be a variable; use `stele render`"));
+    }
+    bytes += variable.size() + 1 + sizeof(char*);
+  }
+  if (bytes <= kEnvironmentBytesMax) return environment;
+  return absl::InvalidArgumentError(
+      "the variables have more than 1 MiB; use a longer prefix, or `stele render`");
+}
+
+}  // namespace stele::delivery

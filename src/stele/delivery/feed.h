@@ -1,0 +1,73 @@
+// Reads the keys under a prefix and the registered services at one revision, and again after
+// changes.
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "src/command/runner.h"
+#include "src/fleet/store/client_calls.h"
+#include "src/stele/delivery/snapshot.h"
+#include "src/stele/delivery/wakeups.h"
+
+namespace stele::delivery {
+
+struct FeedOptions {
+  std::vector<std::string> prefix;  // at most one; "" is all keys
+  std::string domain;               // of the services; empty: they are not read
+  bool allows_empty = false;
+  bool is_once = false;
+  absl::Duration wait = absl::Milliseconds(100);
+
+  // All but the domain.
+  void Register(cli::FlagSet& flags);
+  absl::Status Check() const;
+};
+
+// A prefix without keys counts as a failure, unless that is allowed: it is usually a typing error,
+// an accidental delete or the wrong store.
+class Feed {
+ public:
+  // `wakeups` must outlive the feed.
+  Feed(const client::Caller& caller, FeedOptions options, const Wakeups& wakeups);
+  Feed(const Feed&) = delete;
+  Feed& operator=(const Feed&) = delete;
+  ~Feed();
+
+  // Returns the first snapshot. Unless the options say once, it waits while the store is down, and
+  // then follows the changes: each new snapshot notifies `wakeups`, and a failure is only logged.
+  absl::StatusOr<Snapshot> Start();
+
+  // The newest snapshot, if there is one that has not been taken.
+  std::optional<Snapshot> Take();
+
+ private:
+  absl::StatusOr<Snapshot> Read();
+  void Run();
+  void NoteFailure(const absl::Status& status);
+
+  const client::Caller caller_;
+  const FeedOptions options_;
+  const Wakeups& wakeups_;
+  text::Words malformed_;  // the problems of service records that have been logged
+
+  std::mutex mutex_;  // for the next members
+  std::condition_variable changed_;
+  bool is_stale_ = false;
+  bool is_stopped_ = false;
+  std::optional<absl::StatusCode> failure_;  // that has been logged
+  std::optional<Snapshot> newest_;
+
+  std::thread thread_;
+  std::vector<std::unique_ptr<fleet::Follower>> followers_;
+};
+
+// Writes a line to the standard error, which the delivered program may share.
+void Log(const std::string& message);
+
+}  // namespace stele::delivery

@@ -1,0 +1,47 @@
+// A file that is replaced as a whole, so that readers and a crash see the old content or the new.
+#pragma once
+
+#include <sys/types.h>
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+
+namespace stele::delivery {
+
+class OutputFile {
+ public:
+  // Follows a symbolic link. The directory must exist. Without `mode`, a file keeps its own, and a
+  // new one gets 0600, because it may hold secrets. A file keeps its owner.
+  static absl::StatusOr<OutputFile> At(const std::string& path, std::optional<mode_t> mode);
+
+  const std::filesystem::path& path() const { return path_; }
+
+  // Whether the file has this content, and the mode.
+  bool Holds(const std::string& content) const;
+
+  // Writes and syncs a hidden file in the same directory, and returns its path. The caller removes
+  // or installs it.
+  absl::StatusOr<std::filesystem::path> Stage(const std::string& content) const;
+  absl::Status Install(const std::filesystem::path& staged) const;
+
+  // A hidden file beside it records that its reader has yet to be reloaded. That outlives a crash
+  // between the two steps.
+  absl::Status MarkReloadDue() const;
+  bool IsReloadDue() const;
+  void ClearReloadDue() const;
+
+ private:
+  OutputFile(std::filesystem::path path, std::optional<mode_t> mode)
+      : path_(std::move(path)), mode_(mode) {}
+
+  std::filesystem::path Hidden(const std::string& suffix) const;
+
+  std::filesystem::path path_;
+  std::optional<mode_t> mode_;
+};
+
+}  // namespace stele::delivery

@@ -1,0 +1,33 @@
+// Mustache templates over keys and services (docs/delivery.md lists the tags). Pure.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "src/stele/delivery/snapshot.h"
+
+namespace stele::delivery {
+
+// Unlike in plain Mustache, nothing is escaped for HTML, and an unknown name is an error.
+class Template {
+ public:
+  // Errors name `file` and the line.
+  static absl::StatusOr<Template> Parse(std::string text, std::string file);
+
+  bool uses_keys() const { return uses_keys_; }
+  bool uses_services() const { return uses_services_; }
+
+  // Fails if a key that the template prints does not exist. Values are never read as templates.
+  absl::StatusOr<std::string> Render(const Snapshot& snapshot) const;
+
+ private:
+  Template(std::string text, std::string file) : text_(std::move(text)), file_(std::move(file)) {}
+
+  std::string text_;
+  std::string file_;
+  bool uses_keys_ = false;
+  bool uses_services_ = false;
+};
+
+}  // namespace stele::delivery

@@ -1,0 +1,29 @@
+// The YAML or JSON in a file that `stele apply` reads. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/text/report.h"
+#include "src/text/yaml_tree.h"
+
+namespace stele::history {
+
+// How much of a JSON document the caller needs.
+enum class Depth : std::uint8_t { kKeyFile, kAny };
+
+// Reports the first line that is not UTF-8, as in a file saved in Latin-1.
+void CheckEncoding(const std::string& text, const std::string& file, text::Report* report);
+
+// Text that is not JSON is read as YAML, which allows a trailing comma and text without quotes.
+std::optional<std::vector<text::Node>> ParseJsonOrYaml(const std::string& text,
+                                                       const std::string& file, Depth depth,
+                                                       text::Report* report);
+
+// yaml-cpp gives the escapes \_ and \N as one byte of Latin-1 each. The file itself is UTF-8.
+std::string WithEscapesInUtf8(std::string_view rest);
+
+}  // namespace stele::history

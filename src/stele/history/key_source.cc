@@ -1,0 +1,243 @@
+#include "src/stele/history/key_source.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "src/stele/history/documents.h"
+#include "src/stele/history/key_directory.h"
+#include "src/text/env_file.h"
+#include "src/text/printable.h"
+#include "src/text/text_file.h"
+
+namespace stele::history {
+namespace {
+
+using text::Node;
+using Kind = Node::Kind;
+
+// Consul's HTTP API capitalises the names that its export has in lower case.
+const Node* FieldOf(const Node& map, absl::string_view name) {
+  const auto found = std::ranges::find_if(
+      map.children, [name](const Node& field) { return absl::EqualsIgnoreCase(field.key, name); });
+  return map.kind != Kind::kMap || found == map.children.end() ? nullptr : &*found;
+}
+
+SourceFormat FormatOf(const Node& document) {
+  if (document.kind == Kind::kList && !document.children.empty() &&
+      FieldOf(document.children[0], "key") != nullptr &&
+      FieldOf(document.children[0], "flags") != nullptr) {
+    return SourceFormat::kConsul;
+  }
+  const bool is_export =
+      FieldOf(document, "prefix") != nullptr && document.children.size() > 1 &&
+      std::ranges::all_of(document.children, [](const Node& section) {
+        return section.key == "prefix" || section.key == "keys" || section.key == "base64_keys";
+      });
+  return is_export ? SourceFormat::kExport : SourceFormat::kNested;
+}
+
+bool HasEnvName(const std::string& file) {
+  const std::string name = file.substr(file.rfind('/') + 1);
+  return absl::EndsWithIgnoreCase(name, ".env") || absl::StartsWithIgnoreCase(name, ".env.");
+}
+
+class SourceReader {
+ public:
+  SourceReader(const std::string& text, const std::string& file, const std::string& prefix)
+      : text_(text), file_(file), has_binary_tag_(absl::StrContains(text, "!!binary")) {
+    source_.keys.prefix = prefix;
+  }
+
+  absl::StatusOr<KeySource> Read(SourceFormat format) {
+    CheckEncoding(text_, file_, &report_);
+    if (!report_.status().ok()) return report_.status();
+    if (format == SourceFormat::kDetect && HasEnvName(file_)) format = SourceFormat::kEnv;
+    if (format == SourceFormat::kEnv) {
+      ReadEnv();
+    } else if (format != SourceFormat::kExport) {
+      format = ReadDocument(format);
+    }
+    if (format == SourceFormat::kExport) return ReadExport();
+    if (!report_.status().ok()) return report_.status();
+    // With --prune, a file that was cut short would delete every key.
+    if (source_.keys.values.empty()) return absl::InvalidArgumentError(file_ + " has no keys");
+    source_.warnings = report_.warnings();
+    return std::move(source_);
+  }
+
+ private:
+  // Each key holds a copy of the names above it, so a small file could fill the memory.
+  static constexpr std::size_t kKeyBytesMax = std::size_t{64} << 20U;
+
+  void Error(int line, const std::string& message) { report_.Error({file_, line}, message); }
+
+  // Returns whether there is room for more keys.
+  bool Spend(const std::string& name) {
+    key_bytes_ += source_.keys.prefix.size() + name.size();
+    if (key_bytes_ > kKeyBytesMax) Error(0, "the keys are too long for so many; split the file");
+    return key_bytes_ <= kKeyBytesMax;
+  }
+
+  void Add(int line, const std::string& name, std::string value) {
+    if (!Spend(name)) return;
+    const std::string key = source_.keys.prefix + name;
+    if (key.empty()) Error(line, "a key cannot be empty");
+    if (!source_.keys.values.emplace(key, std::move(value)).second) {
+      Error(line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
+    }
+  }
+
+  absl::StatusOr<KeySource> ReadExport() {
+    const absl::StatusOr<KeyFile> exported = ParseKeyFile(text_, file_, &source_.warnings);
+    if (!exported.ok()) return exported.status();
+    for (const auto& [key, value] : exported->values) {
+      Add(0, key.substr(exported->prefix.size()), value);
+    }
+    if (!report_.status().ok()) return report_.status();
+    return std::move(source_);
+  }
+
+  void ReadEnv() {
+    text::StringMap variables;
+    text::ParseEnvFile(text_, file_, text::EnvFormat::kLiteral, {}, variables, report_);
+    for (auto& [name, value] : variables) Add(0, name, std::move(value));
+  }
+
+  // Returns the format, and reads all but kExport.
+  SourceFormat ReadDocument(SourceFormat format) {
+    const auto documents = ParseJsonOrYaml(text_, file_, Depth::kAny, &report_);
+    if (!documents || documents->empty()) return format;
+    if (documents->size() > 1) {
+      Error((*documents)[1].line, "a second document; use one file for each prefix");
+    }
+    const Node& document = documents->front();
+    if (format == SourceFormat::kDetect) format = FormatOf(document);
+    if (format == SourceFormat::kConsul) ReadConsul(document);
+    if (format != SourceFormat::kNested) return format;
+    if (document.kind == Kind::kMap) {
+      AddChildren(document, "");
+    } else {
+      Error(document.line, "expected `name: value` pairs; for NAME=value lines, add --format env");
+    }
+    return format;
+  }
+
+  void AddChildren(const Node& parent, const std::string& folder) {
+    if (!Spend(folder)) return;
+    if (parent.kind == Kind::kList) source_.lists.insert(source_.keys.prefix + folder);
+    std::set<std::string> names;
+    for (const Node& child : parent.children) {
+      if (key_bytes_ > kKeyBytesMax) return;
+      const std::string name =
+          folder + (parent.kind == Kind::kList ? absl::StrCat(&child - parent.children.data())
+                                               : WithEscapesInUtf8(child.key));
+      if (!names.insert(name).second) {
+        Error(child.line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
+      } else if (child.kind == Kind::kScalar || child.kind == Kind::kNull) {
+        Add(child.line, name, WithEscapesInUtf8(child.text));
+      } else if (has_binary_tag_ && child.children.size() == 1 &&
+                 child.children[0].key == "base64") {
+        Add(child.line, name, Decoded(child.children[0], name));
+      } else {
+        AddChildren(child, name + "/");
+      }
+    }
+  }
+
+  void ReadConsul(const Node& document) {
+    for (const Node& entry : document.children) {
+      const Node* const key = FieldOf(entry, "key");
+      const Node* const value = FieldOf(entry, "value");
+      if (document.kind != Kind::kList || key == nullptr || key->kind != Kind::kScalar ||
+          value == nullptr || value->kind == Kind::kList || value->kind == Kind::kMap) {
+        return Error(
+            entry.line,
+            "expected a list of objects with `key` and `value`, as from `consul kv export`");
+      }
+      if (const Node* flags = FieldOf(entry, "flags"); flags != nullptr && flags->text != "0") {
+        report_.Warn({file_},
+                     absl::StrCat("the flags of ", text::Quoted(key->text), " are not stored"));
+      }
+      std::string bytes = value->kind == Kind::kNull ? "" : Decoded(*value, key->text);
+      const bool is_folder = key->text.ends_with('/') && bytes.empty();
+      if (!is_folder) Add(entry.line, key->text, std::move(bytes));
+    }
+  }
+
+  // abseil would also take text without padding, such as a word that was typed in plain.
+  std::string Decoded(const Node& node, const std::string& name) {
+    std::string bytes;
+    const auto size =
+        std::ranges::count_if(node.text, [](char c) { return c != ' ' && c != '\n'; });
+    if (size % 4 != 0 || !absl::Base64Unescape(node.text, &bytes)) {
+      Error(node.line, absl::StrCat("the value of ", text::Quoted(name), " is not base64"));
+    }
+    return bytes;
+  }
+
+  const std::string& text_;
+  const std::string& file_;
+  // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
+  const bool has_binary_tag_;
+  text::Report report_;
+  KeySource source_;
+  std::size_t key_bytes_ = 0;
+};
+
+}  // namespace
+
+std::optional<SourceFormat> SourceFormatNamed(const std::string& name) {
+  using enum SourceFormat;
+  const std::map<std::string, SourceFormat> formats = {
+      {"", kDetect}, {"export", kExport}, {"nested", kNested}, {"env", kEnv}, {"consul", kConsul}};
+  const auto found = formats.find(name);
+  return found == formats.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string SourceName(const std::string& path) {
+  return path == "-" ? "standard input" : text::Printable(path);
+}
+
+absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
+                                        const std::optional<std::string>& prefix,
+                                        SourceFormat format) {
+  const std::string name = SourceName(path);
+  if (std::error_code ignored; path != "-" && std::filesystem::is_directory(path, ignored)) {
+    if (prefix && format == SourceFormat::kDetect) return ReadKeyDirectory(path, *prefix);
+    return absl::InvalidArgumentError(
+        name + " is a directory, which needs --prefix and takes no --format");
+  }
+  const absl::StatusOr<std::string> text = text::ReadTextFile(path, kFileMebibytesMax);
+  if (!text.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(name, " ", text.status().message()));
+  }
+  if (prefix) return ParseKeySource(*text, name, *prefix, format);
+  KeySource source;
+  absl::StatusOr<KeyFile> keys = ParseKeyFile(*text, name, &source.warnings);
+  if (!keys.ok()) return keys.status();
+  source.keys = *std::move(keys);
+  return source;
+}
+
+absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
+                                         const std::string& prefix, SourceFormat format) {
+  return SourceReader(text, file, prefix).Read(format);
+}
+
+bool IsLeftInList(const KeySource& source, const std::string& key) {
+  if (source.keys.values.contains(key)) return false;
+  for (std::size_t slash = key.find('/'); slash != std::string::npos;
+       slash = key.find('/', slash + 1)) {
+    if (source.lists.contains(key.substr(0, slash + 1))) return true;
+  }
+  return false;
+}
+
+}  // namespace stele::history

@@ -1,0 +1,119 @@
+// stele undo.
+#include <algorithm>
+#include <cstddef>
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "src/stele/history/command_parts.h"
+#include "src/stele/history/commands.h"
+#include "src/stele/history/plan_review.h"
+#include "src/stele/history/point.h"
+#include "src/stele/history/undo_plan.h"
+#include "src/text/printable.h"
+
+namespace stele::history {
+namespace {
+
+// "revision 7 (TIME, user alice): message", as far as these are known.
+std::string RevisionText(std::int64_t revision, const stelepb::Change& change) {
+  std::string line = absl::StrCat("revision ", revision);
+  if (change.time_ms() != 0) {
+    absl::StrAppend(&line, " (", client::TimeText(change.time_ms()),
+                    change.user().empty() ? "" : ", user ", change.user(), ")");
+  }
+  if (!change.message().empty()) absl::StrAppend(&line, ": ", change.message());
+  return text::Printable(line);
+}
+
+void PrintConflicts(const client::Caller& caller, const client::UndoPlan& undo) {
+  constexpr std::size_t kConflictsShown = 100;
+  for (std::size_t i = 0; i < std::min(undo.conflicts.size(), kConflictsShown); ++i) {
+    stelepb::HistoryRequest request;
+    request.set_key(undo.conflicts[i]);
+    request.set_max_revision(undo.plan.revision);
+    request.set_limit(1);
+    const absl::StatusOr<stelepb::HistoryResponse> found = client::History(caller, request);
+    const std::string when =
+        found.ok() && !found->changes().empty()
+            ? RevisionText(found->changes(0).kv().mod_revision(), found->changes(0))
+            : "a later revision";
+    cli::Session::Write(absl::StrCat("Conflict: ", text::Printable(undo.conflicts[i]),
+                                     " was changed again in ", when, "\n"));
+  }
+  if (undo.conflicts.size() > kConflictsShown) {
+    cli::Session::Write(
+        absl::StrCat(undo.conflicts.size() - kConflictsShown, " more conflicts are not shown.\n"));
+  }
+}
+
+class UndoCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("prefix", &prefix_, "Undo only the changes of keys with this prefix");
+    flags.Add("skip-conflicts", &skips_conflicts_,
+              "Leave keys that have changed again, and undo the rest");
+    flags.Add("include-leased", &includes_leased_,
+              "Also undo keys that have or had a lease, which can break locks and elections");
+    review_.Register(flags, "Do not ask for confirmation");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const Arguments& arguments) const {
+    absl::StatusOr<Review> review = review_.Begin(session, /*decodes=*/true);
+    if (!review.ok()) return review.status();
+    std::int64_t revision = 0;
+    if (arguments.size() != 1 || !absl::SimpleAtoi(arguments[0], &revision) || revision <= 0) {
+      return cli::Failure(cli::kExitBadArguments, "name one revision; `stele history` lists them");
+    }
+    absl::StatusOr<client::UndoPlan> undo = client::PlanUndo(
+        caller, client::KeyRange::Prefix(prefix_), revision, includes_leased_, review_.size());
+    if (!undo.ok()) return Explain(undo.status());
+    std::cerr << "Target: " << RevisionText(revision, undo->stamp) << "\n";
+    PrintConflicts(caller, *undo);
+    if (!undo->conflicts.empty() && !skips_conflicts_) {
+      return absl::AbortedError(
+          "nothing was changed: later revisions have changed the same keys; undo those first, or "
+          "add --skip-conflicts");
+    }
+    client::ChangePlan& plan = undo->plan;
+    plan.message = review_.message();
+    review->verb = "undo";
+    review->past_verb = "Undid";
+    review->target = absl::StrCat("before revision ", revision);
+    ExplainLeases(plan, includes_leased_, &*review);
+    review_.RequireConfirmation(absl::StrCat("Undo ", PlanSummary(plan), "?"), &*review);
+    return ReviewAndCommit(caller, std::move(plan), *review);
+  }
+
+ private:
+  absl::Status Explain(const absl::Status& status) const {
+    if (absl::IsPermissionDenied(status) && prefix_.empty()) {
+      return absl::PermissionDeniedError(
+          "a revision may change any key, and you may not read all keys; add --prefix with one "
+          "that you may");
+    }
+    if (absl::IsNotFound(status) && !prefix_.empty()) {
+      return absl::NotFoundError(absl::StrCat(status.message(), " under ", text::Quoted(prefix_)));
+    }
+    return SuggestBatches(status);
+  }
+
+  ReviewFlags review_;
+  std::string prefix_;
+  bool skips_conflicts_ = false;
+  bool includes_leased_ = false;
+};
+
+}  // namespace
+
+std::vector<cli::Command> UndoCommands() {
+  return {
+      {"undo", "<revision>", "Reverses one revision, and keeps the later ones",
+       "  stele undo 1042 -m \"the smaller pool was too small\"\n\n"
+       "Shows the diff and asks first. Fails if a later revision has changed one of the keys.\n",
+       Prepare<UndoCommand>}};
+}
+
+}  // namespace stele::history

@@ -1,0 +1,120 @@
+#include "src/stele/history/undo_plan.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/command/progress.h"
+#include "src/stele/history/point.h"
+
+namespace stele::client {
+namespace {
+
+using Version = std::optional<mvccpb::KeyValue>;
+
+bool IsSameVersion(const Version& one, const Version& other) {
+  if (!one || !other) return !one && !other;
+  return one->value() == other->value() && one->lease() == other->lease();
+}
+
+absl::Status NoEarlierVersions(std::int64_t revision) {
+  return absl::OutOfRangeError(absl::StrCat("the values before revision ", revision,
+                                            " are compacted, so it cannot be undone"));
+}
+
+absl::Status ListChanges(const Caller& caller, const KeyRange& range, std::int64_t revision,
+                         Planner* changes, stelepb::Change* stamp) {
+  stelepb::HistoryRequest request;
+  request.set_key(range.key);
+  request.set_range_end(range.end);
+  request.set_min_revision(revision);
+  request.set_max_revision(revision);
+  request.set_limit(INT64_MAX);
+  request.set_with_values(true);
+  do {
+    const absl::StatusOr<stelepb::HistoryResponse> page = History(caller, request);
+    if (!page.ok()) return page.status();
+    for (const stelepb::Change& change : page->changes()) {
+      KeyChange sides;
+      if (change.has_prev_kv()) sides.before = change.prev_kv();
+      if (change.type() != stelepb::Change::DELETE) sides.after = change.kv();
+      if (!sides.before && change.type() != stelepb::Change::CREATE) {
+        return NoEarlierVersions(revision);
+      }
+      if (absl::Status added = changes->Add(std::move(sides)); !added.ok()) return added;
+    }
+    if (!page->changes().empty()) *stamp = page->changes(0);
+    request.set_page(page->next_page());
+  } while (!request.page().empty());
+  return absl::OkStatus();
+}
+
+// What the revision did, in key order.
+absl::StatusOr<std::vector<KeyChange>> ChangesOfRevision(const Caller& caller,
+                                                         const KeyRange& range,
+                                                         std::int64_t revision, PlanSize size,
+                                                         stelepb::Change* stamp) {
+  Planner collected(range, size);
+  absl::Status status = ListChanges(caller, range, revision, &collected, stamp);
+  if (absl::IsUnimplemented(status)) {
+    RangeReader before(caller, range, revision - 1);
+    RangeReader after(caller, range, revision);
+    status = DiffKeys(&before, &after,
+                      [&](KeyChange change) { return collected.Add(std::move(change)); });
+  }
+  if (!status.ok()) return status;
+  // After a compaction, History lists only some of the changes. This also finds a future revision.
+  const auto readable = caller.client->Range(
+      GetOf(KeyRange::One(range.key), {.revision = revision - 1, .count_only = true}),
+      caller.options);
+  if (readable.ok() && revision > readable->header().revision()) {
+    return FutureRevisionError(revision, readable->header().revision());
+  }
+  if (!readable.ok()) {
+    status = ExplainRevisionError(caller, range, revision, readable.status());
+    const bool is_compacted = absl::StrContains(status.message(), "compacted");
+    return is_compacted ? NoEarlierVersions(revision) : status;
+  }
+  std::vector<KeyChange> changes = collected.Finish(revision, 0).changes;
+  std::ranges::sort(changes, {}, &KeyChange::key);
+  return changes;
+}
+
+}  // namespace
+
+absl::StatusOr<UndoPlan> PlanUndo(const Caller& caller, const KeyRange& range,
+                                  std::int64_t revision, bool includes_leased, PlanSize size) {
+  const absl::Status none =
+      absl::NotFoundError(absl::StrCat("revision ", revision, " changed no keys"));
+  if (revision <= 1) return none;
+  UndoPlan undo;
+  auto changes = ChangesOfRevision(caller, range, revision, size, &undo.stamp);
+  if (!changes.ok()) return changes.status();
+  if (changes->empty()) return none;
+  Planner planner(KeyRange::One(changes->front().key()), size);
+  cli::Progress progress("reading", std::ssize(*changes));
+  std::int64_t now = 0;
+  for (KeyChange& change : *changes) {
+    const auto read =
+        caller.client->Range(GetOf(KeyRange::One(change.key()), {.revision = now}), caller.options);
+    if (!read.ok()) return read.status();
+    if (now == 0) now = read->header().revision();
+    progress.Advance(1);
+    Version current = read->kvs().empty() ? Version() : Version(read->kvs(0));
+    if (IsSameVersion(current, change.before)) continue;
+    if (!IsSameVersion(current, change.after)) {
+      undo.conflicts.push_back(change.key());
+    } else if (absl::Status added = planner.Restore(
+                   caller, {std::move(current), std::move(change.before)}, includes_leased);
+               !added.ok()) {
+      return added;
+    }
+  }
+  undo.plan = planner.Finish(now, 0);
+  undo.plan.guards_range = false;
+  return undo;
+}
+
+}  // namespace stele::client

@@ -1,0 +1,29 @@
+// Masks what looks like a password. This keeps secrets off screens and out of logs; it goes by
+// names and shapes, and is no access control. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "src/stele/values/tree.h"
+
+namespace stele::values {
+
+inline constexpr char kMask[] = "********";
+
+// Such as `password`, `DB_PASS` and `apiKey`, but not `secretName` or `token_ttl`.
+bool IsSecretName(std::string_view name);
+
+// Whether the key ends in a secret name, or is in a folder such as `secrets/`.
+bool IsSecretKey(std::string_view key);
+
+// Masks the values of secret names, passwords in URLs, and private keys. The result has as many
+// lines as `text`.
+std::string MaskText(std::string_view text);
+
+// Masks the data of a Kubernetes Secret, fields with secret names, and what MaskText finds in other
+// strings. `is_secret` masks every value in a tree that is not a Kubernetes object. Returns whether
+// anything was masked.
+bool MaskTree(Tree* tree, bool is_secret);
+
+}  // namespace stele::values

@@ -1,0 +1,32 @@
+#include "src/stele/delivery/environment.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace stele::delivery {
+namespace {
+
+using testing::ElementsAre;
+
+TEST(EnvironmentTest, NamesAreMappedAndValuesAreNot) {
+  const text::StringMap keys = {
+      {"", "x"}, {"db/pool-size", "$(a) b\n"}, {"a=b", ""}, {"path", "/x"}};
+  EXPECT_THAT(EnvironmentOf(keys, false)->variables, ElementsAre("A_B=", "DB_POOL_SIZE=$(a) b\n"));
+  EXPECT_THAT(EnvironmentOf(keys, false)->left_out, ElementsAre("PATH"));
+  EXPECT_THAT(EnvironmentOf(keys, true)->variables,
+              ElementsAre("a_b=", "db_pool_size=$(a) b\n", "path=/x"));
+}
+
+TEST(EnvironmentTest, WhatCannotBePassedIsRefused) {
+  EXPECT_FALSE(EnvironmentOf({{"a/b", "1"}, {"A_B", "2"}}, false).ok());
+  EXPECT_FALSE(EnvironmentOf({{"a", std::string("x\0y", 3)}}, false).ok());
+  EXPECT_FALSE(EnvironmentOf({{"a", std::string(128 << 10, 'x')}}, false).ok());
+  text::StringMap many;
+  for (int i = 0; i < 20; ++i) many[std::to_string(i)] = std::string(100'000, 'x');
+  EXPECT_FALSE(EnvironmentOf(many, false).ok());
+}
+
+}  // namespace
+}  // namespace stele::delivery

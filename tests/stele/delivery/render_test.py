@@ -1,0 +1,193 @@
+"""stele render, also with a real nginx. usage: --server STELED [--rounds N]"""
+
+import argparse
+import collections
+import contextlib
+import http.server
+import os
+import pathlib
+import subprocess
+import threading
+import unittest
+import urllib.request
+
+from delivery_case import PATIENCE_S, DeliveryCase, main
+from etcdctl_cluster import die_with_parent, free_ports
+
+parser = argparse.ArgumentParser()
+parser.add_argument("--rounds", type=int, default=40)
+ROUNDS = parser.parse_known_args()[0].rounds
+
+EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "build/example/root"
+NGINX = EXAMPLE / "usr/sbin/nginx"
+NGINX_TEMPLATE = """\
+pid nginx.pid;
+events {}
+http {
+  access_log off;
+  client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .;
+  uwsgi_temp_path .; scgi_temp_path .;
+  upstream web {
+    {{#service web}}
+    server {{address}};
+    {{/service web}}
+  }
+  server {
+    listen 127.0.0.1:{{key port}};
+    location / { proxy_pass http://web; }
+  }
+}
+# end
+"""
+
+
+class RenderCase(DeliveryCase):
+    def template(self, text, name="t"):
+        (self.directory / name).write_text(text)
+        return f"{self.directory / name}:{self.directory / name}.out"
+
+    def hidden_files(self):
+        return sorted(path.name for path in self.directory.glob(".*"))
+
+
+class RenderTest(RenderCase):
+    def test_a_bad_template_or_check_leaves_the_old_file(self):
+        self.put_all(a="$(touch hit)")
+        output = self.directory / "t.out"
+        output.write_text("old")
+        output.chmod(0o640)
+        once = ["render", "--once", "--prefix", "/c/"]
+        self.assertIn("t:2: Unclosed", self.stele(*once, self.template("\n{{key a"), code=3))
+        self.assertIn('no key "b"', self.stele(*once, self.template("{{key b}}"), code=1))
+        self.assertIn("is empty", self.stele(*once, self.template(""), code=3))
+        good = self.template("{{key a}}")
+        self.assertIn("--check failed: no", self.stele(*once, good, "--check", "echo no >&2; false",
+                                                       code=1))
+        self.stele(*once, good.removesuffix(".out"), code=128)
+        self.stele(*once, f"{self.directory}/t:{self.directory}", code=3)
+        self.assertEqual(self.stele(*once, good, "--dry-run"), "$(touch hit)")
+        self.assertEqual((output.read_text(), self.hidden_files()), ("old", []))
+        self.stele(*once, good, "--check", 'grep -q touch "$1"')
+        self.assertEqual((output.read_text(), output.stat().st_mode & 0o777),
+                         ("$(touch hit)", 0o640))
+
+    def test_a_reload_that_is_due_outlives_the_process(self):
+        self.put_all(a="1")
+        once = ["render", "--once", "--prefix", "/c/", self.template("{{key a}}"), "--reload"]
+        self.stele(*once, "false", code=1)
+        for _ in range(2):
+            self.stele(*once, f"echo reload >> {self.directory}/reloads")
+        self.assertEqual((self.read("reloads"), self.hidden_files()), ("reload\n", []))
+
+    def test_files_are_of_one_revision_and_share_a_reload(self):
+        self.put_all(a="0", b="0")
+        self.follow("render", "--prefix", "/c/", "--wait", "0s", self.template("{{key a}} ", "a"),
+                    self.template("{{key b}}\n", "b"), "--reload", 'cat "$1" "$2" >> reloads')
+        self.wait_for("0 0\n", "reloads")
+        for number in range(1, 101):
+            self.put_all(a=str(number), b=str(number))
+        self.wait_for("100 100\n", "reloads")
+        self.put_all(unused="x")
+        self.stele("del", "/c/b")
+        self.wait_for('is not delivered: ')
+        self.cluster[0].end()
+        self.start_store()
+        self.assertEqual(self.read("a.out") + self.read("b.out"), "100 100\n")
+        self.put_all(a="101", b="101")
+        self.wait_for("101 101\n", "reloads")
+        pairs = [tuple(map(int, line.split())) for line in self.read("reloads").splitlines()]
+        self.assertEqual(pairs, [(a, a) for a in sorted({a for a, _ in pairs})])
+
+    def test_a_failed_check_is_tried_again(self):
+        self.put_all(a="1")
+        self.follow("render", "--prefix", "/c/", self.template("{{key a}}"), "--check=test -e ok")
+        self.wait_for("--check failed")
+        (self.directory / "ok").touch()
+        self.wait_for("1", "t.out")
+
+
+class Backend(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(str(self.server.server_port).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+def child_count(parent):
+    count = 0
+    for path in pathlib.Path("/proc").glob("[0-9]*/status"):
+        with contextlib.suppress(OSError):
+            count += f"\nPPid:\t{parent}\n".encode() in path.read_bytes()
+    return count
+
+
+@unittest.skipUnless(NGINX.exists(), "nginx is missing; run tools/unpack_example")
+class NginxTest(RenderCase):
+    def register(self):
+        """Starts a backend. Returns it, and the process that registers it."""
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Backend)
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        port = server.server_port
+        return server, self.follow("service", "register", "web", f"127.0.0.1:{port}")
+
+    def request_until(self, done, url):
+        while not done.is_set():
+            try:
+                with urllib.request.urlopen(url, timeout=PATIENCE_S) as reply:
+                    self.served[int(reply.read())] += 1
+            except (OSError, ValueError) as error:
+                self.failures.append(repr(error))
+            if not (text := self.read("t.out")).endswith("# end\n"):
+                self.failures.append(f"half a file: {text}")
+
+    def test_the_upstreams_follow_the_registrations(self):
+        port = free_ports(1)[0]
+        self.put_all(port=str(port))
+        self.environment["LD_LIBRARY_PATH"] = ":".join(map(str, EXAMPLE.glob("usr/lib/*-gnu")))
+        nginx = f"{NGINX} -p {self.directory} -e stderr"
+        backend, registration = self.register()
+        self.follow("render", "--prefix", "/c/", self.template(NGINX_TEMPLATE),
+                    "--check", f'{nginx} -t -c "$1"',
+                    "--reload", f'test ! -s nginx.pid || {nginx} -s reload -c "$1"')
+        self.wait_for("# end", "t.out")
+        user = "user root;" if os.geteuid() == 0 else ""
+        server = subprocess.Popen([*nginx.split(), "-c", "t.out", "-g", f"daemon off; {user}"],
+                                  env=self.environment, preexec_fn=die_with_parent,
+                                  stderr=subprocess.DEVNULL)
+        self.addCleanup(server.wait)
+        self.addCleanup(server.terminate)
+        self.wait_for("\n", "nginx.pid")
+        self.served, self.failures, done = collections.Counter(), [], threading.Event()
+        client = threading.Thread(target=self.request_until, args=[done, f"http://127.0.0.1:{port}"])
+        client.start()
+        self.addCleanup(client.join)
+        self.addCleanup(done.set)
+
+        for _ in range(ROUNDS):
+            old, old_registration = backend, registration
+            backend, registration = self.register()
+            self.eventually(lambda new=backend: self.served[new.server_port])
+            # For a moment after a reload, nginx's old worker accepts too, and knows only `old`.
+            self.eventually(lambda: child_count(server.pid) == 1)
+            old_registration.terminate()
+            old_registration.wait(PATIENCE_S)
+            old.shutdown()
+            old.server_close()
+            self.eventually(lambda old=old: f":{old.server_port};" not in self.read("t.out"))
+        # nginx refuses an upstream without servers, so the last one stays.
+        registration.terminate()
+        self.wait_for("no servers are inside upstream")
+        self.cluster[0].end()
+        before = self.served.total()
+        self.eventually(lambda: self.served.total() > before + 50)
+        self.assertEqual(self.failures, [])
+        print(f"{self.served.total()} requests through {len(self.served)} backends")
+
+
+if __name__ == "__main__":
+    main()

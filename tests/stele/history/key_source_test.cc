@@ -1,0 +1,75 @@
+#include "src/stele/history/key_source.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::history {
+namespace {
+
+// "name=value" for each key and then the warnings, or the error.
+std::string SourceText(const std::string& text, const std::string& file = "f") {
+  const absl::StatusOr<KeySource> source = ParseKeySource(text, file, "/p/", SourceFormat::kDetect);
+  if (!source.ok()) return std::string(source.status().message());
+  std::string listed;
+  for (const auto& [key, value] : source->keys.values) {
+    absl::StrAppend(&listed, key, "=", value, " ");
+  }
+  for (const std::string& warning : source->warnings) listed += warning;
+  return listed;
+}
+
+TEST(KeySourceTest, NestedValuesStayAsTyped) {
+  const std::string expected = "/p/db/on=no /p/db/zip=010 /p/l/0=1.50 /p/l/1/a=null ";
+  EXPECT_EQ(SourceText("db: {zip: 010, on: no}\nl:\n- 1.50\n- a: null\nnone: []"), expected);
+  EXPECT_EQ(SourceText(R"({"db": {"zip": "010", "on": "no"}, "l": [1.50, {"a": null}]})"),
+            expected);
+  EXPECT_EQ(SourceText("a: &x {b: 1}\nc: {<<: *x}"), "/p/a/b=1 /p/c/b=1 ");
+  EXPECT_EQ(SourceText("a: !!binary aGk="), "/p/a=hi ");
+  EXPECT_EQ(SourceText("a: {base64: true}"), "/p/a/base64=true ");
+  EXPECT_EQ(SourceText("prefix: a\nport: 1"), "/p/port=1 /p/prefix=a ");
+}
+
+TEST(KeySourceTest, AnExportMovesToThePrefix) {
+  EXPECT_EQ(SourceText("prefix: /old/\nkeys:\n  a: 1"), "/p/a=1 ");
+  EXPECT_THAT(SourceText("prefix: /old/\nkeys:\n"), testing::HasSubstr("needs indented lines"));
+}
+
+TEST(KeySourceTest, EnvFilesAreNotSubstituted) {
+  EXPECT_EQ(SourceText("# c\nexport A=pa$$word # c\nB=\"x\\ny\\$\"\nC='${A}'\n", "dir/.env.prod"),
+            "/p/A=pa$$word /p/B=x\ny$ /p/C=${A} ");
+  EXPECT_THAT(SourceText("A=${B}", "a.env"),
+              testing::HasSubstr("a.env:1: ${...} is stored as typed"));
+  EXPECT_THAT(SourceText("A=1\nA=2", ".env"), testing::HasSubstr("/p/A=2 .env:2: A is set again"));
+  EXPECT_THAT(SourceText("A=1\nB\n", ".env"), testing::HasSubstr(".env:2: expected NAME=VALUE"));
+}
+
+TEST(KeySourceTest, ConsulsExportIsDecoded) {
+  EXPECT_EQ(
+      SourceText(
+          R"([{"key": "a/", "flags": 0, "value": ""}, {"key": "a/b", "flags": 0, "value": "aGk="},
+                           {"Key": "c", "Flags": 7, "Value": null}])"),
+      "/p/a/b=hi /p/c= f: the flags of \"c\" are not stored");
+  EXPECT_THAT(SourceText(R"([{"key": "a", "flags": 0, "value": "db1"}])"),
+              testing::HasSubstr("is not base64"));
+}
+
+TEST(KeySourceTest, DoubtfulFilesAreRefused) {
+  for (const char* empty : {"", "# nothing", "{}", "a: {}"}) {
+    EXPECT_EQ(SourceText(empty), "f has no keys");
+  }
+  EXPECT_THAT(SourceText("A=1\nB=2"), testing::HasSubstr("--format env"));
+  EXPECT_THAT(SourceText("a/b: 1\na: {b: 2}"), testing::HasSubstr("\"a/b\" is there twice"));
+  EXPECT_THAT(SourceText(R"({"a": {"b": 1}, "a": {"c": 1}})"), testing::HasSubstr("twice"));
+  EXPECT_THAT(SourceText("a: 1\n---\nb: 2"), testing::HasSubstr("a second document"));
+  EXPECT_THAT(SourceText(R"([{"key": "a" "flags": 0}])"), testing::HasSubstr("invalid JSON"));
+  std::string bomb = absl::StrCat("{\"", std::string(1 << 20, 'k'), "\": [0");
+  for (int i = 0; i < 1000; ++i) bomb += ",[]";
+  EXPECT_THAT(SourceText(bomb + "]}"), testing::HasSubstr("too long"));
+}
+
+}  // namespace
+}  // namespace stele::history
