@@ -12,6 +12,7 @@ reason to do so, and the old ones stay. With --etcd, the member begins as that e
 """
 
 import argparse
+import base64
 import json
 import os
 import pathlib
@@ -20,6 +21,7 @@ import struct
 import subprocess
 import tempfile
 import time
+import urllib.request
 
 from etcdctl_cluster import PATIENCE_S, READY, die_with_parent, free_ports
 
@@ -55,6 +57,16 @@ class Member:
         assert done.returncode == 0, (words, done.stderr)
         return done.stdout.decode()
 
+    def call(self, path, request, user=ROOT):
+        """Through the JSON gateway."""
+        headers = {}
+        if user:
+            login = dict(zip(("name", "password"), user.split(":")))
+            headers["Authorization"] = self.call("auth/authenticate", login, None)["token"]
+        posted = urllib.request.Request(f"{self.client}/v3/{path}", json.dumps(request).encode(), headers)
+        with urllib.request.urlopen(posted, timeout=PATIENCE_S) as response:
+            return json.load(response)
+
     def stop(self):
         self.process.terminate()
         self.process.wait(timeout=PATIENCE_S)
@@ -72,6 +84,8 @@ def lasting(answer):
 
 
 def ask(member, question):
+    if "call" in question:
+        return lasting(member.call(question["call"], question["request"]))
     return lasting(json.loads(member.run(*question["words"], "-w", "json",
                                          user=question.get("user", ROOT))))
 
@@ -82,6 +96,7 @@ def fill(member, first):
     for i in range(30):
         member.run("put", f"key/{i % 10}", f"value {i} of life {life}", user=user)
     member.run("del", "key/3", user=user)
+    add_message_and_setting(member, life, user)
     if not first:
         return
     lease = member.run("lease", "grant", "3000000000", user=None).split()[1]
@@ -99,6 +114,16 @@ def fill(member, first):
     member.run("auth", "enable", user=None)
 
 
+def add_message_and_setting(member, life, user):
+    """Enough keys that the last ones share the first one's message."""
+    with tempfile.NamedTemporaryFile("w") as keys:
+        json.dump({f"{i:02}": i for i in range(66)}, keys)
+        keys.flush()
+        member.run("apply", "-f", keys.name, f"--prefix={life}/", "-m", f"why in life {life}", user=user)
+    name = base64.b64encode(f"golden/{life}".encode()).decode()
+    member.call("stele/change-setting", {"name": name, "value": name}, user)
+
+
 def questions(member):
     revision = json.loads(member.run("get", "none", "-w", "json"))["header"]["revision"]
     lease = f"{json.loads(member.run('lease', 'list', '-w', 'json'))['leases'][0]['id']:x}"
@@ -109,6 +134,8 @@ def questions(member):
         {"words": ["get", "key/1", "key/5"], "user": "alice:secret"},
         {"words": ["history", "key/1", "--limit=1"]},
         {"words": ["history", "leased"]},
+        *({"words": ["history", key]} for key in ("one/00", "one/65", "two/65")),
+        {"call": "stele/settings", "request": {"prefix": base64.b64encode(b"golden/").decode()}},
         {"words": ["lease", "timetolive", lease, "--keys"]},
         {"words": ["user", "get", "alice"]},
         {"words": ["role", "get", "reader"]},
