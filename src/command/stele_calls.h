@@ -21,8 +21,10 @@ absl::StatusOr<etcdserverpb::RangeResponse> RangeArchive(const Caller& caller,
                                                          const etcdserverpb::RangeRequest& request);
 absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
                                                        const stelepb::ListFolderRequest& request);
+// History shows `message` with the changes, if every member runs release 0.3.0 or later.
 absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
-                                                 const etcdserverpb::TxnRequest& request);
+                                                 const etcdserverpb::TxnRequest& request,
+                                                 const std::string& message = "");
 absl::StatusOr<stelepb::ListSettingsResponse> ListSettings(const Caller& caller,
                                                            const std::string& prefix);
 absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& caller,
