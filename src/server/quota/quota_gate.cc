@@ -19,8 +19,10 @@ namespace {
 // A call over a rate waits at most so long. A refusal is as slow, which calms a client that
 // retries.
 constexpr absl::Duration kRateDelayMax = absl::Milliseconds(250);
-// Beyond so many, waiting calls count as running, so that a flood stays in its sockets.
-constexpr int kDelayedAsideMax = 2000;
+// Calls that wait here do not count as running, or the connections of all users would queue behind
+// them. Beyond this much they do, so that a larger flood stays in its sockets.
+constexpr std::size_t kAsideBytesMax = std::size_t{32} << 20U;
+constexpr std::size_t kCallBytes = 3000;
 constexpr absl::Duration kQuotaWarningInterval = absl::Minutes(1);
 
 struct MemberQuota {
@@ -107,7 +109,6 @@ struct QuotaGate::State {
   std::map<std::string, MemberQuota> quotas;    // by setting
   std::map<std::string, std::int64_t> watches;  // by user
   UserTurns turns;
-  int delayed = 0;
 };
 
 // Tells the gate how a write has ended.
@@ -165,8 +166,9 @@ void QuotaGate::OnSettings(const storage::ReadView& view) {
 void QuotaGate::Admit(std::shared_ptr<Call> call, const google::protobuf::Message& request,
                       Serve serve) {
   const RequestCost cost = CostOfRequest(request);
+  std::size_t bytes = kCallBytes;
+  for (const RequestCost::Put& put : cost.puts) bytes += put.bytes;
   absl::StatusOr<absl::Duration> delay = absl::ZeroDuration();
-  bool steps_aside = false;
   if (has_quotas() && (cost.is_write || cost.is_read)) {
     const Call::CallerPtr caller = call->caller();
     const std::string user = caller == nullptr ? "" : caller->user();
@@ -174,40 +176,41 @@ void QuotaGate::Admit(std::shared_ptr<Call> call, const google::protobuf::Messag
     const std::lock_guard lock(mutex_);
     for (auto& [setting, quota] : state_->quotas) AddCharges(cost, user, &quota, &charges);
     delay = Pay(charges, around_.now());
-    if (!delay.ok() || *delay > absl::ZeroDuration()) {
-      steps_aside = ++state_->delayed <= kDelayedAsideMax;
-    }
   }
   if (delay.ok() && *delay == absl::ZeroDuration()) {
-    return TakeTurn(std::move(call), cost.is_write, std::move(serve));
+    return cost.is_write ? TakeTurn(std::move(call), bytes, std::move(serve))
+                         : serve(std::move(call));
   }
-  if (steps_aside) call->StepAside();
-  around_.after(
-      delay.value_or(kRateDelayMax),
-      [self = shared_from_this(), call, refusal = delay.status(), is_write = cost.is_write,
-       serve = std::make_shared<Serve>(delay.ok() ? std::move(serve) : nullptr)] {
-        {
-          const std::lock_guard lock(self->mutex_);
-          --self->state_->delayed;
-        }
-        if (!refusal.ok()) return call->Finish(refusal);
-        if (!call->ended()) self->TakeTurn(call, is_write, std::move(*serve));
-      });
+  around_.after(delay.value_or(kRateDelayMax),
+                [self = shared_from_this(), call, bytes, aside = StepAside(*call, bytes),
+                 refusal = delay.status(), is_write = cost.is_write,
+                 serve = std::make_shared<Serve>(delay.ok() ? std::move(serve) : nullptr)] {
+                  if (!refusal.ok() || call->ended()) return call->Finish(refusal);
+                  is_write ? self->TakeTurn(call, bytes, std::move(*serve)) : (*serve)(call);
+                });
 }
 
-void QuotaGate::TakeTurn(std::shared_ptr<Call> call, bool is_write, Serve serve) {
-  if (!is_write) return serve(std::move(call));
+std::shared_ptr<void> QuotaGate::StepAside(Call& call, std::size_t bytes) {
+  if (aside_bytes_.load(std::memory_order_relaxed) > kAsideBytesMax) return nullptr;
+  aside_bytes_ += bytes;
+  call.StepAside();
+  return {this,
+          [self = shared_from_this(), bytes](void* /*gate*/) { self->aside_bytes_ -= bytes; }};
+}
+
+void QuotaGate::TakeTurn(std::shared_ptr<Call> call, std::size_t bytes, Serve serve) {
   const Call::CallerPtr caller = call->caller();
   if (caller == nullptr) {
     return serve(std::make_shared<ObservedCall>(call, shared_from_this(), std::nullopt));
   }
-  UserTurns::Write write = [self = shared_from_this(), call, caller,
-                            serve = std::move(serve)]() mutable {
+  std::unique_lock lock(mutex_);
+  const bool will_wait = state_->turns.HasWaiting(caller->user());
+  UserTurns::Write write = [self = shared_from_this(), call, caller, serve = std::move(serve),
+                            aside = will_wait ? StepAside(*call, bytes) : nullptr]() mutable {
     const auto observed = std::make_shared<ObservedCall>(call, self, caller->user());
     // A write whose client has given up must not overwrite what was written since.
     if (!call->ended()) serve(observed);
   };
-  std::unique_lock lock(mutex_);
   std::vector<UserTurns::Write> started =
       state_->turns.Offer(caller->user(), std::move(write), around_.now());
   lock.unlock();

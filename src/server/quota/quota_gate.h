@@ -53,11 +53,14 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
   struct State;
   class ObservedCall;
 
-  void TakeTurn(std::shared_ptr<Call> call, bool is_write, Serve serve);
+  // The result accounts for the waiting call while it lives.
+  std::shared_ptr<void> StepAside(Call& call, std::size_t bytes);
+  void TakeTurn(std::shared_ptr<Call> call, std::size_t bytes, Serve serve);
   void OnEnd(const absl::Status& status, const std::string* user, absl::Duration began);
 
   const Surroundings around_;
   std::atomic<bool> has_quotas_ = false;
+  std::atomic<std::size_t> aside_bytes_ = 0;
   std::mutex mutex_;
   const std::unique_ptr<State> state_;  // guarded by mutex_
 };

@@ -10,7 +10,7 @@ constexpr absl::Duration kActiveFor = absl::Seconds(1);
 constexpr absl::Duration kSurveyInterval = absl::Milliseconds(10);
 constexpr absl::Duration kLatencyPeriod = absl::Seconds(30);
 // A write that arrives during a WAL sync waits for that one and its own.
-constexpr double kSlowFactor = 3;
+constexpr double kSlowFactor = 2.5;
 
 }  // namespace
 

@@ -28,7 +28,10 @@ class UserTurns {
   // `took` is from the start of the write.
   std::vector<Write> End(const std::string& user, absl::Duration took, absl::Duration now);
 
-  double window() const { return window_; }
+  bool HasWaiting(const std::string& user) const {
+    const auto found = users_.find(user);
+    return found != users_.end() && !found->second.waiting.empty();
+  }
 
  private:
   struct User {

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/command/archive_reads.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::console {
@@ -78,8 +79,10 @@ Answer ReadHistory(const client::Caller& caller, Fields& fields) {
   request.set_limit(kChangesInPage);
   request.set_with_values(true);
   const values::ViewOptions view = fields.View();
+  const bool uses_archive = fields.Flag("use_archive");
   if (!fields.status().ok()) return fields.status();
-  absl::StatusOr<stelepb::HistoryResponse> history = client::History(caller, request);
+  absl::StatusOr<stelepb::HistoryResponse> history =
+      uses_archive ? client::HistoryWithArchive(caller, request) : client::History(caller, request);
   const bool is_partial = absl::IsUnimplemented(history.status());
   if (is_partial) history = HistoryByRanges(caller, request);
   if (!history.ok()) return history.status();
@@ -90,6 +93,8 @@ Answer ReadHistory(const client::Caller& caller, Fields& fields) {
   return Json{{"changes", std::move(changes)},
               {"next_page", Encoded(history->next_page())},
               {"compact_revision", history->compact_revision()},
+              {"has_archive", history->has_archive()},
+              {"archive_note", fleet::Printable(history->archive_note())},
               {"is_partial", is_partial}};
 }
 

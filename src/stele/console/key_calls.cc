@@ -9,6 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "src/command/archive_reads.h"
 #include "src/stele/history/point.h"
 #include "src/stele/values/json_text.h"
 
@@ -169,8 +170,7 @@ Answer ReadKey(const client::Caller& caller, Fields& fields) {
   const std::int64_t revision = fields.Number("revision");
   const values::ViewOptions options = fields.View();
   if (!fields.status().ok()) return fields.status();
-  const auto read =
-      caller.client->Range(client::GetOf(range, {.revision = revision}), caller.options);
+  const auto read = client::RangeWithArchive(caller, client::GetOf(range, {.revision = revision}));
   if (!read.ok()) return client::ExplainRevisionError(caller, range, revision, read.status());
   const mvccpb::KeyValue& kv =
       read->kvs().empty() ? mvccpb::KeyValue::default_instance() : read->kvs(0);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/command/archive_reads.h"
 #include "src/command/progress.h"
 #include "src/stele/history/point.h"
 
@@ -34,8 +35,9 @@ absl::Status ListChanges(const Caller& caller, const KeyRange& range, std::int64
   request.set_limit(INT64_MAX);
   request.set_with_values(true);
   do {
-    const absl::StatusOr<stelepb::HistoryResponse> page = History(caller, request);
+    const absl::StatusOr<stelepb::HistoryResponse> page = HistoryWithArchive(caller, request);
     if (!page.ok()) return page.status();
+    if (!page->archive_note().empty()) return absl::FailedPreconditionError(page->archive_note());
     for (const stelepb::Change& change : page->changes()) {
       KeyChange sides;
       if (change.has_prev_kv()) sides.before = change.prev_kv();
@@ -66,9 +68,8 @@ absl::StatusOr<std::vector<KeyChange>> ChangesOfRevision(const Caller& caller,
   }
   if (!status.ok()) return status;
   // After a compaction, History lists only some of the changes. This also finds a future revision.
-  const auto readable = caller.client->Range(
-      GetOf(KeyRange::One(range.key), {.revision = revision - 1, .count_only = true}),
-      caller.options);
+  const auto readable = RangeWithArchive(
+      caller, GetOf(KeyRange::One(range.key), {.revision = revision - 1, .count_only = true}));
   if (readable.ok() && revision > readable->header().revision()) {
     return FutureRevisionError(revision, readable->header().revision());
   }

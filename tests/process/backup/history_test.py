@@ -52,6 +52,11 @@ class HistoryTest(ArchiveCase):
                                          "--to=60").stdout)
         self.ask_ok(member, "revert", "--prefix", "/k/", "--to=20", "--yes")
         self.assertEqual(contents(member), states[20])
+        change = put(member, "undone", "1")
+        put(member, "later", "1")
+        compact(member)
+        self.ask_ok(member, "undo", change, "--yes")
+        self.assertEqual(contents(member), {**states[20], "later": "1"})
         self.assertIn("compacted", self.ask(member, "get", "/k/1", "--rev=20").stderr,
                       "etcd's API is unchanged")
 

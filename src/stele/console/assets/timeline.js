@@ -14,6 +14,8 @@ import {card, empty, keyLink, pill, toast, toneOf} from './widgets.js';
  * @property {string} next_page
  * @property {number} compact_revision
  * @property {boolean} is_partial
+ * @property {boolean} [has_archive]
+ * @property {string} [archive_note]
  */
 
 /** @type {Record<string, string>} */
@@ -29,6 +31,8 @@ export class Timeline {
   #history = {changes: [], next_page: '', compact_revision: 0, is_partial: false};
   /** Once the user reads older pages, new changes are only put in front. */
   #isExtended = false;
+  /** Reading the backup archive is slow, so it waits for the user to ask. */
+  #usesArchive = false;
 
   /** @param {import('./bytes.js').Bytes} key @param {boolean} isPrefix */
   constructor(key, isPrefix) {
@@ -52,7 +56,7 @@ export class Timeline {
 
   /** @param {string} page @returns {Promise<History>} */
   #read(page) {
-    return call('history', {key: btoa(this.#key), is_prefix: this.#isPrefix, page});
+    return call('history', {key: btoa(this.#key), is_prefix: this.#isPrefix, page, use_archive: this.#usesArchive});
   }
 
   /** @param {HTMLButtonElement} button */
@@ -69,6 +73,17 @@ export class Timeline {
     }
   }
 
+  /** Starts over, because the archive also has the versions before those that outlived the compaction.
+   * @param {HTMLButtonElement} button */
+  async #showArchive(button) {
+    button.disabled = true;
+    button.textContent = 'Reading the backup archive…';
+    this.#usesArchive = true;
+    this.#history = {...this.#history, changes: [], next_page: ''};
+    await this.#showOlder(button);
+    if (this.#history.next_page) await this.#showOlder(button);
+  }
+
   #showNewest() {
     this.reset();
     this.refresh().catch((error) => toast(error.message));
@@ -78,6 +93,7 @@ export class Timeline {
   #draw(isBehind) {
     const {changes, next_page: nextPage, compact_revision: compacted, is_partial: isPartial} = this.#history;
     let end = compacted > 0 && `The history before revision ${compacted} is compacted.`;
+    if (end && this.#history.archive_note) end += ` ${this.#history.archive_note}`;
     if (isPartial) {
       end = 'This server records no times or users, and shows no versions from before a delete or a ' +
         'compaction. Stele 0.2.0 and later record times and users, and list deletes.';
@@ -85,12 +101,16 @@ export class Timeline {
     if (changes.some(({diff}) => /^(---|\+\+\+) .*, secrets masked/m.test(diff))) this.onMasked();
     /** @param {MouseEvent} event */
     const showOlder = (event) => this.#showOlder(/** @type {HTMLButtonElement} */ (event.target));
-    redraw(this.element, [changes, nextPage, end, isBehind], () => card(
+    /** @param {MouseEvent} event */
+    const showArchive = (event) => this.#showArchive(/** @type {HTMLButtonElement} */ (event.target));
+    const offersArchive = Boolean(this.#history.has_archive) && !this.#usesArchive && !nextPage;
+    redraw(this.element, [changes, nextPage, end, isBehind, offersArchive], () => card(
       this.#isPrefix ? 'Recent changes' : 'Timeline',
       [changes.length === 0 && !nextPage && empty('No changes', 'Writes appear here as they happen.'),
         changes.length === 0 && nextPage && el('p.padded.muted', 'Nothing here changed in the newest revisions.'),
         changes.map((change) => this.#item(change)),
-        el('div.padded.muted', nextPage ? el('button', {onclick: showOlder}, 'Show older changes') : end)],
+        el('div.padded.muted', nextPage ? el('button', {onclick: showOlder}, 'Show older changes') : end,
+          offersArchive && [' ', el('button', {onclick: showArchive}, 'Continue in the backup archive')])],
       isBehind && el('button', {onclick: () => this.#showNewest()}, 'Show newer changes')));
   }
 
