@@ -370,6 +370,28 @@ class ValuesTest(BrowserCase):
                     " (each) => each.scrollWidth - each.clientWidth)"), [0, 0], (width, route))
 
 
+class BackupAndQuotaTest(BrowserCase):
+    def test_overview_and_history_behind_compaction(self):
+        self.stele("backup", "enable", f"file://{self.directory}/archive", "--interval=200ms")
+        self.stele("quota", "set", "--prefix=/app/", "--keys=10")
+        for value in ("first", "second", "third"):
+            self.put("/app/db", value)
+        self.put("/other", "x")
+        self.call("kv/compaction", revision=self.revision())
+        page = self.browser
+        self.visit("overview")
+        page.wait_for(".card", "Restorable from")
+        page.wait_for(".card", "1 of 10 keys")
+        self.snap("backup")
+        self.go("keys?key=/app/db")
+        page.click("button", "Continue in the backup archive")
+        page.wait_for(".change", "+first")
+        self.assertEqual(len(page.texts(".change")), 3)
+        self.snap("archive")
+        self.go("keys?key=/app/db&at=3")
+        page.wait_for(".value", "second")
+
+
 class ClusterTest(BrowserCase):
     members = 3
 
