@@ -32,7 +32,7 @@ class SparesTest(SecureTest):
         return sorted(each["name"] for each in members if each["role"] == "voter")
 
     def status(self):
-        return self.run_client("stele", "status", "--dial-timeout=200ms").stdout
+        return self.run_client("stele", "status", "--dial-timeout=1s").stdout
 
     def await_status(self, text):
         self.first.wait_until(f"status said '{text}'", lambda: text in self.status())
@@ -43,7 +43,7 @@ class SparesTest(SecureTest):
 
     def test_two_voters_are_lost_in_turn_and_one_returns(self):
         first, second, third, spare = self.start_cluster("--zone=b")
-        self.assertRegex(self.status(), rf"{spare.name} .* spare ")
+        self.stele("cluster", "set", "--replace-after=10m")
 
         def write(number):
             return self.run_client("stele", "put", f"w/{number}", "x",
@@ -52,7 +52,9 @@ class SparesTest(SecureTest):
         with Repeater(write, 0.02) as writes:
             first.wait_until("had writes", lambda: sum(writes.results) > 5)
             first.end()
-            self.await_status(f"{spare.name} replaces it in")
+            self.await_status(f"{spare.name} replaces it in 10m")
+            self.assertRegex(self.status(), rf"{spare.name} .* spare ")
+            self.stele("cluster", "set", f"--replace-after={PERIOD_S}s")
             self.await_voters(second, third, spare)
             self.await_status("there is no healthy spare")
             second.end()

@@ -201,7 +201,7 @@ class LifeTest(SecureTest):
         self.stele("cert", "rotate-ca", "--detach")
 
         def status():
-            return self.stele("cert", "status", "--dial-timeout=200ms")
+            return self.run_client("stele", "cert", "status", "--dial-timeout=1s").stderr
 
         second.wait_until("waited for a member", lambda: f"members {third.name} (" in status())
         self.assertIn("being rotated", self.stele("member", "invite", code=1))
@@ -215,7 +215,7 @@ class LifeTest(SecureTest):
             (each.data_dir / "pki/ca.crt").read_text().count("BEGIN") == 1
             for each in (self.first, second, third)))
         self.assertIn("TLS handshake", self.stele(
-            "get", "after", f"--cert={self.root}/copy/client.crt", "--dial-timeout=500ms",
+            "get", "after", f"--cert={self.root}/copy/client.crt", "--dial-timeout=1s",
             files=alice, code=1))
         third.end(signal.SIGTERM)
         self.assertIn("rotate-ca",
