@@ -73,7 +73,8 @@ class ApplyCommand {
   void Register(cli::FlagSet& flags) {
     flags.AddRepeated("file", &paths_, "A file or, with --prefix, a directory; - for stdin");
     flags.Shorthand('f');
-    flags.Add("prefix", &prefix_, "Where the keys go; not needed for a file from `stele export`");
+    flags.AddRepeated("prefix", &prefix_,
+                      "Where the keys go; not needed for a file from `stele export`");
     flags.Add("format", &format_,
               "With --prefix: nested, env, consul or export; by default it is detected");
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
