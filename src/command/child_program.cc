@@ -51,14 +51,17 @@ std::string Reason(const std::string& program, int error) {
 }  // namespace
 
 absl::StatusOr<ChildProgram> ChildProgram::Start(std::vector<std::string> words,
-                                                 const std::vector<std::string>& variables, ChildOptions options) {
+                                                 const std::vector<std::string>& variables,
+                                                 ChildOptions options) {
   std::vector<std::string> environment = EnvironmentWith(variables);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none;
   sigemptyset(&none);
   posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, options.has_own_group ? POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP : POSIX_SPAWN_SETSIGMASK);
+  posix_spawnattr_setflags(&attributes, options.has_own_group
+                                            ? POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP
+                                            : POSIX_SPAWN_SETSIGMASK);
   // What we are given is not for the program: it could be the list that a shell's loop reads.
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);

@@ -23,7 +23,7 @@ class ChildProgram {
   // are blocked here are not blocked there. NotFound says in one line what could not be run.
   static absl::StatusOr<ChildProgram> Start(std::vector<std::string> words,
                                             const std::vector<std::string>& variables,
- ChildOptions options = {});
+                                            ChildOptions options = {});
 
   // Waits for its end. OK for exit status 0, else `exit status 3` or `signal: killed`, with the
   // exit code (exit_status.h) that a shell would give.

@@ -163,7 +163,8 @@ class NginxTest(RenderCase):
         self.addCleanup(server.terminate)
         self.wait_for("\n", "nginx.pid")
         self.served, self.failures, done = collections.Counter(), [], threading.Event()
-        client = threading.Thread(target=self.request_until, args=[done, f"http://127.0.0.1:{port}"])
+        url = f"http://127.0.0.1:{port}"
+        client = threading.Thread(target=self.request_until, args=[done, url])
         client.start()
         self.addCleanup(client.join)
         self.addCleanup(done.set)
