@@ -24,7 +24,8 @@ std::string WithNewChecksum(const std::string& name, std::string object) {
 TEST(EnvelopeTest, EveryChangedOrMissingByteIsFound) {
   const std::string content(100, 'x');
   for (const bool compresses : {false, true}) {
-    for (const auto& key : {std::optional<ArchiveKey>(), std::optional(ArchiveKey::FromText("k"))}) {
+    for (const auto& key :
+         {std::optional<ArchiveKey>(), std::optional(ArchiveKey::FromText("k"))}) {
       const std::string sealed = *Seal("name", content, compresses, key);
       EXPECT_EQ(*Unseal("name", sealed, key), content);
       EXPECT_TRUE(absl::IsDataLoss(Unseal("other", sealed, key).status()));
@@ -56,7 +57,8 @@ TEST(LocationTest, AUrlHasOneSpelling) {
   };
   EXPECT_EQ(normal(" S3://b//a/ ", "S3.example:9000/"), "s3://b/a https://s3.example:9000");
   EXPECT_EQ(normal("/mnt//backup/./"), "file:///mnt/backup ");
-  for (const char* url : {"", "s3://", "s3://k:s@b", "s3://b/../c", "file://a", "file:///", "a\nb"}) {
+  for (const char* url :
+       {"", "s3://", "s3://k:s@b", "s3://b/../c", "file://a", "file:///", "a\nb"}) {
     EXPECT_EQ(normal(url), "refused") << url;
   }
   EXPECT_EQ(normal("s3://b", "https://user:password@host"), "refused");

@@ -6,7 +6,8 @@
 namespace stele::server {
 namespace {
 
-constexpr absl::Duration kActiveFor = absl::Seconds(1);
+// Protecting a light user costs a flood most of its rate, so one who writes seldom is forgotten.
+constexpr absl::Duration kActiveFor = absl::Milliseconds(100);
 constexpr absl::Duration kSurveyInterval = absl::Milliseconds(10);
 constexpr absl::Duration kLatencyPeriod = absl::Seconds(30);
 // A write that arrives during a WAL sync waits for that one and its own.

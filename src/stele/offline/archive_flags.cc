@@ -73,6 +73,7 @@ absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text) {
 archive::ReplayOptions ReplayProgress::Options() {
   archive::ReplayOptions options;
   options.engine.block_cache_bytes = std::size_t{64} << 20U;
+  options.engine.memtable_bytes = std::size_t{128} << 20U;  // fewer files to merge
   options.store.written_value_bytes = std::size_t{1} << 20U;
   options.progress = [this](const std::string& task, std::int64_t done, std::int64_t total) {
     if (line_ == nullptr || task != task_ || done < done_) {

@@ -77,6 +77,16 @@ TEST(UserTurnsTest, ALightUserPassesAFloodWhichHasTheMemberToItselfOtherwise) {
   EXPECT_GT(member.done["flood"], 95'000);
 }
 
+TEST(UserTurnsTest, OneWriteASecondCostsAFloodLittle) {
+  TurnsModel member(absl::Microseconds(300));
+  for (int i = 0; i < 1000; ++i) member.Write("flood");
+  for (int second = 0; second < 3; ++second) {
+    member.Write("light");
+    member.Run(absl::Seconds(1), /*has_light_user=*/false);
+    EXPECT_GT(member.done["flood"], 44'000);
+  }
+}
+
 TEST(UserTurnsTest, DistantMembersStillGetManyWritesAtOnce) {
   TurnsModel member(absl::Milliseconds(50));
   for (int i = 0; i < 250; ++i) member.Write("flood");
