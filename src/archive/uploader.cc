@@ -173,7 +173,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   const bool is_idle =
       reaches_end && entries->size() <= kIdleEntriesMax && std::ranges::all_of(*entries, IsIdle);
   if (!is_idle || leads_to_checkpoint) {
-    const absl::StatusOr<bool> has_moved = AdoptSegments();
+    absl::StatusOr<bool> has_moved = AdoptSegments();
     if (!has_moved.ok() || *has_moved) return has_moved;
     Segment segment{{.index = entries->back().id.index.value}, first};
     SegmentContent content{*std::move(entries), source_.NowMs(), std::nullopt};

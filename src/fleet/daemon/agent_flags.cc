@@ -162,8 +162,9 @@ absl::StatusOr<AgentSettings> AgentFlags::Resolve() const {
   if (!ValidateHostName(settings.agent.domain).ok()) {
     return BadFlag("dns-domain", Quoted(dns_domain) + " is not a domain name");
   }
-  if (join.empty() && !join_token_file.empty())
+  if (join.empty() && !join_token_file.empty()) {
     return BadFlag("join-token-file", "it needs --join");
+  }
   if (http_cert.empty() != http_key.empty()) return BadFlag("http-cert", "give it with --http-key");
   settings.engine_socket =
       engine.empty() ? DefaultEngineSocket() : std::string(absl::StripPrefix(engine, "unix://"));

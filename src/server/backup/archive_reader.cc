@@ -71,8 +71,9 @@ absl::Status ListGap(const storage::ReadView& live, stelepb::HistoryRequest requ
   if (!status.ok() || !response->next_page().empty()) return status;
   response->set_archive_note(absl::StrCat("The archive has a gap after revision ", gap_after,
                                           ", so changes may be missing there."));
-  if (goes_on)
+  if (goes_on) {
     storage::EncodeRevisionKey({gap_after, storage::kSubMax}, response->mutable_next_page());
+  }
   return status;
 }
 

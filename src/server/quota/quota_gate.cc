@@ -204,9 +204,10 @@ void QuotaGate::TakeTurn(std::shared_ptr<Call> call, std::size_t bytes, Serve se
     return serve(std::make_shared<ObservedCall>(call, shared_from_this(), std::nullopt));
   }
   std::unique_lock lock(mutex_);
-  const bool will_wait = state_->turns.HasWaiting(caller->user());
-  UserTurns::Write write = [self = shared_from_this(), call, caller, serve = std::move(serve),
-                            aside = will_wait ? StepAside(*call, bytes) : nullptr]() mutable {
+  std::shared_ptr<void> aside =
+      state_->turns.HasWaiting(caller->user()) ? StepAside(*call, bytes) : nullptr;
+  UserTurns::Write write = [self = shared_from_this(), call = std::move(call), caller,
+                            serve = std::move(serve), aside = std::move(aside)]() mutable {
     const auto observed = std::make_shared<ObservedCall>(call, self, caller->user());
     // A write whose client has given up must not overwrite what was written since.
     if (!call->ended()) serve(observed);
