@@ -89,7 +89,7 @@ class VerifyCommand {
       stored.progress.Clear();
       stored.progress.set_archive_id(archive_id_);
     }
-    const absl::Status status = Verify(*stored.config, stored.progress);
+    absl::Status status = Verify(*stored.config, stored.progress);
     // The archive's errors are not those of a call to the cluster.
     if (!status.ok()) return cli::Failure(cli::kExitError, std::string(status.message()));
     cli::Session::Write("The archive is intact.\n");
@@ -108,7 +108,7 @@ class VerifyCommand {
       return absl::FailedPreconditionError("cannot make a temporary directory; set TMPDIR");
     }
     const absl::Cleanup remove = [&] { std::filesystem::remove_all(dir, error); };
-    const absl::Status whole = CheckIsWhole(*from, progress);
+    absl::Status whole = CheckIsWhole(*from, progress);
     const std::set<archive::Checkpoint>& checkpoints = from->catalog.checkpoints;
     const std::vector<archive::Interval> intervals = from->catalog.Intervals();
     for (auto start = reads_all_ ? checkpoints.begin() : std::prev(checkpoints.end());

@@ -39,8 +39,9 @@ Answer Members::Overview() {
   }
   overview["quotas"] = Json::array();
   if (const auto quotas = status::ClusterQuotas(surveyor_, survey); quotas.ok()) {
-    for (const stelepb::QuotaUse& use : *quotas)
+    for (const stelepb::QuotaUse& use : *quotas) {
       overview["quotas"].push_back(status::QuotaJson(use));
+    }
   }
   return overview;
 }

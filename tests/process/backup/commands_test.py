@@ -13,6 +13,7 @@ import unittest
 from archive_case import ArchiveCase, compact, contents, put, revision_of
 from gateway_client import b64
 from members import EARLY_SNAPSHOTS
+from shards import ShardLoader
 from storages import ACCESS_KEY, SECRET_KEY, Directory, MockS3
 
 
@@ -270,4 +271,4 @@ class OutageTest(ArchiveCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:], testLoader=ShardLoader())

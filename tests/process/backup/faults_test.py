@@ -15,6 +15,7 @@ import unittest
 from archive_case import ArchiveCase, contents, option, revision_of
 from gateway_client import b64
 from members import EARLY_SNAPSHOTS
+from shards import ShardLoader
 from storages import Directory, Minio, MockS3
 
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -158,4 +159,5 @@ class FaultsTest(ArchiveCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[5 if option("--minio") else 3:])
+    unittest.main(argv=sys.argv[:1] + sys.argv[5 if option("--minio") else 3:],
+                  testLoader=ShardLoader())

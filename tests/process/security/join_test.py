@@ -16,6 +16,7 @@ import time
 import unittest
 
 from secure_members import SecureTest, plain_environment
+from shards import ShardLoader
 
 
 class TokenTest(SecureTest):
@@ -234,4 +235,4 @@ class LifeTest(SecureTest):
 if __name__ == "__main__":
     STRIDE = 1 if float(os.environ.get("STELE_PROCESS_SCALE", 1)) >= 1 else 9
     SecureTest.server = os.path.abspath(sys.argv[2])
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, testLoader=ShardLoader())

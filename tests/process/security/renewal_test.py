@@ -13,6 +13,7 @@ import unittest
 
 from etcdctl_cluster import die_with_parent
 from secure_members import Repeater, SecureTest, plain_environment
+from shards import ShardLoader
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "fleet/process"))
 
@@ -114,4 +115,4 @@ class RenewalTest(SecureTest):
 
 if __name__ == "__main__":
     SecureTest.server = os.path.abspath(sys.argv[2])
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, testLoader=ShardLoader())

@@ -94,7 +94,7 @@ TEST_F(QuotaTest, ExistingKeysMayShrinkAndGrowALittleEvenFarAboveTheLimit) {
 
 TEST_F(QuotaTest, OlderKeysAreCountedInStepsWhileTheyChange) {
   for (int i = 0; i < 9000; ++i) Append(PutOf("k" + std::to_string(10'000 + i), 1));
-  int steps = 0;
+  std::size_t steps = 0;
   do {
     Append(QuotaCommand({false, "k"}, 0, 0));
     Append(PutOf("k10000", ++steps));
@@ -102,7 +102,7 @@ TEST_F(QuotaTest, OlderKeysAreCountedInStepsWhileTheyChange) {
     EXPECT_TRUE(Do(PutOf("k2" + std::to_string(steps), 5)).ok());
     OpenStore({});
   } while (OnlyQuota().is_counting());
-  EXPECT_EQ(steps, 3);
+  EXPECT_EQ(steps, 3U);
   EXPECT_EQ(OnlyQuota().keys(), 9003);
   EXPECT_EQ(QuotaMiscount(*store_->View()), "");
 }
