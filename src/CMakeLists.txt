@@ -1,6 +1,6 @@
 add_subdirectory(raft)
-add_subdirectory(storage)
 add_subdirectory(base)
+add_subdirectory(storage)
 add_subdirectory(text)
 add_subdirectory(pki)
 add_subdirectory(member)
