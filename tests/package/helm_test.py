@@ -18,6 +18,7 @@ from image_test import SOURCE, podman, probe, run, wait_until
 from isolation import require_root, run_isolated
 from pod_runner import ApiServer, PodRunner, address_of
 from secure_members import Repeater, plain_environment
+from storages import MockS3
 from tls_certificates import Authority
 
 PROGRAMS = SOURCE / "build/long/helm/bin"
@@ -214,10 +215,50 @@ class HelmTest(unittest.TestCase):
                               "prometheusrules/store-etcd")
         self.assertIn("SteleNoLeader", json.dumps(rules["spec"]))
 
+    def test_backup_and_restore(self):
+        bucket = MockS3(SCRATCH, address="0.0.0.0")  # of the test's own network namespace
+        self.addCleanup(bucket.close)
+        self.api.call(f"/api/v1/namespaces/{self.namespace}/secrets", "POST", {
+            "metadata": {"name": "backup"},
+            "stringData": {"s3": (SCRATCH / "credentials").read_text(), "key": "k" * 64}})
+        access = [f"backup.s3Endpoint=http://10.78.0.1:{bucket.server.server_port}",
+                  "backup.existingSecret=backup", "backup.credentialsFilename=s3",
+                  "backup.keyFilename=key"]
+        self.install("replicaCount=3", "backup.url=s3://bucket/prod", *access)
+        self.await_size(3)
+        results = [self.write(number) for number in range(5)]
+        mistake = json.loads(self.stele("del", "--prefix", "w/", "-w", "json").stdout)
+        revision = mistake["header"]["revision"]
+        wait_until("the mistake is archived", lambda: json.loads(self.stele(
+            "backup", "status", "-w", "json").stdout)["newest_revision"] >= revision, PATIENCE_S)
+        self.helm("uninstall", "store")
+        with self.pods.lock:
+            for ordinal in range(3):
+                self.pods.delete_pod(ordinal, with_volume=True)
+
+        self.install("restore.from=s3://bucket/prod", f"restore.to={revision - 1}", *access)
+        self.await_size(1)
+        self.helm("upgrade", "store", CHART, "--reuse-values", "--set=replicaCount=3,restore.from=")
+        self.await_size(3)
+        self.check_stored(results, 3)
+
+    def test_values_of_parent_charts(self):
+        text = self.helm("install", "store", CHART, "--dry-run=server", "--set=" + ",".join([
+            "image.repository=stele", "auth.rbac.enabled=false", "service.port=4001",
+            "global.imageRegistry=mirror.test", "global.imagePullSecrets={pull}",
+            "global.storageClass=fast", "networkPolicy.enabled=true", "service.type=LoadBalancer",
+            "service.loadBalancerSourceRanges={192.0.2.0/24}", "service.nodePorts.client=32379"]))
+        self.assertNotIn("password", text)
+        for part in ("port: 4001", '"mirror.test/stele:', 'name: "pull"', "192.0.2.0/24",
+                     'storageClassName: "fast"', "ignores the value networkPolicy", "32379"):
+            self.assertIn(part, text)
+
     def test_bad_values(self):
         self.helm("lint", "--strict", CHART, "--set=image.repository=stele")
         self.assertIn("image.repository is required", self.helm("template", CHART, code=1))
         for value, message in [("image.repository=bitnamilegacy/etcd", "still names Bitnami"),
+                               ("image.repository=milvusdb/etcd", "still names Bitnami"),
+                               ("restore.from=s3://b/p,replicaCount=3", "needs replicaCount=1"),
                                ("replicaCount=0", "from 1 to 9"),
                                ("disasterRecovery.enabled=true", "is not supported"),
                                ("auth.client.enableAuthentication=true", "needs secureTransport")]:

@@ -1,6 +1,7 @@
 """A kube-apiserver, and with podman what its controllers and a kubelet would do for the chart."""
 
 import base64
+import collections
 import json
 import os
 import re
@@ -98,6 +99,7 @@ class PodRunner(threading.Thread):
         self.ending = threading.Event()
         self.starts = []  # the ordinal of each pod that was started
         self.job_outputs = []
+        self.job_runs = collections.Counter()
 
     def get(self, kind, name=""):
         group = {"statefulsets": "apis/apps/v1", "jobs": "apis/batch/v1"}.get(kind, "api/v1")
@@ -151,8 +153,9 @@ class PodRunner(threading.Thread):
         return [*flags, f"--name={self.pod(ordinal)}", f"--ip={address_of(ordinal)}",
                 f"--mac-address=02:00:00:00:00:1{ordinal}"]
 
-    def run_words(self, pod, ordinal=None):
-        [container] = pod["containers"]
+    def run_words(self, pod, ordinal=None, kind="containers"):
+        [container] = pod[kind]
+        is_member = ordinal is not None and kind == "containers"
         variables = {each["name"]: self.value_of(each, self.pod(ordinal))
                      for each in container.get("env", [])}
         volumes = {each["name"]: self.secret_volume(each["secret"])
@@ -160,7 +163,7 @@ class PodRunner(threading.Thread):
         user = "{runAsUser}:{runAsGroup}".format(**container["securityContext"])
         return [
             "podman", "run", *self.network_flags(ordinal), f"--user={user}", "--cap-drop=ALL",
-            "--rm" if ordinal is None else "--detach", "--read-only", "--read-only-tmpfs=false",
+            "--detach" if is_member else "--rm", "--read-only", "--read-only-tmpfs=false",
             *(f"--env={name}={value}" for name, value in variables.items()),
             *(f"--volume={volumes.get(each['name']) or self.volume(ordinal)}:{each['mountPath']}"
               for each in container.get("volumeMounts", [])), container["image"],
@@ -172,6 +175,9 @@ class PodRunner(threading.Thread):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200,
                               check=False)
         self.job_outputs.append(done.stdout)
+        self.job_runs[job["metadata"]["uid"]] += 1
+        if done.returncode and self.job_runs[job["metadata"]["uid"]] <= job["spec"]["backoffLimit"]:
+            return
         now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         kinds = ("FailureTarget", "Failed") if done.returncode else ("SuccessCriteriaMet",
                                                                      "Complete")
@@ -183,9 +189,13 @@ class PodRunner(threading.Thread):
                       {"status": status})
 
     def reconcile(self):
-        for job in self.get("jobs")["items"]:
+        jobs = self.get("jobs")["items"]
+        self.reconcile_pods()
+        for job in jobs:
             if not job["status"]:
                 self.run_job(job)
+
+    def reconcile_pods(self):
         stateful_set = self.get("statefulsets", self.set_name)
         if stateful_set is None:
             return
@@ -197,6 +207,8 @@ class PodRunner(threading.Thread):
                 continue
             self.delete_pod(ordinal)
             if is_wanted:
+                if "initContainers" in spec["template"]["spec"]:
+                    run(*self.run_words(spec["template"]["spec"], ordinal, "initContainers"))
                 run(*self.run_words(spec["template"]["spec"], ordinal))
                 self.starts.append(ordinal)
 

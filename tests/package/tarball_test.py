@@ -21,6 +21,8 @@ sys.path[:0] = [str(SOURCE / "tests/process/harness/python"), str(SOURCE / "tool
 from fleet_lab import ENGINE_ROOT, wait_until  # noqa: E402
 from isolation import require_root, run_isolated  # noqa: E402
 from round_trip import check_kept, check_round_trip, run, started  # noqa: E402
+from storages import MockS3  # noqa: E402
+from tls_certificates import Authority  # noqa: E402
 
 DEBIAN_ROOTS = {release: SOURCE / f"build/packages/minimal-{release}.tar"
                 for release in ("bookworm", "trixie")}
@@ -127,6 +129,23 @@ class TarballTest(unittest.TestCase):
         (self.root / "bin").mkdir()
         shutil.copy(ENGINE_ROOT / "bin/busybox", self.root / "bin")
         self.check_in_root()
+
+    def test_backup_to_a_bucket_over_tls(self):
+        self.install()
+        authority = Authority(self.root, "ca")
+        bucket = MockS3(self.root, tls_pair=authority.issue("s3", "s3"))
+        self.addCleanup(bucket.close)
+        shutil.copy(authority.certificate, self.root / "s3.crt")
+        archive = [bucket.url, bucket.flags[0], "--s3-credentials-file=/credentials",
+                   "--s3-ca-file=/s3.crt"]
+        with self.cluster():
+            check_round_trip(*self.client(*MEMBERS), env=ENVIRONMENT)
+            run(*self.client(*MEMBERS), "backup", "enable", *archive, env=ENVIRONMENT)
+        run(*self.enter, "etcdctl", "snapshot", "restore", *archive, "--data-dir=/data/restored",
+            env=ENVIRONMENT)
+        with started(*self.enter, "etcd", "--data-dir=/data/restored", "--log-level=error",
+                     env=ENVIRONMENT):
+            check_kept(*self.client("127.0.0.1"), "--dial-timeout=60s", env=ENVIRONMENT)
 
     def test_checksum(self):
         run("sha256sum", "--check", "--strict", f"{self.tarball.name}.sha256", cwd=SCRATCH)

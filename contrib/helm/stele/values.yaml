@@ -1,5 +1,10 @@
 # The names and defaults are those of Bitnami's etcd chart, where it has the value. See docs/helm.md.
 
+global:
+  imageRegistry: ""
+  imagePullSecrets: []
+  defaultStorageClass: ""
+
 image:
   registry: ""
   # Required. `./dev package --image` builds the image; push it where your nodes can pull it.
@@ -25,6 +30,26 @@ resizeJob:
 
 # After a majority has lost its data: the ordinal of the pod whose data is to be kept.
 forceNewClusterOnPod: ""
+
+backup:
+  # s3://BUCKET/FOLDER, or file:///PATH on one of extraVolumes that all pods share.
+  url: ""
+  keep: 7d
+  s3Endpoint: ""
+  s3Region: ""
+  # A Secret, and the names of its files: one like ~/.aws/credentials, the CA of the S3 server, and
+  # the key that encrypts the archive.
+  existingSecret: ""
+  credentialsFilename: ""
+  caFilename: ""
+  keyFilename: ""
+
+# For a new release with replicaCount 1. It reaches an archive with the values under `backup`.
+restore:
+  # The URL of an archive, or the path of a snapshot on one of extraVolumes.
+  from: ""
+  to: latest
+  archiveId: ""
 
 auth:
   rbac:
@@ -81,6 +106,9 @@ service:
   type: ClusterIP
   ports:
     client: 2379
+  nodePorts:
+    client: ""
+  loadBalancerSourceRanges: []
   annotations: {}
 
 pdb:

@@ -33,10 +33,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "stele.image" -}}
 {{- $image := .Values.image -}}
 {{- $repository := required "image.repository is required: build Stele's image with `./dev package --image`, push it, and name it here" $image.repository -}}
-{{- if regexMatch "^bitnami[a-z]*/etcd$" $repository -}}
+{{- if regexMatch "(^|/)(bitnami[a-z]*|milvusdb|openebs)/etcd$" $repository -}}
 {{- fail "image.repository still names Bitnami's etcd: set it and image.tag to Stele's image" -}}
 {{- end -}}
-{{- with $image.registry }}{{ . }}/{{ end }}{{ $repository -}}
+{{- with default $image.registry .Values.global.imageRegistry }}{{ . }}/{{ end }}{{ $repository -}}
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ default .Chart.AppVersion $image.tag }}{{ end -}}
 {{- end -}}
 
@@ -58,6 +58,16 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- else if .enableAuthentication -}}
 {{- fail "enableAuthentication needs secureTransport and existingSecret, without useAutoTLS" -}}
 {{- end -}}
+{{- end -}}
+
+{{/* Older versions of Bitnami's chart call it `enabled`, and parent charts still set that. */}}
+{{- define "stele.hasAuth" -}}
+{{- $rbac := .Values.auth.rbac -}}
+{{- if kindIs "bool" $rbac.enabled | ternary $rbac.enabled $rbac.create }}true{{ end -}}
+{{- end -}}
+
+{{- define "stele.clientPort" -}}
+{{- default .Values.service.ports.client .Values.service.port -}}
 {{- end -}}
 
 {{- define "stele.passwordSecret" -}}

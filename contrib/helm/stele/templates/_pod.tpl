@@ -1,9 +1,9 @@
-{{/* What the members and the resize job have in common. */}}
+{{/* What the members and the jobs have in common. */}}
 {{- define "stele.podSettings" -}}
 automountServiceAccountToken: false
 # Services would otherwise add STELE_* and ETCD_* variables, which look like settings.
 enableServiceLinks: false
-{{- with .Values.image.pullSecrets }}
+{{- with concat (default list .Values.global.imagePullSecrets) (default list .Values.image.pullSecrets) }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ (kindIs "map" . | ternary . (dict "name" .)).name | quote }}

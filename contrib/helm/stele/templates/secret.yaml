@@ -1,4 +1,4 @@
-{{- if and .Values.auth.rbac.create (not .Values.auth.rbac.existingSecret) }}
+{{- if and (include "stele.hasAuth" .) (not .Values.auth.rbac.existingSecret) }}
 {{- $name := include "stele.fullname" . }}
 {{- $key := include "stele.passwordKey" . }}
 {{- $stored := dig "data" $key "" (lookup "v1" "Secret" .Release.Namespace $name) }}

@@ -8,9 +8,19 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if eq .Values.service.type "LoadBalancer" }}
+  loadBalancerSourceRanges: {{ toJson .Values.service.loadBalancerSourceRanges }}
+  {{- end }}
   selector: {{- include "stele.selector" . | nindent 4 }}
   ports:
-    - {name: client, port: {{ .Values.service.ports.client }}, targetPort: client}
+    - name: client
+      port: {{ include "stele.clientPort" . }}
+      targetPort: client
+      {{- if ne .Values.service.type "ClusterIP" }}
+      {{- with .Values.service.nodePorts.client }}
+      nodePort: {{ . }}
+      {{- end }}
+      {{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -2,9 +2,9 @@
 {{- $host := printf "$(POD_NAME).%s.%s" (include "stele.headless" .) (include "stele.domain" .) }}
 {{- $client := include "stele.scheme" .Values.auth.client }}
 {{- $peer := include "stele.scheme" .Values.auth.peer }}
-{{- range $name := list "disasterRecovery" "startFromSnapshot" }}
+{{- range $name, $instead := dict "disasterRecovery" "backup.url" "startFromSnapshot" "restore.from" }}
 {{- if (default dict (get $.Values $name)).enabled }}
-{{- fail (printf "%s is not supported, and would silently do nothing: see docs/helm.md" $name) }}
+{{- fail (printf "%s is not supported, so set %s instead: see docs/helm.md" $name $instead) }}
 {{- end }}
 {{- end }}
 # The size is not in the pod template, where changing it would restart every member.
@@ -55,6 +55,39 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "stele.selector" . | nindent 20 }}
         {{- end }}
+      {{- with .Values.restore.from }}
+      {{- if ne (include "stele.replicas" $) "1" }}
+      {{- fail "restore.from needs replicaCount=1; afterwards, remove it and raise replicaCount" }}
+      {{- end }}
+      {{- $url := printf "%s://%s:2380" $peer $host }}
+      # A restore refuses a volume that has data.
+      initContainers:
+        - name: restore
+          {{- include "stele.containerSettings" $ | nindent 10 }}
+          command:
+            - stele
+            - snapshot
+            - restore
+            - {{ quote . }}
+            - --name=$(POD_NAME)
+            - --data-dir=/bitnami/etcd/data
+            - --initial-advertise-peer-urls={{ $url }}
+            - --initial-cluster=$(POD_NAME)={{ $url }}
+            {{- if contains "://" . }}
+            {{- $to := $.Values.restore.to }}
+            - {{ kindIs "float64" $to | ternary (int64 $to) $to | print "--to=" | quote }}
+            - {{ print "--archive-id=" $.Values.restore.archiveId | quote }}
+            {{- range include "stele.archiveFlags" $ | fromJsonArray }}
+            - {{ quote . }}
+            {{- end }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+          resources: {{- toYaml $.Values.resources | nindent 12 }}
+          volumeMounts: {{- include "stele.dataMounts" $ | nindent 12 }}
+      {{- end }}
       containers:
         - name: etcd
           {{- include "stele.containerSettings" . | nindent 10 }}
@@ -71,7 +104,7 @@ spec:
             {{- if regexMatch "^[0-9]$" (toString .Values.forceNewClusterOnPod) }}
             - --force-new-cluster-on={{ $fullname }}-{{ .Values.forceNewClusterOnPod }}
             {{- end }}
-            {{- if .Values.auth.rbac.create }}
+            {{- if include "stele.hasAuth" . }}
             - --initial-root-password-file=/etc/stele/root/password
             {{- end }}
             {{- include "stele.tlsFlags" (dict "values" .Values.auth.client "prefix" "" "directory" "/etc/stele/client") | nindent 12 }}
@@ -120,8 +153,8 @@ spec:
             timeoutSeconds: 15
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
-            - {name: data, mountPath: /bitnami/etcd}
-            {{- if .Values.auth.rbac.create }}
+            {{- include "stele.dataMounts" . | nindent 12 }}
+            {{- if include "stele.hasAuth" . }}
             - {name: root, mountPath: /etc/stele/root, readOnly: true}
             {{- end }}
             {{- range $side := list "client" "peer" }}
@@ -129,14 +162,11 @@ spec:
             - {name: {{ $side }}-tls, mountPath: /etc/stele/{{ $side }}, readOnly: true}
             {{- end }}
             {{- end }}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
       volumes:
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}
-        {{- if .Values.auth.rbac.create }}
+        {{- if include "stele.hasAuth" . }}
         - name: root
           secret:
             secretName: {{ include "stele.passwordSecret" . | quote }}
@@ -147,6 +177,10 @@ spec:
         - name: {{ $side }}-tls
           secret: {secretName: {{ quote . }}}
         {{- end }}
+        {{- end }}
+        {{- with .Values.backup.existingSecret }}
+        - name: backup-files
+          secret: {secretName: {{ quote . }}}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
@@ -166,7 +200,7 @@ spec:
         {{- end }}
       spec:
         accessModes: {{ toJson .accessModes }}
-        {{- with .storageClass }}
+        {{- with coalesce $.Values.global.storageClass .storageClass $.Values.global.defaultStorageClass }}
         storageClassName: {{ eq . "-" | ternary "" . | quote }}
         {{- end }}
         {{- with .selector }}

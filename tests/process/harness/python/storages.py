@@ -5,6 +5,7 @@ import http.client
 import http.server
 import os
 import random
+import ssl
 import subprocess
 import threading
 import time
@@ -42,11 +43,11 @@ class Directory:
         pass
 
 
-def s3_flags(root, port):
+def s3_flags(root, port, scheme="http"):
     path = root / "credentials"
     path.write_text(f"[default]\naws_access_key_id = {ACCESS_KEY}\n"
                     f"aws_secret_access_key = {SECRET_KEY}\n")
-    return [f"--s3-endpoint=http://127.0.0.1:{port}", f"--s3-credentials-file={path}"]
+    return [f"--s3-endpoint={scheme}://127.0.0.1:{port}", f"--s3-credentials-file={path}"]
 
 
 def signer():
@@ -104,19 +105,23 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
 class MockS3:
     """Checks signatures with botocore, and lists seven keys on a page."""
 
-    def __init__(self, root):
+    def __init__(self, root, address="127.0.0.1", tls_pair=None):
         self.objects = {}
         self.puts = []
         self.failure_rate = 0
         self.lock = threading.Lock()
         self.answering = threading.Event()
         self.answering.set()
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), MockHandler)
+        self.server = http.server.ThreadingHTTPServer((address, 0), MockHandler)
+        if tls_pair:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(tls_pair.certificate, tls_pair.key)
+            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True)
         self.server.mock = self
         self.server.handle_error = lambda *_: None
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
         self.url = "s3://bucket/my clüster+1"
-        self.flags = s3_flags(root, self.server.server_port)
+        self.flags = s3_flags(root, self.server.server_port, "https" if tls_pair else "http")
 
     def perform(self, method, key, query, body):
         with self.lock:

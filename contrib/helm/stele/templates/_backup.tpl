@@ -1,0 +1,28 @@
+{{/* The flags that give access to an archive, as a JSON list. */}}
+{{- define "stele.archiveFlags" -}}
+{{- $backup := .Values.backup }}
+{{- $flags := list }}
+{{- range $flag, $value := dict "s3-endpoint" $backup.s3Endpoint "s3-region" $backup.s3Region }}
+{{- if $value }}
+{{- $flags = printf "--%s=%s" $flag $value | append $flags }}
+{{- end }}
+{{- end }}
+{{- range $flag, $file := dict "s3-credentials-file" $backup.credentialsFilename "s3-ca-file" $backup.caFilename "key-file" $backup.keyFilename }}
+{{- if $file }}
+{{- $_ := required "the files of a backup need backup.existingSecret" $backup.existingSecret }}
+{{- $flags = printf "--%s=/etc/stele/backup/%s" $flag $file | append $flags }}
+{{- end }}
+{{- end }}
+{{- toJson $flags }}
+{{- end -}}
+
+{{/* What both a member and a restore mount. */}}
+{{- define "stele.dataMounts" -}}
+- {name: data, mountPath: /bitnami/etcd}
+{{- if .Values.backup.existingSecret }}
+- {name: backup-files, mountPath: /etc/stele/backup, readOnly: true}
+{{- end }}
+{{- with .Values.extraVolumeMounts }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
