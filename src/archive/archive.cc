@@ -14,16 +14,18 @@ namespace {
 using google::protobuf::internal::WireFormatLite;
 using google::protobuf::io::CodedOutputStream;
 
-// An ArchivedSegment, written without a message for each entry.
-std::string Encoded(const SegmentContent& content) {
+// An ArchivedSegment, written without a message for each entry. The result refers to the entries'
+// data, and to `framing` for the bytes between them.
+Pieces Encoded(const SegmentContent& content, std::string* framing) {
   stelepb::ArchivedSegment head;
   head.set_closed_ms(content.closed_ms);
   if (content.digest) *head.mutable_digest() = ToProto(*content.digest);
-  std::size_t size = 64;
-  for (const raft::Entry& entry : content.entries) size += entry.data.size() + 32;
-  std::string bytes(size, '\0');
-  auto* const begin = reinterpret_cast<std::uint8_t*>(bytes.data());
-  std::uint8_t* out = std::ranges::copy(head.SerializeAsString(), begin).out;
+  constexpr std::size_t kEntryFramingBytesMax = 32;
+  *framing = head.SerializeAsString();
+  const std::size_t head_size = framing->size();
+  framing->resize(head_size + content.entries.size() * kEntryFramingBytesMax);
+  Pieces pieces = {std::string_view(*framing).substr(0, head_size)};
+  std::uint8_t* out = reinterpret_cast<std::uint8_t*>(framing->data()) + head_size;
   const auto write_length = [&out](int field, std::size_t length) {
     out = WireFormatLite::WriteTagToArray(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED, out);
     out = CodedOutputStream::WriteVarint64ToArray(length, out);
@@ -31,6 +33,7 @@ std::string Encoded(const SegmentContent& content) {
   using Entry = stelepb::ArchivedEntry;
   for (const raft::Entry& entry : content.entries) {
     const std::string_view data = entry.data.view();
+    const auto* const begin = reinterpret_cast<const char*>(out);
     write_length(stelepb::ArchivedSegment::kEntriesFieldNumber,
                  1 + CodedOutputStream::VarintSize64(entry.id.term.value) + 2 + 1 +
                      CodedOutputStream::VarintSize64(data.size()) + data.size());
@@ -38,10 +41,10 @@ std::string Encoded(const SegmentContent& content) {
     out = WireFormatLite::WriteBoolToArray(Entry::kIsConfChangeFieldNumber,
                                            entry.type == raft::EntryType::kConfChange, out);
     write_length(Entry::kDataFieldNumber, data.size());
-    out = std::ranges::copy(data, out).out;
+    pieces.emplace_back(begin, reinterpret_cast<const char*>(out));
+    pieces.push_back(data);
   }
-  bytes.resize(static_cast<std::size_t>(out - begin));
-  return bytes;
+  return pieces;
 }
 
 bool IsPlainFileName(const std::string& name) {
@@ -84,17 +87,18 @@ absl::StatusOr<Catalog> Archive::List(const std::string& prefix) const {
 }
 
 absl::Status Archive::Put(const Segment& segment, const SegmentContent& content) const {
-  return Write(NameOf(segment), Encoded(content), /*compresses=*/true);
+  std::string framing;
+  return Write(NameOf(segment), Encoded(content, &framing), /*compresses=*/true);
 }
 
 absl::Status Archive::Put(const Checkpoint& checkpoint,
                           const stelepb::ArchivedCheckpoint& manifest) const {
-  return Write(NameOf(checkpoint), manifest.SerializeAsString(), /*compresses=*/false);
+  return Write(NameOf(checkpoint), {manifest.SerializeAsString()}, /*compresses=*/false);
 }
 
 // Table files are compressed already.
 absl::Status Archive::PutChunk(const std::string& sha256, std::string_view bytes) const {
-  return Write(ChunkName(sha256), bytes, /*compresses=*/false);
+  return Write(ChunkName(sha256), {bytes}, /*compresses=*/false);
 }
 
 absl::StatusOr<SegmentContent> Archive::Get(const Segment& segment) const {
@@ -139,8 +143,7 @@ absl::Status Archive::Remove(const std::string& name) const {
   return location_.storage->Remove(absl::StrCat(id_, "/", name));
 }
 
-absl::Status Archive::Write(const std::string& name, std::string_view content,
-                            bool compresses) const {
+absl::Status Archive::Write(const std::string& name, const Pieces& content, bool compresses) const {
   const std::string path = absl::StrCat(id_, "/", name);
   const absl::StatusOr<std::string> sealed = Seal(path, content, compresses, location_.key);
   return sealed.ok() ? location_.storage->Put(path, *sealed) : sealed.status();

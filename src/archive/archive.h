@@ -50,7 +50,7 @@ class Archive {
   absl::Status Remove(const std::string& name) const;
 
  private:
-  absl::Status Write(const std::string& name, std::string_view content, bool compresses) const;
+  absl::Status Write(const std::string& name, const Pieces& content, bool compresses) const;
   absl::StatusOr<std::string> Read(const std::string& name) const;
   absl::Status Damaged(const std::string& name) const;
 

@@ -65,20 +65,26 @@ bool RunGcm(bool encrypts, const ArchiveKey& key, const std::string& name, std::
 }
 
 // In steps, so that the output takes only the memory that it needs.
-bool AppendCompressed(std::string_view content, std::string* out) {
+bool AppendCompressed(const Pieces& content, std::size_t size, std::string* out) {
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> zstd(ZSTD_createCCtx(), ZSTD_freeCCtx);
   if (zstd == nullptr) return false;
   ZSTD_CCtx_setParameter(zstd.get(), ZSTD_c_compressionLevel, kZstdLevel);
-  ZSTD_CCtx_setPledgedSrcSize(zstd.get(), content.size());
-  std::string piece(ZSTD_CStreamOutSize(), '\0');
-  ZSTD_inBuffer input = {content.data(), content.size(), 0};
-  for (std::size_t left = 1; left != 0;) {
-    ZSTD_outBuffer output = {piece.data(), piece.size(), 0};
-    left = ZSTD_compressStream2(zstd.get(), &output, &input, ZSTD_e_end);
-    if (ZSTD_isError(left) != 0) return false;
-    out->append(piece, 0, output.pos);
+  ZSTD_CCtx_setPledgedSrcSize(zstd.get(), size);
+  std::string block(ZSTD_CStreamOutSize(), '\0');
+  const auto add = [&](std::string_view piece, ZSTD_EndDirective directive) {
+    ZSTD_inBuffer input = {piece.data(), piece.size(), 0};
+    for (std::size_t left = 1; directive == ZSTD_e_end ? left != 0 : input.pos < input.size;) {
+      ZSTD_outBuffer output = {block.data(), block.size(), 0};
+      left = ZSTD_compressStream2(zstd.get(), &output, &input, directive);
+      if (ZSTD_isError(left) != 0) return false;
+      out->append(block, 0, output.pos);
+    }
+    return true;
+  };
+  for (const std::string_view piece : content) {
+    if (!add(piece, ZSTD_e_continue)) return false;
   }
-  return true;
+  return add("", ZSTD_e_end);
 }
 
 std::optional<std::string> Decompressed(std::string_view frame) {
@@ -125,10 +131,12 @@ ArchiveKey ArchiveKey::FromText(const std::string& text) {
 
 std::string ArchiveKey::id() const { return Sha256Of("id\n" + bytes_).substr(0, kKeyIdBytes); }
 
-absl::StatusOr<std::string> Seal(const std::string& name, std::string_view content, bool compresses,
+absl::StatusOr<std::string> Seal(const std::string& name, const Pieces& content, bool compresses,
                                  const std::optional<ArchiveKey>& key) {
+  std::size_t size = 0;
+  for (const std::string_view piece : content) size += piece.size();
   std::string object(kMagic);
-  object.reserve(kEncryptedHeadBytes + content.size() / (compresses ? 4 : 1) + 64);
+  object.reserve(kEncryptedHeadBytes + size / (compresses ? 4 : 1) + 64);
   object += {kFormatVersion, '\n',
              static_cast<char>((compresses ? kCompressed : 0) | (key ? kEncrypted : 0))};
   bool is_done = true;
@@ -138,9 +146,9 @@ absl::StatusOr<std::string> Seal(const std::string& name, std::string_view conte
     is_done = RAND_bytes(Unsigned(&object[kEncryptedHeadBytes - kNonceBytes]), kNonceBytes) == 1;
   }
   if (compresses) {
-    is_done &= AppendCompressed(content, &object);
+    is_done &= AppendCompressed(content, size, &object);
   } else {
-    object += content;
+    for (const std::string_view piece : content) object += piece;
   }
   if (key) {
     object.append(kGcmTagBytes, '\0');

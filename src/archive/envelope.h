@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -28,8 +29,11 @@ class ArchiveKey {
   std::string bytes_;
 };
 
+// Bytes that count as if they were joined.
+using Pieces = std::vector<std::string_view>;
+
 // The object's name is part of the checksum, so an object cannot stand in for another.
-absl::StatusOr<std::string> Seal(const std::string& name, std::string_view content, bool compresses,
+absl::StatusOr<std::string> Seal(const std::string& name, const Pieces& content, bool compresses,
                                  const std::optional<ArchiveKey>& key);
 
 // DataLoss: damaged. PermissionDenied: the key is wrong, missing or superfluous. Unimplemented: a

@@ -26,7 +26,7 @@ TEST(EnvelopeTest, EveryChangedOrMissingByteIsFound) {
   for (const bool compresses : {false, true}) {
     for (const auto& key :
          {std::optional<ArchiveKey>(), std::optional(ArchiveKey::FromText("k"))}) {
-      const std::string sealed = *Seal("name", content, compresses, key);
+      const std::string sealed = *Seal("name", {content}, compresses, key);
       EXPECT_EQ(*Unseal("name", sealed, key), content);
       EXPECT_TRUE(absl::IsDataLoss(Unseal("other", sealed, key).status()));
       for (std::size_t i = 0; i < sealed.size(); ++i) {
@@ -42,7 +42,7 @@ TEST(EnvelopeTest, EveryChangedOrMissingByteIsFound) {
 }
 
 TEST(EnvelopeTest, ANewerFormatAndAnUnencryptedObjectAreRefused) {
-  std::string sealed = *Seal("name", "content", false, std::nullopt);
+  std::string sealed = *Seal("name", {"content"}, false, std::nullopt);
   EXPECT_TRUE(absl::IsPermissionDenied(Unseal("name", sealed, ArchiveKey::FromText("k")).status()));
   sealed.replace(0, 16, "stele archive 2\n");
   EXPECT_TRUE(absl::IsUnimplemented(Unseal("name", WithNewChecksum("name", sealed), {}).status()));
