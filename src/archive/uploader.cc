@@ -79,6 +79,9 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
   }
   if (upload_ != nullptr) return and_more(ContinueCheckpoint());
   if (!is_connected_) return and_more(BeginCheckpoint());
+  if (std::abs(source_.NowMs() - audited_ms_) >= config_.interval_ms()) {
+    return and_more(AuditPart());
+  }
   if (may_expire_) return and_more(PlanRemovals());
   if (removals_.empty()) return IsCheckpointDue() ? and_more(BeginCheckpoint()) : has_backlog_;
   if (absl::Status removed = archive_->Remove(removals_.front()); !removed.ok()) return removed;
@@ -91,8 +94,8 @@ absl::Status Uploader::Open() {
   if (!state.ok()) return state.status();
   const bool is_current = IsCurrent(progress_, config_, state->history_id);
   if (is_current) covered_ms_ = std::max(covered_ms_, progress_.newest_time_ms());
-  absl::Status marked = ReadMarker(location_.storage.get(), /*creates=*/false).status();
-  if (!marked.ok()) return marked;
+  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+  audited_ms_ = source_.NowMs();
   progress_.set_history_id(state->history_id);
   if (!is_current) {
     BeginArchive();
@@ -101,13 +104,16 @@ absl::Status Uploader::Open() {
   Archive archive(location_, progress_.archive_id());
   absl::StatusOr<Catalog> catalog = archive.List();
   if (!catalog.ok()) return catalog.status();
+  const std::uint64_t newest = catalog->Newest().index;
+  if (absl::Status read = DropBrokenCheckpoints(archive, &*catalog); !read.ok()) return read;
+  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
   state = source_.Confirm();
   if (!state.ok()) return state.status();
   archive_ = std::move(archive);
   catalog_ = *std::move(catalog);
   removals_.clear();
   may_expire_ = true;
-  if (catalog_.Newest().index > state->position.index) {
+  if (newest > state->position.index) {
     BeginArchive();
   } else if (!catalog_.checkpoints.empty()) {
     const std::uint64_t since = catalog_.checkpoints.rbegin()->at.index;
@@ -202,11 +208,8 @@ absl::StatusOr<bool> Uploader::AdoptSegments() {
   const absl::StatusOr<Catalog> found = archive_->List(SegmentPrefix(first));
   if (!found.ok()) return found.status();
   if (found->segments.empty()) {
-    // A mount that has gone looks like an empty directory.
-    const absl::Status marked = ReadMarker(location_.storage.get(), /*creates=*/false).status();
-    if (marked.ok()) return false;
-    if (absl::IsNotFound(marked)) archive_.reset();
-    return marked;
+    if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+    return false;
   }
   const absl::StatusOr<UploadSource::State> state = source_.Confirm();
   if (!state.ok()) return state.status();
@@ -227,6 +230,22 @@ absl::StatusOr<bool> Uploader::AdoptSegments() {
     has_moved = true;
   }
   return has_moved;
+}
+
+// A mount that has gone looks like an empty directory.
+absl::Status Uploader::CheckMarker() {
+  absl::Status marked = ReadMarker(location_.storage.get(), /*creates=*/false).status();
+  if (absl::IsNotFound(marked)) archive_.reset();
+  return marked;
+}
+
+absl::Status Uploader::AuditPart() {
+  absl::Status status = audit_.Step(*archive_, catalog_);
+  if (status.ok()) audited_ms_ = source_.NowMs();
+  if (!absl::IsDataLoss(status)) return status;
+  archive_.reset();  // Open lists what is left
+  absl::Status marked = CheckMarker();
+  return marked.ok() ? status : marked;
 }
 
 bool Uploader::IsRestorable() const {
@@ -289,6 +308,7 @@ absl::Status Uploader::PlanRemovals() {
   }
   absl::StatusOr<std::vector<std::string>> expired = Expire(*archive_, config_.keep_ms(), &*listed);
   if (!expired.ok() && !absl::IsDataLoss(expired.status())) return expired.status();
+  if (absl::Status read = DropBrokenCheckpoints(*archive_, &*listed); !read.ok()) return read;
   if (expired.ok()) {
     removals_.assign(expired->begin(), expired->end());
   } else {
@@ -301,13 +321,13 @@ absl::Status Uploader::PlanRemovals() {
 
 absl::Status Uploader::Record() {
   is_connected_ = IsRestorable();
-  if (const std::vector<Interval> intervals = catalog_.Intervals(); !intervals.empty()) {
-    progress_.set_oldest_revision(intervals.front().first.revision);
-    progress_.set_oldest_time_ms(intervals.front().first.time_ms);
-    progress_.set_newest_revision(intervals.back().last.revision);
-    progress_.set_newest_time_ms(intervals.back().last.time_ms);
-    progress_.set_gaps(std::ssize(intervals) - 1);
-  }
+  std::vector<Interval> intervals = catalog_.Intervals();
+  if (intervals.empty()) intervals.emplace_back();
+  progress_.set_oldest_revision(intervals.front().first.revision);
+  progress_.set_oldest_time_ms(intervals.front().first.time_ms);
+  progress_.set_newest_revision(intervals.back().last.revision);
+  progress_.set_newest_time_ms(intervals.back().last.time_ms);
+  progress_.set_gaps(std::ssize(intervals) - 1);
   std::string record = progress_.SerializeAsString();
   if (record == recorded_) return absl::OkStatus();
   absl::Status status = source_.Record(progress_);

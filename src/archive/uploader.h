@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/archive/archive.h"
+#include "src/archive/audit.h"
 #include "src/archive/checkpoint_upload.h"
 
 namespace stele::archive {
@@ -67,6 +68,8 @@ class Uploader {
   void BeginArchive();
   absl::StatusOr<bool> UploadLog();
   absl::StatusOr<bool> AdoptSegments();
+  absl::Status CheckMarker();
+  absl::Status AuditPart();
   absl::Status BeginCheckpoint();
   absl::Status ContinueCheckpoint();
   bool IsCheckpointDue();
@@ -81,6 +84,7 @@ class Uploader {
   std::string recorded_;  // the replicated form of progress_
   std::optional<Archive> archive_;
   Catalog catalog_;
+  Audit audit_;
   KnownFiles known_files_;
   std::unique_ptr<CheckpointUpload> upload_;
   std::deque<std::string> removals_;
@@ -89,6 +93,7 @@ class Uploader {
   bool has_backlog_ = false;
   bool may_expire_ = true;
   std::int64_t cut_ms_ = 0;  // when the log was last uploaded to its end
+  std::int64_t audited_ms_ = 0;
   std::int64_t covered_ms_ = 0;
   std::int64_t failing_since_ms_ = 0;
   std::uint64_t bytes_since_checkpoint_ = 0;

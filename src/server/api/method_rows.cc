@@ -73,6 +73,7 @@ absl::Status MethodRows::CheckLearner(const google::protobuf::Message& request,
   const bool served =
       (range != nullptr && range->serializable()) ||
       dynamic_cast<const etcdserverpb::StatusRequest*>(&request) != nullptr ||
+      dynamic_cast<const stelepb::CheckBackupRequest*>(&request) != nullptr ||
       dynamic_cast<const stelepb::ReportRequest*>(&request) != nullptr ||
       dynamic_cast<const etcdserverpb::SnapshotRequest*>(&request) != nullptr ||
       request.GetDescriptor()->file() == grpc::health::v1::HealthCheckRequest::descriptor()->file();

@@ -33,7 +33,7 @@ absl::Status CheckMembers(const cli::Session& session, stelepb::BackupConfig* co
   std::optional<stelepb::CheckBackupResponse> first;
   std::string first_name;
   for (const status::MemberState& member : survey.members) {
-    if (!member.report || member.is_learner) {
+    if (!member.report) {
       cli::Warn(absl::StrCat(status::NameOf(member),
                              " was not checked; it needs the same files and access once it leads"));
       continue;

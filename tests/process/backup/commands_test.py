@@ -82,10 +82,13 @@ class RestoreTest(ArchiveCase):
         for value in "123":
             put(member, "a", value)
             self.await_archived(member)
+        *_, middle, newest = self.storage.objects("log")
+        self.enable(member, "--interval=1h")  # so that the leader does not repair the archive
+        member.wait_until("archived that", lambda: self.storage.objects("log")[-1] != newest)
         self.assertIn("intact", self.ask_ok(member, "backup", "verify", "--all").stdout)
         self.assert_restore_fails("after the end of the archive", "--to", "99")
         self.assert_restore_fails("before the archive", "--to", "3d")
-        middle, last = self.storage.objects("log")[-2:]
+        last = self.storage.objects("log")[-1]
         last.rename(self.root / "last")
         self.assert_fails(self.ask(member, "backup", "verify"), "lacks entries")
         (self.root / "last").rename(last)
@@ -183,6 +186,17 @@ class EnableTest(ArchiveCase):
         self.assert_fails(self.ask(members[0], "backup", "enable", "file:///proc/self/cwd/archive"),
                           "all members need the same storage")
 
+    def test_a_learner_is_checked_because_it_may_lead_later(self):
+        (member,) = self.bootstrap(1)
+        (learner,) = self.prepare(1)
+        member.call("cluster/member/add", peerURLs=[learner.peer_url], isLearner=True)
+        learner.start(f"--initial-cluster={member.initial_cluster},{learner.initial_cluster}",
+                      "--initial-cluster-state=existing")
+        member.wait_until("knows the learner", lambda: all(
+            "clientURLs" in each for each in member.call("cluster/member/list")["members"]))
+        learner.call("maintenance/status")
+        self.assertIn(f"same disk as the data of {learner.name}", self.enable(member).stderr)
+
     def test_a_copy_of_the_cluster_does_not_touch_its_archive(self):
         (member,) = self.bootstrap(1)
         self.enable(member)
@@ -249,6 +263,41 @@ class OutageTest(ArchiveCase):
         directory.recover()
         self.await_archived(member)
         self.assertEqual(self.status(member)["gaps"], 0)
+
+    def check_loss_is_repaired(self, part, while_stopped=False):
+        (member,) = self.bootstrap(1)
+        self.enable(member)
+        put(member, "a", "1")
+        self.await_archived(member)
+        before = set(self.storage.objects("checkpoints"))
+        if while_stopped:
+            member.stop()
+        for path in self.storage.objects(part):
+            path.unlink()
+        if while_stopped:
+            member.start()
+        else:
+            member.wait_for_log("has disappeared from the archive")
+        member.wait_until("made a checkpoint",
+                          lambda: set(self.storage.objects("checkpoints")) - before)
+        put(member, "b", "2")
+        self.await_archived(member)
+        status = self.status(member)
+        self.assertEqual((status["oldest_revision"], status["gaps"]),
+                         (1, 1) if part == "log" else (2, 0))
+        self.assertEqual(contents(self.restore()), {"a": "1", "b": "2"})
+
+    def test_a_deleted_archive_is_made_again(self):
+        self.check_loss_is_repaired("*")
+
+    def test_deleted_chunks_are_uploaded_again(self):
+        self.check_loss_is_repaired("chunks")
+
+    def test_a_new_leader_notices_deleted_chunks(self):
+        self.check_loss_is_repaired("chunks", while_stopped=True)
+
+    def test_a_deleted_log_is_a_gap_that_ends(self):
+        self.check_loss_is_repaired("log")
 
     def test_retention_keeps_the_promised_interval(self):
         (member,) = self.bootstrap(1)

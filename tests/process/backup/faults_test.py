@@ -129,7 +129,6 @@ class FaultsTest(ArchiveCase):
         for revision in random.sample(range(2, load.revision), 20):
             self.check_restore(members[0], load, revision, status["archive_id"])
 
-    @unittest.skipIf(option("--minio"), "only S3")
     def test_random_revisions_from_a_directory(self):
         self.survive_faults(Directory(self.root))
 

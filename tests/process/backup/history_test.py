@@ -80,12 +80,12 @@ class HistoryTest(ArchiveCase):
 
         member.stop()
         for path in self.storage.objects("chunks"):
-            path.unlink()
+            path.write_bytes(b"")  # if it were deleted, the leader would begin again
         member.start()
         member.wait_until("serves", lambda: self.ask(member, "auth", "status").returncode == 0)
         listed = self.ask_ok(member, "--user=app:a", "history", "/app/a")
         self.assertIn("new", listed.stdout)
-        self.assertIn("is missing", listed.stderr)
+        self.assertIn("is damaged", listed.stderr)
         self.assert_fails(self.ask(member, "--user=app:a", "get", "/app/a", "--at", old),
                           "the backup archive cannot supply it")
 
