@@ -45,6 +45,11 @@ std::string_view SkipKey(std::string_view source, const std::string& key) {
 
 std::optional<Pitfall> PitfallOfPlainScalar(std::string_view source, const std::string& value,
                                             bool in_flow) {
+  if (value.find(":\xc2\xa0") != std::string::npos) {
+    return Pitfall{false, Quoted(value) +
+                              " is read as one text, because its colon is followed by a no-break "
+                              "space; use a plain space, or quotes"};
+  }
   if (!source.starts_with(value)) {
     return Pitfall{false, "several lines are joined into " + Quoted(value) +
                               "; check the indentation and commas, or use quotes or a | block"};

@@ -33,6 +33,10 @@ TEST(KeySourceTest, NestedValuesStayAsTyped) {
   EXPECT_EQ(SourceText("prefix: a\nport: 1"), "/p/port=1 /p/prefix=a ");
 }
 
+TEST(KeySourceTest, ANoBreakSpaceThatHidesAKeyIsNamed) {
+  EXPECT_THAT(SourceText("db:\n  host:\u00a0one\n"), testing::HasSubstr("no-break space"));
+}
+
 TEST(KeySourceTest, AnExportMovesToThePrefix) {
   EXPECT_EQ(SourceText("prefix: /old/\nkeys:\n  a: 1"), "/p/a=1 ");
   EXPECT_THAT(SourceText("prefix: /old/\nkeys:\n"), testing::HasSubstr("needs indented lines"));
