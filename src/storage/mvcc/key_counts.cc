@@ -57,6 +57,20 @@ class Gap {
   bool has_offered_ = false;
 };
 
+absl::StatusOr<std::int64_t> CountByBlocks(const KeySource& source, const KeyInterval& interval,
+                                           std::int64_t revision, std::size_t most,
+                                           KeyCounts* counts) {
+  KeyCounts::Known known = counts->Lookup(interval, revision);
+  Gap gap(source, revision, most, counts);
+  for (const KeyInterval& unknown : known.unknown) {
+    absl::StatusOr<std::int64_t> count = gap.Count(unknown);
+    if (!count.ok()) return count;
+    known.count += *count;
+  }
+  gap.Finish();
+  return known.count;
+}
+
 }  // namespace
 
 std::optional<std::int64_t> KeyCounts::CountAt(const Entry& block, std::int64_t revision) {
@@ -177,15 +191,15 @@ void KeyCounts::Reset(std::int64_t revision) {
 
 absl::StatusOr<std::int64_t> CountKeys(const KeySource& source, const KeyInterval& interval,
                                        std::int64_t revision, std::size_t most, KeyCounts* counts) {
-  KeyCounts::Known known = counts->Lookup(interval, revision);
-  Gap gap(source, revision, most, counts);
-  for (const KeyInterval& unknown : known.unknown) {
-    absl::StatusOr<std::int64_t> count = gap.Count(unknown);
-    if (!count.ok()) return count;
-    known.count += *count;
+  const std::optional<PageCounts::Page> page = counts->pages().Before(interval, revision);
+  const KeyInterval counted = page ? KeyInterval(page->rest.begin(), interval.begin()) : interval;
+  absl::StatusOr<std::int64_t> count = CountByBlocks(source, counted, revision, most, counts);
+  if (!count.ok()) return count;
+  if (page) *count = page->count - *count;
+  if (page || std::cmp_greater(*count, counts->limits().block_keys)) {
+    counts->pages().Add({interval, revision, *count});
   }
-  gap.Finish();
-  return known.count;
+  return count;
 }
 
 }  // namespace stele::storage

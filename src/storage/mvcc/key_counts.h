@@ -22,6 +22,7 @@
 #include "src/storage/mvcc/key_count_limits.h"
 #include "src/storage/mvcc/key_interval.h"
 #include "src/storage/mvcc/key_source.h"
+#include "src/storage/mvcc/page_counts.h"
 
 namespace stele::storage {
 
@@ -61,6 +62,7 @@ class KeyCounts {
   void Reset(std::int64_t revision);
 
   const KeyCountLimits& limits() const { return limits_; }
+  PageCounts& pages() { return pages_; }
 
  private:
   // The count from a revision on.
@@ -86,6 +88,7 @@ class KeyCounts {
   void Remember(Change change);
 
   const KeyCountLimits limits_;
+  PageCounts pages_;
 
   mutable std::shared_mutex mutex_;
   // All below is guarded by mutex_.

@@ -3,6 +3,8 @@
 #define XXH_INLINE_ALL  // no library to link, and fast for short inputs
 #include <xxhash.h>
 
+#include <array>
+
 namespace stele::storage {
 namespace {
 
@@ -20,10 +22,8 @@ class Hasher {
   void Add(const mvccpb::KeyValue& kv) {
     Add(std::string_view(kv.key()));
     Add(std::string_view(kv.value()));
-    Add(kv.create_revision());
-    Add(kv.mod_revision());
-    Add(kv.version());
-    Add(kv.lease());
+    const std::array numbers = {kv.create_revision(), kv.mod_revision(), kv.version(), kv.lease()};
+    XXH3_128bits_update(&state_, numbers.data(), sizeof(numbers));
   }
 
   StateDigest Finish() const {

@@ -13,6 +13,15 @@ namespace stele::storage::wal {
 namespace {
 
 constexpr std::uint64_t kRollPayloadBytes = 8;
+// For batches of this size, writing every block twice costs more than syncing new blocks.
+constexpr std::uint64_t kLargeBatchBytes = std::uint64_t{32} << 10U;
+constexpr std::size_t kCachePageBytes = std::size_t{4} << 10U;
+
+// New blocks are written a page at a time. Linux caches a larger write as one large folio, which
+// every small sync would walk, and count as written, for as long as the file is recycled.
+std::size_t BytesInPage(std::uint64_t offset, std::uint64_t size) {
+  return std::min<std::uint64_t>(size, kCachePageBytes - offset % kCachePageBytes);
+}
 
 }  // namespace
 
@@ -34,16 +43,22 @@ absl::Status SegmentWriter::Write(BatchEncoder* encoder) {
   std::uint64_t offset = encoder->write_offset();
   const std::uint64_t end = encoder->next().offset;
   STELE_CHECK(end <= file_bytes_);
-  if (end > written_bytes_) {
-    // A large batch takes so long that new blocks make no difference, but zeros before it would.
-    const bool is_large = end - offset >= zero_ahead_bytes_;
+  const bool has_new_blocks = end > written_bytes_;
+  if (has_new_blocks) {
+    const std::uint64_t usual_bytes = std::max(end - offset, end / encoder->next().batch);
+    const bool is_large = usual_bytes >= std::min(kLargeBatchBytes, zero_ahead_bytes_);
     const std::uint64_t target = is_large ? end : std::min(file_bytes_, end + zero_ahead_bytes_);
     if (absl::Status zeros = WriteZeros(end, target); !zeros.ok()) return zeros;
     written_bytes_ = target;
   }
-  for (const std::span<const std::byte> piece : pieces) {
-    if (absl::Status written = file_->WriteAt(offset, piece); !written.ok()) return written;
-    offset += piece.size();
+  for (std::span<const std::byte> rest : pieces) {
+    while (!rest.empty()) {
+      const std::size_t size = has_new_blocks ? BytesInPage(offset, rest.size()) : rest.size();
+      absl::Status written = file_->WriteAt(offset, rest.first(size));
+      if (!written.ok()) return written;
+      offset += size;
+      rest = rest.subspan(size);
+    }
   }
   STELE_CHECK(offset == end);
   position_ = encoder->next();
@@ -63,10 +78,9 @@ absl::Status SegmentWriter::Repair(std::uint64_t last_batch_begin, std::string_v
 }
 
 absl::Status SegmentWriter::WriteZeros(std::uint64_t begin, std::uint64_t end) {
-  // Linux caches a large write in one large folio, and every later sync would walk all its blocks.
-  static constexpr std::array<std::byte, std::size_t{4} << 10> kZeros{};
+  static constexpr std::array<std::byte, kCachePageBytes> kZeros{};
   while (begin < end) {
-    const std::uint64_t size = std::min<std::uint64_t>(end - begin, kZeros.size());
+    const std::uint64_t size = BytesInPage(begin, end - begin);
     absl::Status written = file_->WriteAt(begin, std::span(kZeros).first(size));
     if (!written.ok()) return written;
     begin += size;

@@ -224,6 +224,18 @@ TEST_F(ForgetfulKeyCountsTest, WhatIsTooOldIsNotLearned) {
   CountAll();
 }
 
+TEST_F(ForgetfulKeyCountsTest, APageReadsOnlyItsOwnKeysHoweverMuchHasChanged) {
+  const std::int64_t listed = revision_;
+  for (int i = 0; i < 100; i += 2) Change({Deleted(KeyOf(i))});
+  for (const std::string& end : {kEnd, KeyOf(95)}) {
+    Count("k", end, listed);
+    for (int first = 10; first < 95; first += 10) {
+      EXPECT_LE(Count(KeyOf(first), end, listed), 10) << first;
+      Count(KeyOf(first + 1), end, revision_);
+    }
+  }
+}
+
 TEST_F(ForgetfulKeyCountsTest, KeepsNoMoreBlocksThanItMay) {
   EXPECT_EQ(CountAll(), 100);
   EXPECT_EQ(CountAll(), 60);
