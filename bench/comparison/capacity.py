@@ -1,6 +1,8 @@
 """How many Kubernetes nodes a server carries, and what a given number of them costs."""
 
 import functools
+import os
+import pathlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -49,6 +51,13 @@ def written_bytes(pids: list[int]) -> int:
     return total
 
 
+def device_bytes(path: str) -> int:
+    """What was written to the block device under `path`, or 0 if it has none."""
+    device = os.stat(path).st_dev
+    counters = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    return 512 * int(counters.read_text().split()[6]) if counters.exists() else 0
+
+
 def run_nodes(setting: Any, server: Any, members: int, nodes: int) -> Record:
     """One run on a new cluster. Disk writes include those of the objects that exist beforehand."""
     tls = make_certificates(setting.work_dir, mutual=True)
@@ -59,6 +68,7 @@ def run_nodes(setting: Any, server: Any, members: int, nodes: int) -> Record:
         flags=[QUOTA_FLAG])
     with cluster:
         before = written_bytes(cluster.pids)
+        device_before = device_bytes(setting.work_dir)
         try:
             result = generator.run(cluster.endpoints, arguments, 600, cluster.pids)
         except LoadFailed as error:
@@ -66,6 +76,7 @@ def run_nodes(setting: Any, server: Any, members: int, nodes: int) -> Record:
         return {**generator.figures(result), "x": nodes, "cpu_s": result["server_cpu_s"],
                 "watch_max_us": result["operations"]["watch"]["max_us"],
                 "written_bytes": written_bytes(cluster.pids) - before,
+                "device_bytes": device_bytes(setting.work_dir) - device_before,
                 "peak_rss_bytes": cluster.memory_bytes("VmHWM")}
 
 

@@ -106,6 +106,8 @@ CAPACITY_TARGETS = [
     Target("server CPU at 2,000 nodes", "nodes-cost", 3, "cpu_s", "s", 1, at_most(0.6), at_most(0.4)),
     Target("written to disk at 5,000 nodes", "nodes-cost", 1, "written_bytes", "MiB", MIB,
            at_most(0.9), at_most(0.6)),
+    Target("the same, counted at the device", "nodes-cost", 1, "device_bytes", "MiB", MIB,
+           at_most(0.9), at_most(0.6)),
     Target("peak memory at 5,000 nodes", "nodes-cost", 1, "peak_rss_bytes", "MiB", MIB,
            at_most(0.55), at_most(0.4)),
 ]

@@ -72,6 +72,7 @@ absl::Status ApiServers::Connect(absl::Duration timeout) {
       if (!link->up()) {
         return absl::DeadlineExceededError(link->endpoint().authority + ": no connection");
       }
+      link->Flush();  // a server closes a connection that sends no preface
     }
   }
   return absl::OkStatus();

@@ -14,7 +14,9 @@ add_test(NAME bench_workloads.etcd
 add_test(NAME bench_workloads.steled
   COMMAND ${python} ${here}/workloads_smoke.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
 add_test(NAME bench_tls_kube
-  COMMAND ${python} ${here}/tls_kube_test.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
+  COMMAND ${python} ${here}/tls_kube_test.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled> TlsAndKube)
+stele_add_test(bench_nodes TIMEOUT 240 LONG WEIGHT 4
+  COMMAND ${python} ${here}/tls_kube_test.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled> Nodes)
 set_tests_properties(bench_workloads.etcd bench_workloads.steled bench_tls_kube PROPERTIES TIMEOUT 120)
 add_test(NAME bench_comparison COMMAND ${python} ${here}/comparison_test.py)
 

@@ -114,6 +114,19 @@ class TlsAndKube(unittest.TestCase):
         self.assert_refused(self.run_bench("kube", "--clients=5"), "does not take --clients")
 
 
+class Nodes(unittest.TestCase):
+    def test_each_watched_write_gives_an_event(self):
+        generator = Generator(TlsAndKube.generator)
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        # The watches' connection stays idle for longer than this while the store is filled.
+        with Cluster(TlsAndKube.daemon, directory, generator.answers,
+                     flags=["--stele-header-timeout=1s"]) as member:
+            result = generator.run(
+                member.endpoints, ["nodes", "--nodes=5000", "--duration=30s"], 200)
+        self.assertEqual(result["errors_by_kind"], {})
+        self.assertGreater(result["operations"]["watch"]["ok"], 30_000)
+
+
 if __name__ == "__main__":
     TlsAndKube.generator, TlsAndKube.daemon = sys.argv[1:3]
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])
