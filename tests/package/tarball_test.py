@@ -143,6 +143,7 @@ class TarballTest(unittest.TestCase):
             run(*self.client(*MEMBERS), "backup", "enable", *archive, env=ENVIRONMENT)
         run(*self.enter, "etcdctl", "snapshot", "restore", *archive, "--data-dir=/data/restored",
             env=ENVIRONMENT)
+        (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         with started(*self.enter, "etcd", "--data-dir=/data/restored", "--log-level=error",
                      env=ENVIRONMENT):
             check_kept(*self.client("127.0.0.1"), "--dial-timeout=60s", env=ENVIRONMENT)
