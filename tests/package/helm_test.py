@@ -231,6 +231,9 @@ class HelmTest(unittest.TestCase):
         revision = mistake["header"]["revision"]
         wait_until("the mistake is archived", lambda: json.loads(self.stele(
             "backup", "status", "-w", "json").stdout)["newest_revision"] >= revision, PATIENCE_S)
+        self.assertIn("would stop this cluster", self.helm(
+            "upgrade", "store", CHART, "--reuse-values",
+            "--set=replicaCount=1,restore.from=s3://bucket/prod", code=1))
         self.helm("uninstall", "store")
         with self.pods.lock:
             for ordinal in range(3):

@@ -56,6 +56,10 @@ spec:
                   matchLabels: {{- include "stele.selector" . | nindent 20 }}
         {{- end }}
       {{- with .Values.restore.from }}
+      {{- $live := lookup "apps/v1" "StatefulSet" $.Release.Namespace $fullname }}
+      {{- if and $live (not (dig "spec" "template" "spec" "initContainers" list $live)) }}
+      {{- fail "restore.from would stop this cluster; install a new release with it instead" }}
+      {{- end }}
       {{- if ne (include "stele.replicas" $) "1" }}
       {{- fail "restore.from needs replicaCount=1; afterwards, remove it and raise replicaCount" }}
       {{- end }}
