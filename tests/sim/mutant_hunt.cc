@@ -58,10 +58,10 @@ void AimAtRepeats(Swarm* swarm) {
   swarm->operation_every = 60.0 * kMillisecond;
 }
 
-Find Hunt(const PlantedBug& bug, double budget_seconds) {
+Find Hunt(const PlantedBug& bug, std::uint64_t seeds_max) {
   const double start = ThreadSeconds();
   Find find;
-  while (find.violation.empty() && find.seconds < budget_seconds) {
+  while (find.violation.empty() && find.seed < seeds_max) {
     RunOptions options;
     options.seed = ++find.seed;
     options.faulty_time = kFaultyTime;
@@ -82,7 +82,7 @@ Find Hunt(const PlantedBug& bug, double budget_seconds) {
 
 }  // namespace
 
-HuntTotals HuntMutants(double budget_seconds, int threads) {
+HuntTotals HuntMutants(std::uint64_t seeds_max, int threads) {
   const auto bugs = PlantedBugs();
   std::atomic<std::size_t> next = 0;
   std::mutex mutex;
@@ -97,7 +97,7 @@ HuntTotals HuntMutants(double budget_seconds, int threads) {
                     std::string(bugs[i].finder).c_str());
         continue;
       }
-      const Find find = Hunt(bugs[i], budget_seconds);
+      const Find find = Hunt(bugs[i], seeds_max);
       const std::lock_guard lock(mutex);
       const bool is_found = !find.violation.empty();
       ++totals.hunted;

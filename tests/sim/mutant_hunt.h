@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace stele::sim {
 
@@ -13,8 +14,10 @@ struct HuntTotals {
   double all = 0;
 };
 
-// Prints a table, a line for each bug. One that is not found within `budget_seconds` of processor
-// time is not found.
-HuntTotals HuntMutants(double budget_seconds, int threads);
+// A limit in seeds gives the same result on a slow or busy machine.
+inline constexpr std::uint64_t kMutantSeedsMax = 150;
+
+// Prints a table, a line for each bug. Tries the seeds from 1 to `seeds_max`.
+HuntTotals HuntMutants(std::uint64_t seeds_max, int threads);
 
 }  // namespace stele::sim

@@ -46,11 +46,11 @@ void Aim(const FullMutant& mutant, Swarm* swarm, FullSwarm* full) {
 
 }  // namespace
 
-Hunt HuntMutant(const FullMutant& mutant, double seconds_max) {
+Hunt HuntMutant(const FullMutant& mutant) {
   const Plant plant(mutant);
   const std::clock_t start = std::clock();
   Hunt hunt;
-  while (hunt.violation.empty() && hunt.processor_seconds < seconds_max) {
+  while (hunt.violation.empty() && hunt.seeds < kFullMutantSeedsMax) {
     FullRunOptions options;
     options.seed = ++hunt.seeds;
     options.faulty_time = kFaultyTime;

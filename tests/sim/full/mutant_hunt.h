@@ -14,10 +14,10 @@ struct Hunt {
   std::string violation;  // empty: not found
 };
 
-// Runs seeds from 1 on until a violation, or until `seconds_max` of processor time are spent.
-Hunt HuntMutant(const FullMutant& mutant, double seconds_max);
+// Runs seeds from 1 on until a violation, or up to kFullMutantSeedsMax.
+Hunt HuntMutant(const FullMutant& mutant);
 
-// What every planted bug may cost.
-inline constexpr double kMutantSecondsMax = 8;
+// A limit in seeds gives the same result on a slow or busy machine.
+inline constexpr std::uint64_t kFullMutantSeedsMax = 40;
 
 }  // namespace stele::sim

@@ -213,7 +213,7 @@ int RunAll(const Flags& flags) {
 HuntTotals RunFullMutants() {
   HuntTotals totals;
   for (const FullMutant& mutant : kFullMutants) {
-    const Hunt hunt = HuntMutant(mutant, kMutantSecondsMax);
+    const Hunt hunt = HuntMutant(mutant);
     const std::string what = hunt.violation.substr(0, hunt.violation.find(':'));
     std::printf("%-28s seed %3llu  %5.1f s  %s\n", std::string(mutant.name).c_str(),
                 static_cast<unsigned long long>(hunt.seeds), hunt.processor_seconds,
@@ -226,14 +226,15 @@ HuntTotals RunFullMutants() {
   }
   std::printf(
       "full tier: %zu of %zu planted bugs found, the slowest in %.1f s of processor (%.1f s for "
-      "all), at most %.0f s each\n",
-      totals.found, totals.hunted, totals.slowest, totals.all, kMutantSecondsMax);
+      "all), at most %llu seeds each\n",
+      totals.found, totals.hunted, totals.slowest, totals.all,
+      static_cast<unsigned long long>(kFullMutantSeedsMax));
   return totals;
 }
 
 // Both tiers; fails if a bug is missed.
 int RunAllMutations(int threads) {
-  const HuntTotals raft = HuntMutants(kMutantSecondsMax, threads);
+  const HuntTotals raft = HuntMutants(kMutantSeedsMax, threads);
   const HuntTotals full = RunFullMutants();
   const std::size_t hunted = raft.hunted + full.hunted;
   const std::size_t found = raft.found + full.found;

@@ -26,7 +26,7 @@
 namespace stele::sim {
 namespace {
 
-constexpr double kMutantSecondsMax = 60;
+constexpr std::uint64_t kMutantSeedsMax = 600;
 // The first seeds that find the mutants. If a change makes them miss, the search goes on from there
 // and only takes longer; --mutants prints the new ones.
 constexpr std::uint64_t kSeedOfRepairMutant = 11;
@@ -78,7 +78,7 @@ int RunSeeds(RunHistory run, std::uint64_t first, std::uint64_t count, int threa
 bool FindMutant(const char* name, server::Mutation mutation, std::uint64_t first_seed) {
   server::planted_mutation = mutation;
   const double began = ThreadSeconds();
-  for (std::uint64_t seed = first_seed; ThreadSeconds() - began < kMutantSecondsMax; ++seed) {
+  for (std::uint64_t seed = first_seed; seed < first_seed + kMutantSeedsMax; ++seed) {
     const HistoryResult result = RunRecoveryHistory(seed, false);
     if (!result.violation.starts_with("lost:")) continue;
     absl::PrintF("%s: found after %.1f s by seed %d: %s\n", name, ThreadSeconds() - began, seed,
