@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 GTEST_SKIP = re.compile(r"^\S+: Skipped\n(.*)\n(?:.*\n)*?\[  SKIPPED \] (\S+)", re.M)
 UNITTEST_SKIP = re.compile(r"^(test\w+) \(.*(?:\n(?!test).*)??skipped ['\"](.*)['\"]$", re.M)
 UNITTEST_COUNT = re.compile(r"^OK \(skipped=(\d+)", re.M)
+GTEST_FAILURE = re.compile(r"^.*: Failure$(?:\n.*){1,12}", re.M)
 UNITTEST_FAILURE = re.compile(r"^(?:FAIL|ERROR): .*\n-+\n(?:(?!={10}|-{10}).*\n)+", re.M)
 
 
@@ -39,10 +40,11 @@ def print_failure(case: ElementTree.Element) -> None:
     """Repeats what failed, because the logs of servers may have followed it."""
     print(f"--- {case.get('name')}: {case.get('message') or case.get('status')}")
     output = case.findtext("system-out") or ""
-    for failure in re.findall(r"^.*: Failure$(?:\n.*){1,12}", output, re.M)[:5]:
-        print(failure)
-    for failure in UNITTEST_FAILURE.findall(output)[:5]:
+    failures = GTEST_FAILURE.findall(output) + UNITTEST_FAILURE.findall(output)
+    for failure in failures[:5]:
         print("\n".join(failure.splitlines()[:40]))
+    if not failures:  # a crash, or a program with its own report
+        print("\n".join(output.splitlines()[-15:]))
 
 
 def main(report: str, code: str, tier: str) -> int:

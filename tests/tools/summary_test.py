@@ -9,14 +9,15 @@ import unittest
 SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "tools" / "summarize_tests.py"
 
 
-def summarize(statuses, code):
-    cases = "".join(f'<testcase name="case" status="{status}"/>' for status in statuses)
+def summarize(statuses, code, output="", line=-1):
+    cases = "".join(f'<testcase name="case" status="{status}"><system-out>{output}</system-out>'
+                    "</testcase>" for status in statuses)
     with tempfile.NamedTemporaryFile("w") as report:
         report.write(f"<testsuite>{cases}</testsuite>")
         report.flush()
         result = subprocess.run([sys.executable, "-B", SCRIPT, report.name, str(code), "default"],
                                 capture_output=True, text=True, timeout=60)
-    return result.stdout.splitlines()[-1], result.returncode
+    return result.stdout.splitlines()[line], result.returncode
 
 
 class SummaryTest(unittest.TestCase):
@@ -25,6 +26,10 @@ class SummaryTest(unittest.TestCase):
 
     def test_a_failed_test_counts_once(self):
         self.assertEqual(summarize(["run", "fail"], 8), ("1 passed, 1 failed", 1))
+
+    def test_the_last_words_of_a_crashed_test_are_repeated(self):
+        self.assertEqual(summarize(["fail"], 8, "started\nassertion failed\n", line=-2),
+                         ("assertion failed", 1))
 
     def test_a_failure_outside_the_report_counts(self):
         self.assertEqual(summarize(["run"], 8), ("1 passed, 1 failed", 1))
