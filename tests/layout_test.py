@@ -71,6 +71,14 @@ class LayoutTest(unittest.TestCase):
         self.assertIn("src/server/main.cc", sources)
         self.assertEqual(violations(sources), [])
 
+    def test_no_python_test_forks_beside_grpc(self):
+        """preexec_fn makes subprocess call fork(); dying_with_parent says what goes wrong then."""
+        texts = {path: path.read_text() for path in ROOT.glob("tests/*/**/*.py")}
+        self.assertIn(ROOT / "tests/process/harness/python/members.py", texts)
+        # The tests of the fleet lab do not load gRPC.
+        self.assertEqual([path.name for path, text in texts.items()
+                          if re.search(r"preexec_fn=(?!fleet_lab)", text)], [])
+
     def test_violations_are_found(self):
         for path, included in [("src/server/api/kv.cc", "src/server/node/node.h"),
                                ("src/raft/core.cc", "src/storage/log_store.h"),

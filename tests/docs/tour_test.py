@@ -20,7 +20,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/process/harness/python"))
 
-from etcdctl_cluster import PATIENCE_S, READY, die_with_parent  # noqa: E402
+from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent  # noqa: E402
 from members import MembersTest  # noqa: E402
 from secure_members import free_address  # noqa: E402
 
@@ -77,9 +77,9 @@ class TourTest(MembersTest):
         self.outputs[command] = self.root / f"output-{time.monotonic_ns()}"
         with open(self.outputs[command], "wb") as output:
             process = subprocess.Popen(
-                ["bash", "-c", "\n".join([*self.preamble, line])], cwd=self.root,
-                env=self.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                preexec_fn=die_with_parent)
+                dying_with_parent(["bash", "-c", "\n".join([*self.preamble, line])]),
+                cwd=self.root, env=self.environment, stdin=subprocess.DEVNULL, stdout=output,
+                stderr=output)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process

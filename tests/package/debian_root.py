@@ -11,7 +11,7 @@ import struct
 import subprocess
 import time
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent
+from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from notify_socket import NotifySocket
 
 _PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
@@ -117,10 +117,11 @@ class DebianRoot:
         os.chmod(notify.path, 0o666)
         with open(self.path / "run/service.log", "ab") as log:
             self.service = subprocess.Popen(
-                [*self.enter, "setpriv", f"--reuid={values['User']}", f"--regid={values['User']}",
-                 "--clear-groups", *command], stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                env=dict(environment, PATH=_PATH, NOTIFY_SOCKET="/run/notify"),
-                preexec_fn=die_with_parent)
+                dying_with_parent(
+                    [*self.enter, "setpriv", f"--reuid={values['User']}", f"--regid={values['User']}",
+                     "--clear-groups", *command]),
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                env=dict(environment, PATH=_PATH, NOTIFY_SOCKET="/run/notify"))
         try:
             notify.await_message("READY=1")
         except AssertionError as error:
@@ -151,9 +152,10 @@ class BootedRoot(DebianRoot):
         for mounted in "proc", "dev":
             subprocess.run(["umount", "--recursive", self.path / mounted], check=True)
         self.container = subprocess.Popen(
-            ["systemd-nspawn", "--boot", f"--directory={self.path}", "--private-network",
-             "--register=no", "--keep-unit", "--console=pipe", "--quiet", "--timezone=off"],
-            stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            dying_with_parent(
+                ["systemd-nspawn", "--boot", f"--directory={self.path}", "--private-network",
+                 "--register=no", "--keep-unit", "--console=pipe", "--quiet", "--timezone=off"]),
+            stdin=subprocess.DEVNULL)
         children = pathlib.Path(f"/proc/{self.container.pid}/task/{self.container.pid}/children")
         deadline = time.monotonic() + PATIENCE_S
         while not (first := children.read_text().split()):

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import threading
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent
+from etcdctl_cluster import PATIENCE_S, dying_with_parent
 
 
 def run(*words, timeout=600, **options):
@@ -21,8 +21,8 @@ def run(*words, timeout=600, **options):
 @contextlib.contextmanager
 def started(*words, **options):
     """Runs the command for the length of the block, and then kills it with its children."""
-    with subprocess.Popen(list(map(str, words)), stdin=subprocess.DEVNULL, text=True,
-                          start_new_session=True, preexec_fn=die_with_parent, **options) as process:
+    with subprocess.Popen(dying_with_parent(map(str, words)), stdin=subprocess.DEVNULL, text=True,
+                          start_new_session=True, **options) as process:
         try:
             yield process
         finally:

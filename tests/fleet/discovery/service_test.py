@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent
+from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from members import MembersTest
 
 PREFIX = "/skydns/internal/fleet/"
@@ -39,8 +39,9 @@ class ServiceTest(MembersTest):
         """Returns the process and the file that gets all its output."""
         output = self.root / next(self.names)
         with open(output, "wb") as file:
-            process = subprocess.Popen([*self.command, *words], stdout=file, stderr=file,
-                                       start_new_session=True, preexec_fn=die_with_parent)
+            process = subprocess.Popen(
+                dying_with_parent([*self.command, *words]), stdout=file, stderr=file,
+                start_new_session=True)
         self.addCleanup(process.wait, PATIENCE_S)
         self.addCleanup(process.terminate)
         return process, output

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from etcdctl_cluster import die_with_parent, free_ports
+from etcdctl_cluster import dying_with_parent, free_ports
 from fake_engine import NO_TIME, FakeEngine
 from tls_certificates import Authority
 
@@ -28,9 +28,9 @@ class AgentCase(DropInTest):
         self.store_flags = None
 
     def start(self, program, *words, **streams):
-        process = subprocess.Popen([self.stele.parent / program, *self.store_flags, *words],
-                                   cwd=self.root, env=clean_environment(),
-                                   preexec_fn=die_with_parent, **streams)
+        process = subprocess.Popen(
+            dying_with_parent([self.stele.parent / program, *self.store_flags, *words]),
+            cwd=self.root, env=clean_environment(), **streams)
         self.enterContext(process)
         self.addCleanup(process.kill)
         return process

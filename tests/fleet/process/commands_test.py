@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "process/harness/python"))
 
-from etcdctl_cluster import die_with_parent  # noqa: E402
+from etcdctl_cluster import dying_with_parent  # noqa: E402
 from members import MembersTest  # noqa: E402
 
 
@@ -113,8 +113,9 @@ class CommandsTest(MembersTest):
         self.assertIn("role add", self.stele("r", "--help").stdout)
 
     def test_an_agent_without_an_engine_says_so(self):
-        agent = subprocess.Popen(self.agent_words("--label=zone=a", "--memory=2g"),
-                                 stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+        agent = subprocess.Popen(
+            dying_with_parent(self.agent_words("--label=zone=a", "--memory=2g")),
+            stderr=subprocess.DEVNULL)
         self.addCleanup(agent.wait)
         self.addCleanup(agent.kill)
         self.member.wait_until("the agent reported", lambda: "unavailable" in self.fleet("hosts"))

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import unittest
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent
+from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from members import MembersTest
 from tls_certificates import Authority
 
@@ -41,8 +41,8 @@ class RebootLockTest(MembersTest):
         """Returns the process and its output, once that contains `until`."""
         output = self.root / next(self.names)
         with open(output, "wb") as file:
-            process = subprocess.Popen([*self.command, *words], stdout=file, stderr=file,
-                                       preexec_fn=die_with_parent)
+            process = subprocess.Popen(
+                dying_with_parent([*self.command, *words]), stdout=file, stderr=file)
         self.addCleanup(process.wait, PATIENCE_S)
         self.addCleanup(process.kill)
         self.members[0].wait_until(f"printed {until!r}", lambda: until in output.read_text())

@@ -19,7 +19,7 @@ import time
 
 import etcdctl_masks
 import etcdctl_scenario
-from etcdctl_cluster import Cluster, die_with_parent, etcdctl_environment
+from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment
 
 PATIENCE_S = 30
 # A command that goes on for ever is given this long to bring its expected lines.
@@ -70,10 +70,10 @@ class Session:
         return etcdctl_environment(self.cluster.clients[:members])
 
     def _start(self, step):
-        process = subprocess.Popen([self.etcdctl] + shlex.split(self._fill_in(step.args)),
-                                   env=self._environment(step.args), stdin=subprocess.PIPE,
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   preexec_fn=die_with_parent)
+        process = subprocess.Popen(
+            dying_with_parent([self.etcdctl] + shlex.split(self._fill_in(step.args))),
+            env=self._environment(step.args), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE)
         if step.background and step.stdin:
             process.stdin.write(self._fill_in(step.stdin).encode())
             process.stdin.flush()

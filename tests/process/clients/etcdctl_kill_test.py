@@ -16,7 +16,7 @@ import tempfile
 import threading
 import time
 
-from etcdctl_cluster import Cluster, die_with_parent, etcdctl_environment
+from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment
 
 PATIENCE_S = 30
 WRITERS = 3
@@ -32,8 +32,9 @@ class Etcdctl:
 
     def run(self, *args, timeout=PATIENCE_S):
         """The reply, or None if the command failed."""
-        done = subprocess.run([self.binary, *args, "-w", "json"], env=self.environment,
-                              capture_output=True, timeout=timeout, preexec_fn=die_with_parent)
+        done = subprocess.run(
+            dying_with_parent([self.binary, *args, "-w", "json"]), env=self.environment,
+            capture_output=True, timeout=timeout)
         return json.loads(done.stdout) if done.returncode == 0 else None
 
 
@@ -44,9 +45,8 @@ class Watch:
         self.events = []
         self.last_revision = 0
         self.process = subprocess.Popen(
-            [binary, "watch", "load/", "--prefix", "--rev=2", "-w", "json"],
-            env=etcdctl_environment(endpoints), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-            preexec_fn=die_with_parent)
+            dying_with_parent([binary, "watch", "load/", "--prefix", "--rev=2", "-w", "json"]),
+            env=etcdctl_environment(endpoints), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.thread = threading.Thread(target=self._read)
         self.thread.start()
 

@@ -15,7 +15,7 @@ import tempfile
 import threading
 import time
 
-from etcdctl_cluster import READY, die_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import READY, dying_with_parent, etcdctl_environment, free_ports
 
 PATIENCE_S = 30
 EXIT_REMOVED = 3
@@ -37,10 +37,9 @@ class Member:
         """Starts with the variables that `member add` printed."""
         environment = {k: v for k, v in os.environ.items() if not k.startswith("ETCD_")}
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL,
-                                            env={**environment, **variables},
-                                            preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(
+                dying_with_parent(self.command), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                env={**environment, **variables})
 
     def is_ready(self):
         return READY in self.log.read_bytes()
@@ -63,9 +62,9 @@ class Run:
     def ctl(self, *words, endpoints=None):
         """Exit code, output and error output of etcdctl."""
         endpoints = endpoints or [member.client for member in self.members]
-        done = subprocess.run([self.etcdctl, "--command-timeout=10s", *words],
-                              env=etcdctl_environment(endpoints), capture_output=True, text=True,
-                              timeout=PATIENCE_S, preexec_fn=die_with_parent)
+        done = subprocess.run(
+            dying_with_parent([self.etcdctl, "--command-timeout=10s", *words]),
+            env=etcdctl_environment(endpoints), capture_output=True, text=True, timeout=PATIENCE_S)
         return done.returncode, done.stdout, done.stderr
 
     def expect(self, condition, text):

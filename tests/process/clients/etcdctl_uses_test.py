@@ -16,7 +16,7 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import (PATIENCE_S, Cluster, die_with_parent, etcdctl_environment,
+from etcdctl_cluster import (PATIENCE_S, Cluster, dying_with_parent, etcdctl_environment,
                              free_ports)
 from wire_client import WireClient, rpc
 
@@ -34,9 +34,9 @@ def eventually(fact):
 
 
 def start(endpoints, *words):
-    return subprocess.Popen(["etcdctl", *words], env=etcdctl_environment(endpoints), text=True,
-                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                            stderr=subprocess.PIPE, preexec_fn=die_with_parent)
+    return subprocess.Popen(
+        dying_with_parent(["etcdctl", *words]), env=etcdctl_environment(endpoints), text=True,
+        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
 def run(endpoints, *words, stdin=""):
@@ -282,9 +282,10 @@ class ProxyTest(EtcdctlTest):
         super().setUpClass()
         address = f"127.0.0.1:{free_ports(1)[0]}"
         cls.proxy = subprocess.Popen(
-            ["etcd", "grpc-proxy", "start", f"--endpoints={','.join(cls.endpoints)}",
-             f"--listen-addr={address}", f"--data-dir={cls.directory.name}/proxy"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            dying_with_parent(
+                ["etcd", "grpc-proxy", "start", f"--endpoints={','.join(cls.endpoints)}",
+                 f"--listen-addr={address}", f"--data-dir={cls.directory.name}/proxy"]),
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         cls.members, cls.endpoints = cls.endpoints, [address]
         assert eventually(lambda: run(cls.endpoints, "get", "none").returncode == 0)
 

@@ -17,7 +17,7 @@ import sys
 import tempfile
 import threading
 
-from etcdctl_cluster import Cluster, die_with_parent
+from etcdctl_cluster import Cluster, dying_with_parent
 
 GOPATH = pathlib.Path(__file__).resolve().parents[3] / "build/long/go/root/usr/share/gocode"
 CLIENT = GOPATH / "src/go.etcd.io/etcd/clientv3"
@@ -40,8 +40,8 @@ def play(program, server, directory, scene):
     cluster = Cluster(server, directory, members=3)
     command = [str(program), *cluster.clients, *(["--scene", scene] if scene else [])]
     lines = []
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                          errors="replace", preexec_fn=die_with_parent) as calls:
+    with subprocess.Popen(dying_with_parent(command), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          text=True, errors="replace") as calls:
         limit = threading.Timer(PLAY_S, calls.kill)
         limit.start()
         for line in calls.stdout:

@@ -17,7 +17,7 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import Cluster, die_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment, free_ports
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubemark", "kubectl", "openssl")
@@ -91,8 +91,9 @@ class KubernetesTest(unittest.TestCase):
     def start(self, name, *command):
         path = self.directory / f"{name}.log"
         with open(path, "ab") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                       cwd=self.directory, preexec_fn=die_with_parent)
+            process = subprocess.Popen(
+                dying_with_parent(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                cwd=self.directory)
 
         def end():
             process.kill()
@@ -171,10 +172,11 @@ class KubernetesTest(unittest.TestCase):
         seen = self.directory / "seen"
         with open(seen, "wb") as output:
             watch = subprocess.Popen(
-                ["kubectl", f"--kubeconfig={self.configuration(self.servers[1])}", "get", "pods", "--watch",
-                 "--output-watch-events", "-o",
-                 r"jsonpath={.type} {.object.metadata.name}{'\n'}"],
-                stdout=output, stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
+                dying_with_parent(
+                    ["kubectl", f"--kubeconfig={self.configuration(self.servers[1])}", "get", "pods", "--watch",
+                     "--output-watch-events", "-o",
+                     r"jsonpath={.type} {.object.metadata.name}{'\n'}"]),
+                stdout=output, stderr=subprocess.STDOUT)
         self.addCleanup(watch.wait)
         self.addCleanup(watch.kill)
 

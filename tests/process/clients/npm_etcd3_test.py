@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from etcdctl_cluster import Cluster, die_with_parent
+from etcdctl_cluster import Cluster, dying_with_parent
 
 PACKAGE = "etcd3@1.1.2"
 INSTALL_S = 90
@@ -51,8 +51,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="stele-npm-etcd3-") as directory:
         cluster = Cluster(server, f"{directory}/run", members=3)
         calls = subprocess.Popen(
-            ["timeout", str(CALLS_S), "node", str(script), *cluster.clients],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent,
+            dying_with_parent(["timeout", str(CALLS_S), "node", str(script), *cluster.clients]),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
             env={**os.environ, "NODE_PATH": str(modules / "node_modules")})
         for line in calls.stdout:
             if not answer(cluster, line):

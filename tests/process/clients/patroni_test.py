@@ -16,7 +16,7 @@ import time
 import unittest
 import urllib.request
 
-from etcdctl_cluster import Cluster, die_with_parent, free_ports
+from etcdctl_cluster import Cluster, dying_with_parent, free_ports
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
@@ -95,11 +95,11 @@ class Node:
         """In a process namespace: PostgreSQL is no child of Patroni, but ends with the namespace."""
         with open(self.directory / "log", "ab") as log:
             self.process = subprocess.Popen(
-                ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
-                 "setpriv", f"--reuid={USER}", f"--regid={GROUP}", "--clear-groups", "--pdeathsig=KILL",
-                 *self.command, str(self.file)],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.directory,
-                preexec_fn=die_with_parent)
+                dying_with_parent(
+                    ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
+                     "setpriv", f"--reuid={USER}", f"--regid={GROUP}", "--clear-groups", "--pdeathsig=KILL",
+                     *self.command, str(self.file)]),
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.directory)
 
     def kill(self):
         """As if the machine had lost its power: Patroni and PostgreSQL at once."""

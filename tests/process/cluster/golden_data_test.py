@@ -23,7 +23,7 @@ import tempfile
 import time
 import urllib.request
 
-from etcdctl_cluster import PATIENCE_S, READY, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
 
 GOLDEN = pathlib.Path(__file__).parent / "golden_data"
 ROOT = "root:secret"
@@ -41,8 +41,8 @@ class Member:
                    f"--listen-peer-urls={peer}", "--bcrypt-cost=4",
                    *([] if etcd else ["--disk-reserve-bytes=0", "--import-etcd-data"])]
         with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(
+                dying_with_parent(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         deadline = time.monotonic() + PATIENCE_S
         while READY not in self.log.read_bytes():
             assert self.process.poll() is None and time.monotonic() < deadline, self.log.read_text()

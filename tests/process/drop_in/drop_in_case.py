@@ -8,7 +8,7 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import die_with_parent, free_ports
+from etcdctl_cluster import dying_with_parent, free_ports
 from shards import ShardLoader
 
 TIMEOUT_S = 20
@@ -40,8 +40,8 @@ class Daemon:
         words = [f"--{k.replace('_', '-')}={v}" for k, v in settings.items() if v is not None]
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
-                [program or DropInTest.steled, *words], cwd=self.directory, stdout=log, stderr=log,
-                stdin=subprocess.DEVNULL, env=clean_environment(), preexec_fn=die_with_parent)
+                dying_with_parent([program or DropInTest.steled, *words]), cwd=self.directory,
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=clean_environment())
         return self
 
     def log(self):

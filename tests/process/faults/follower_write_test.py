@@ -9,7 +9,7 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import Cluster, PATIENCE_S, die_with_parent, etcdctl_environment
+from etcdctl_cluster import Cluster, PATIENCE_S, dying_with_parent, etcdctl_environment
 
 SERVER = None
 ROUNDS = 3
@@ -25,8 +25,8 @@ class FollowerWriteTest(unittest.TestCase):
     def etcdctl(self, member, *words):
         # A shorter timeout than the member's own: a write that is lost cannot pass for one that waited.
         return subprocess.Popen(
-            ["etcdctl", *words, "-w", "json", "--command-timeout=4s"], stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, preexec_fn=die_with_parent,
+            dying_with_parent(["etcdctl", *words, "-w", "json", "--command-timeout=4s"]),
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             env=etcdctl_environment([self.cluster.clients[member]]))
 
     def answer(self, member, *words):

@@ -11,7 +11,7 @@ import unittest
 
 import grpc
 
-from etcdctl_cluster import die_with_parent, free_ports
+from etcdctl_cluster import dying_with_parent, free_ports
 from wire_client import WireClient, eventually, failure_of
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
@@ -52,12 +52,12 @@ class OneWayTest(unittest.TestCase):
         for i in range(MEMBERS):
             client = f"http://127.0.0.1:{clients[i]}"
             self.processes.append(subprocess.Popen(
-                [SERVER, "--name", f"m{i}", "--data-dir", f"{directory.name}/m{i}",
-                 "--listen-client-urls", client, "--advertise-client-urls", client,
-                 "--listen-peer-urls", f"http://127.0.0.1:{listens[i]}",
-                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{relays[i]}",
-                 "--initial-cluster", founders, "--log-outputs", f"{directory.name}/m{i}.log"],
-                preexec_fn=die_with_parent))
+                dying_with_parent(
+                    [SERVER, "--name", f"m{i}", "--data-dir", f"{directory.name}/m{i}",
+                     "--listen-client-urls", client, "--advertise-client-urls", client,
+                     "--listen-peer-urls", f"http://127.0.0.1:{listens[i]}",
+                     "--initial-advertise-peer-urls", f"http://127.0.0.1:{relays[i]}",
+                     "--initial-cluster", founders, "--log-outputs", f"{directory.name}/m{i}.log"])))
             self.addCleanup(self.processes[i].wait)
             self.addCleanup(self.processes[i].kill)
             self.clients.append(WireClient(f"127.0.0.1:{clients[i]}"))

@@ -55,7 +55,8 @@ ServerProcess::ServerProcess(const std::filesystem::path& binary,
   STELE_CHECK(output >= 0);
   log_start_ = std::filesystem::file_size(log_);
   const pid_t parent = getpid();
-  pid_ = fork();
+  // Not fork(): gRPC's fork handler aborts while a closed channel is being cleaned up.
+  pid_ = _Fork();
   STELE_CHECK(pid_ >= 0);
   if (pid_ == 0) Become(pointers.data(), output, parent);
   close(output);

@@ -15,7 +15,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from etcdctl_cluster import PATIENCE_S, READY, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
 from tls_certificates import Authority
 from tls_member import command_line
 
@@ -32,8 +32,8 @@ class Member:
         environment.update(variables or {})
         with open(self.stderr_path, "ab") as stderr, open(self.stdout_path, "ab") as stdout:
             self.process = subprocess.Popen(
-                [SERVER, *arguments], stdout=stdout, stderr=stderr, stdin=subprocess.DEVNULL,
-                cwd=directory, env=environment, preexec_fn=die_with_parent)
+                dying_with_parent([SERVER, *arguments]), stdout=stdout, stderr=stderr,
+                stdin=subprocess.DEVNULL, cwd=directory, env=environment)
 
     def stderr(self):
         return self.stderr_path.read_bytes()

@@ -16,7 +16,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from etcdctl_cluster import Cluster, PATIENCE_S, die_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import Cluster, PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
 from metrics_page import scrape
 from shards import ShardLoader
 
@@ -103,9 +103,10 @@ class Prometheus:
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         with open(directory / "log", "wb") as log:
             self.process = subprocess.Popen(
-                ["prometheus", f"--config.file={directory}/prometheus.yml",
-                 f"--storage.tsdb.path={directory}/data", f"--web.listen-address={self.address}"],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+                dying_with_parent(
+                    ["prometheus", f"--config.file={directory}/prometheus.yml",
+                     f"--storage.tsdb.path={directory}/data", f"--web.listen-address={self.address}"]),
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def stop(self):
         self.process.kill()

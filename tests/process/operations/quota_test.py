@@ -13,7 +13,7 @@ import time
 import unittest
 
 from api_server import ApiServer
-from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 from gateway_client import GatewayClient, b64
 from members import MembersTest
 from metrics_page import scrape
@@ -119,10 +119,12 @@ class FloodTest(QuotaCase):
     def bench(self, user, *words):
         pair = self.pairs[user]
         process = subprocess.Popen(
-            [pathlib.Path(self.server).with_name("stele-bench"), "put", *words, "--json",
-             f"--endpoints=https://127.0.0.1:{self.port}", f"--cacert={self.authority.certificate}",
-             f"--cert={pair.certificate}", f"--key={pair.key}"],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            dying_with_parent(
+                [pathlib.Path(self.server).with_name("stele-bench"), "put", *words, "--json",
+                 f"--endpoints=https://127.0.0.1:{self.port}",
+                 f"--cacert={self.authority.certificate}",
+                 f"--cert={pair.certificate}", f"--key={pair.key}"]),
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.addCleanup(process.kill)
         return process
 

@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import time
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 from notify_socket import NotifySocket
 
 WATCHDOG_S = 1.0
@@ -31,8 +31,9 @@ def start(binary, directory, manager, initial_cluster=None):
     environment = dict(os.environ, NOTIFY_SOCKET=manager.path,
                        WATCHDOG_USEC=str(int(WATCHDOG_S * 1e6)))
     with open(directory / "log", "wb") as log:
-        return subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                env=environment, preexec_fn=die_with_parent)
+        return subprocess.Popen(
+            dying_with_parent(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+            env=environment)
 
 
 def trace(request, thread):

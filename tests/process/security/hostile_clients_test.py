@@ -11,6 +11,7 @@ usage: --server STELED [ATTACK...]"""
 import base64
 import contextlib
 import functools
+import ctypes
 import json
 import multiprocessing
 import os
@@ -27,7 +28,7 @@ import urllib.request
 
 import attacks
 import tls_certificates
-from etcdctl_cluster import PATIENCE_S, READY, SANITIZED, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, SANITIZED, dying_with_parent, free_ports
 from metrics_page import scrape
 
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -63,12 +64,13 @@ class Member:
         self.log = directory / "log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                [binary, "--name=m", f"--data-dir={directory}/data", f"--listen-client-urls={clients}",
-                 f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}",
-                 f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=m={peer}",
-                 f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
-                 f"--cert-file={pair.certificate}", f"--key-file={pair.key}"],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+                dying_with_parent(
+                    [binary, "--name=m", f"--data-dir={directory}/data", f"--listen-client-urls={clients}",
+                     f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}",
+                     f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=m={peer}",
+                     f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
+                     f"--cert-file={pair.certificate}", f"--key-file={pair.key}"]),
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         deadline = time.monotonic() + PATIENCE_S
         while READY not in self.log.read_bytes():
             assert self.process.poll() is None and time.monotonic() < deadline, self.log.read_text()
@@ -116,8 +118,8 @@ class Bench:
 
     def start(self, *words, nice=0):
         return subprocess.Popen(
-            [self.program, *words, self.endpoint, "--json"], stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL, preexec_fn=lambda: (os.nice(nice), die_with_parent()))
+            dying_with_parent(["nice", f"-n{nice}", self.program, *words, self.endpoint, "--json"]),
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
 
     def decent(self, seconds):
         """Half reads, half writes."""
@@ -142,7 +144,7 @@ class Attacker:
         self.process = multiprocessing.Process(target=self._run, args=(attack, target))
 
     def _run(self, attack, target):
-        die_with_parent()
+        ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
         os.nice(15)
         files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))

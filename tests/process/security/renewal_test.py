@@ -11,7 +11,7 @@ import sys
 import time
 import unittest
 
-from etcdctl_cluster import die_with_parent
+from etcdctl_cluster import dying_with_parent
 from secure_members import Repeater, SecureTest, plain_environment
 from shards import ShardLoader
 
@@ -27,9 +27,9 @@ class RenewalTest(SecureTest):
     def background(self, program, *words):
         log = self.root / f"{program}.log"
         with open(log, "ab") as output:
-            process = subprocess.Popen([pathlib.Path(self.server).parent / program, *words],
-                                       cwd=self.root, env=plain_environment(), stdout=output,
-                                       stderr=output, preexec_fn=die_with_parent)
+            process = subprocess.Popen(
+                dying_with_parent([pathlib.Path(self.server).parent / program, *words]),
+                cwd=self.root, env=plain_environment(), stdout=output, stderr=output)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process, log

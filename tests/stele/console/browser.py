@@ -10,7 +10,7 @@ import time
 import urllib.error
 import urllib.request
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent
+from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from reserved_ports import free_ports
 
 ENTER, ESCAPE, LEFT, RIGHT, DOWN = "\ue007", "\ue00c", "\ue012", "\ue014", "\ue015"
@@ -33,8 +33,8 @@ class Browser:
         port = free_ports(1)[0]
         self.url = f"http://127.0.0.1:{port}"
         self.driver = subprocess.Popen(
-            ["chromedriver", f"--port={port}"], stdout=subprocess.DEVNULL, start_new_session=True,
-            env={**os.environ, "TMPDIR": directory}, preexec_fn=die_with_parent)
+            dying_with_parent(["chromedriver", f"--port={port}"]), stdout=subprocess.DEVNULL,
+            start_new_session=True, env={**os.environ, "TMPDIR": directory})
         # Chromium's sandbox does not start as root.
         flags = FLAGS + (["--no-sandbox"] if os.geteuid() == 0 else [])
         try:

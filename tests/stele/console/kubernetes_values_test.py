@@ -13,7 +13,7 @@ import yaml
 from browser import missing_programs
 from browser_case import BrowserCase
 from console_case import PATIENCE_S, b64, main
-from etcdctl_cluster import die_with_parent, free_ports
+from etcdctl_cluster import dying_with_parent, free_ports
 
 KEY = "/registry/deployments/default/web"
 DEPLOYMENT = {
@@ -43,13 +43,14 @@ class KubernetesValuesTest(BrowserCase):
         tokens.write_text('test-token,admin,1,"system:masters"\n')
         self.api_port = free_ports(1)[0]
         server = subprocess.Popen(
-            ["kube-apiserver", "--bind-address=127.0.0.1", f"--secure-port={self.api_port}",
-             "--advertise-address=192.0.2.1", f"--cert-dir={self.directory}/certificates",
-             f"--etcd-servers=http://{self.cluster[0].address}", f"--token-auth-file={tokens}",
-             "--service-cluster-ip-range=10.78.0.0/16", "--authorization-mode=RBAC",
-             f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
-             "--service-account-issuer=test"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            dying_with_parent(
+                ["kube-apiserver", "--bind-address=127.0.0.1", f"--secure-port={self.api_port}",
+                 "--advertise-address=192.0.2.1", f"--cert-dir={self.directory}/certificates",
+                 f"--etcd-servers=http://{self.cluster[0].address}", f"--token-auth-file={tokens}",
+                 "--service-cluster-ip-range=10.78.0.0/16", "--authorization-mode=RBAC",
+                 f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
+                 "--service-account-issuer=test"]),
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
         for _ in range(10 * int(PATIENCE_S)):

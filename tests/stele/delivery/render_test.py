@@ -12,7 +12,7 @@ import unittest
 import urllib.request
 
 from delivery_case import PATIENCE_S, DeliveryCase, main
-from etcdctl_cluster import die_with_parent, free_ports
+from etcdctl_cluster import dying_with_parent, free_ports
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--rounds", type=int, default=40)
@@ -156,9 +156,9 @@ class NginxTest(RenderCase):
                     "--reload", f'test ! -s nginx.pid || {nginx} -s reload -c "$1"')
         self.wait_for("# end", "t.out")
         user = "user root;" if os.geteuid() == 0 else ""
-        server = subprocess.Popen([*nginx.split(), "-c", "t.out", "-g", f"daemon off; {user}"],
-                                  env=self.environment, preexec_fn=die_with_parent,
-                                  stderr=subprocess.DEVNULL)
+        server = subprocess.Popen(
+            dying_with_parent([*nginx.split(), "-c", "t.out", "-g", f"daemon off; {user}"]),
+            env=self.environment, stderr=subprocess.DEVNULL)
         self.addCleanup(server.wait)
         self.addCleanup(server.terminate)
         self.wait_for("\n", "nginx.pid")

@@ -6,7 +6,7 @@ import ssl
 import subprocess
 import time
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 
 TOKEN = "test-token"
 
@@ -21,15 +21,17 @@ class ApiServer:
         self.log_path = directory / "log"
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
-                ["kube-apiserver", f"--secure-port={self.port}", "--bind-address=127.0.0.1",
-                 "--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
-                 f"--cert-dir={directory}", f"--etcd-servers=http://{member.address}",
-                 "--service-cluster-ip-range=10.78.0.0/16", "--authorization-mode=RBAC",
-                 "--disable-admission-plugins=ServiceAccount",
-                 f"--token-auth-file={directory}/tokens.csv", f"--service-account-key-file={key}",
-                 f"--service-account-signing-key-file={key}",
-                 "--service-account-issuer=https://kubernetes.default.svc", *flags],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+                dying_with_parent(
+                    ["kube-apiserver", f"--secure-port={self.port}", "--bind-address=127.0.0.1",
+                     "--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
+                     f"--cert-dir={directory}", f"--etcd-servers=http://{member.address}",
+                     "--service-cluster-ip-range=10.78.0.0/16", "--authorization-mode=RBAC",
+                     "--disable-admission-plugins=ServiceAccount",
+                     f"--token-auth-file={directory}/tokens.csv",
+                     f"--service-account-key-file={key}",
+                     f"--service-account-signing-key-file={key}",
+                     "--service-account-issuer=https://kubernetes.default.svc", *flags]),
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def await_ready(self):
         deadline = time.monotonic() + 6 * PATIENCE_S

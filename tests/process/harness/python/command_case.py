@@ -10,7 +10,7 @@ import time
 import unittest
 import urllib.request
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent
+from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from members import MembersTest
 
 SERVER = pathlib.Path(sys.argv[sys.argv.index("--server") + 1])
@@ -40,9 +40,9 @@ class CommandCase(MembersTest):
 
     def start(self, *words, **options):
         options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options}
-        process = subprocess.Popen([SERVER.parent / "stele", *map(str, words)],
-                                   stderr=subprocess.STDOUT, env=self.environment,
-                                   preexec_fn=die_with_parent, **options)
+        process = subprocess.Popen(
+            dying_with_parent([SERVER.parent / "stele", *map(str, words)]),
+            stderr=subprocess.STDOUT, env=self.environment, **options)
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
         return process

@@ -1,10 +1,8 @@
 """Members of a server on free loopback ports, for the tests in Python."""
 
-import ctypes
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import time
 
@@ -13,12 +11,15 @@ from reserved_ports import free_ports
 READY = b"ready to serve client requests"
 PATIENCE_S = 30
 SANITIZED = "STELE_SANITIZED" in os.environ  # memory use and speed then mean nothing
-_LIBC = ctypes.CDLL(None)  # Loaded here: a child of a program with threads must not load anything.
 
 
-def die_with_parent():
-    """Runs in the child: ask the kernel to kill it when this program ends in whatever way."""
-    _LIBC.prctl(1, signal.SIGKILL)
+def dying_with_parent(command):
+    """Returns a command that the kernel kills when this program ends in whatever way.
+
+    A preexec_fn could do that, but subprocess then calls fork(), and gRPC 1.51's fork handler
+    aborts the parent while a closed channel is being cleaned up, even with fork support off.
+    """
+    return ["/usr/bin/setpriv", "--pdeathsig=KILL", "--", *command]
 
 
 class Cluster:
@@ -72,8 +73,8 @@ class Cluster:
         """Starts a member, for the first time or with the data it left."""
         with open(self._log(member), "ab") as log:
             self.processes[member] = subprocess.Popen(
-                self.commands[member], stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                preexec_fn=die_with_parent)
+                dying_with_parent(self.commands[member]), stdout=log, stderr=log,
+                stdin=subprocess.DEVNULL)
 
     def kill_member(self, member):
         self.processes[member].kill()

@@ -10,7 +10,7 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 from gateway_client import GatewayClient, b64
 from metrics_page import scrape
 
@@ -47,10 +47,10 @@ class Member:
         with open(self.log_path, "ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen(
-                self.wrap(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                dying_with_parent(self.wrap(command)), stdout=log, stderr=log,
+                stdin=subprocess.DEVNULL,
                 # Not a flag, which etcd would refuse.
-                env={**os.environ, "STELE_DISK_RESERVE_BYTES": "0", **(environment or {})},
-                preexec_fn=die_with_parent)
+                env={**os.environ, "STELE_DISK_RESERVE_BYTES": "0", **(environment or {})})
 
     def end(self, signal_number=signal.SIGKILL):
         if self.process is not None:

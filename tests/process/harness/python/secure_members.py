@@ -7,7 +7,7 @@ import shlex
 import subprocess
 import threading
 
-from etcdctl_cluster import PATIENCE_S, READY, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
 from members import Member, MembersTest
 
 
@@ -44,8 +44,8 @@ class SecureMember(Member):
         with open(self.log_path, "ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen(
-                self.wrap(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                env={**plain_environment(), **(environment or {})}, preexec_fn=die_with_parent)
+                dying_with_parent(self.wrap(command)), stdout=log, stderr=log,
+                stdin=subprocess.DEVNULL, env={**plain_environment(), **(environment or {})})
         return self
 
     def is_ready(self):

@@ -15,7 +15,7 @@ from xml.sax.saxutils import escape
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
-from etcdctl_cluster import PATIENCE_S, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 
 ACCESS_KEY = "test-access-key"
 SECRET_KEY = "test/secret+key-0123456789"
@@ -174,9 +174,9 @@ class Minio:
 
     def recover(self):
         self.process = subprocess.Popen(
-            self.command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+            dying_with_parent(self.command), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             env={**os.environ, "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY,
-                 "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}, preexec_fn=die_with_parent)
+                 "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"})
         deadline = time.monotonic() + 2 * PATIENCE_S
         while self.make_bucket() not in (200, 409):
             assert time.monotonic() < deadline, "MinIO does not start"

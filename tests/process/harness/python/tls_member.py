@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import time
 
-from etcdctl_cluster import PATIENCE_S, READY, die_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
 
 
 class TlsMember:
@@ -31,8 +31,8 @@ class TlsMember:
             file.write_text("".join(f"{flag[2:].replace('=', ': ', 1)}\n" for flag in command[1:]) + sections)
             command = [binary, f"--config-file={file}"]
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(
+                dying_with_parent(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def log(self):
         return self.log_path.read_text(errors="replace")
