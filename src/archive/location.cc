@@ -55,6 +55,20 @@ absl::Status NormalizeS3(stelepb::BackupConfig* config) {
   return absl::OkStatus();
 }
 
+absl::Status NormalizeDirectory(stelepb::BackupConfig* config) {
+  const std::string& url = config->url();
+  const std::filesystem::path path =
+      absl::StartsWithIgnoreCase(url, kFileScheme) ? url.substr(kFileScheme.size()) : url;
+  std::string directory = path.lexically_normal();
+  while (directory.ends_with('/')) directory.pop_back();
+  if (!directory.starts_with('/')) {
+    return absl::InvalidArgumentError(
+        "expected s3://BUCKET/FOLDER, or file:///DIRECTORY with three slashes");
+  }
+  config->set_url(absl::StrCat(kFileScheme, directory));
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::unique_ptr<ObjectStorage>> OpenStorage(const stelepb::BackupConfig& config,
                                                            const Access& access) {
   if (const std::string directory = DirectoryOf(config); !directory.empty()) {
@@ -86,17 +100,13 @@ absl::Status Normalize(stelepb::BackupConfig* config) {
   if (std::ranges::any_of(url, [](unsigned char c) { return c < ' '; })) {
     return absl::InvalidArgumentError("the URL has a control character");
   }
-  if (absl::StartsWithIgnoreCase(url, kS3Scheme)) return NormalizeS3(config);
-  const std::filesystem::path path =
-      absl::StartsWithIgnoreCase(url, kFileScheme) ? url.substr(kFileScheme.size()) : url;
-  std::string directory = path.lexically_normal();
-  while (directory.ends_with('/')) directory.pop_back();
-  if (!directory.starts_with('/')) {
-    return absl::InvalidArgumentError(
-        "expected s3://BUCKET/FOLDER, or file:///DIRECTORY with three slashes");
+  absl::Status status =
+      absl::StartsWithIgnoreCase(url, kS3Scheme) ? NormalizeS3(config) : NormalizeDirectory(config);
+  // The next call would strip the space, and so name another folder.
+  if (status.ok() && config->url().ends_with(' ')) {
+    return absl::InvalidArgumentError("the name of the URL's folder ends with a space; remove it");
   }
-  config->set_url(absl::StrCat(kFileScheme, directory));
-  return absl::OkStatus();
+  return status;
 }
 
 std::string DirectoryOf(const stelepb::BackupConfig& config) {

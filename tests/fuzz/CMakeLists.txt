@@ -1,12 +1,12 @@
 # Every decoder of outside bytes, under libFuzzer and replayed; docs/testing/fuzzing.md.
-set(targets apply backup config connection etcd etcd_wal flags gateway grpc grpc_client http1 http2 json member_files
-    peer request snapshot token wal)
-set(libraries stele_flags stele_peer stele_gateway stele_engine_mem stele_sim_file_system)
+set(targets apply archive backup config connection etcd etcd_wal flags gateway grpc grpc_client http1 http2 json
+    member_files peer request snapshot token wal)
+set(libraries stele_archive stele_flags stele_peer stele_gateway stele_engine_mem stele_sim_file_system)
 if(NOT STELE_WITHOUT_GRPC)
   list(APPEND targets cli watch)
   list(APPEND libraries stele_cli)
   # These link none of the server's code.
-  set(parser_targets compose dns env_file fleet_record key_file time_text)
+  set(parser_targets compose dns env_file fleet_record key_file time_text value_view)
   set(parser_libraries stele_fleet_compose stele_fleet_dns stele_fleet_update stele_history_commands)
 endif()
 
