@@ -56,10 +56,10 @@ struct Piece {
 };
 
 // The highest files that hold something not newer than `newest`, or are among `last`, but not
-// those that are `stuck`, to go where the next ones are.
+// those that are `stuck`, to go where the next ones are. `singly`: of level 0, only the oldest.
 Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
                 rocksdb::SequenceNumber newest, const std::set<std::string>& last,
-                const std::set<std::string>& stuck) {
+                const std::set<std::string>& stuck, bool singly) {
   rocksdb::ColumnFamilyMetaData family;
   db->GetColumnFamilyMetaData(handle, &family);
   const int last_level = static_cast<int>(family.levels.size()) - 1;
@@ -82,6 +82,10 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
       const bool is_wanted = level.level == last_level ? last.contains(file.relative_filename)
                                                        : file.smallest_seqno <= newest;
       if (!is_wanted || stuck.contains(file.relative_filename)) continue;
+      if (singly) {  // the newest comes first
+        piece.files.clear();
+        piece.bytes = 0;
+      }
       piece.Add(file);
       if (level.level > 0) break;  // those of level 0 overlap each other
     }
@@ -145,11 +149,13 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
   std::size_t pieces_left = family.levels.size() * (family.file_count + 1);
   int gone = 0;
   int refused = 0;
+  // Level 0 is first merged whole, which needs the least room if most of it was removed.
+  bool singly = false;
   std::set<std::string> whole;  // what could not be split
   std::set<std::string> stuck;  // what finds no room, and does not keep the others from theirs
   rocksdb::Status result;
   while (!given_up && pieces_left > 0) {
-    Piece piece = NextPiece(db_, handle, newest, last, stuck);
+    Piece piece = NextPiece(db_, handle, newest, last, stuck, singly);
     if (piece.files.empty()) break;
     const bool splits = !whole.contains(piece.files.front()) &&
                         MustSplit(piece, room_beside_, AvailableBytes(db_->GetName()));
@@ -168,7 +174,9 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
       continue;
     }
     if (!status.ok() && !IsNoSpaceForTable(status)) return status;
-    if (!status.ok()) {
+    if (!status.ok() && piece.files.size() > 1) {
+      singly = true;
+    } else if (!status.ok()) {
       result = status;
       stuck.insert(piece.files.begin(), piece.files.end());
     } else if (splits && made.size() == 1) {

@@ -218,6 +218,48 @@ TEST(EngineDiskTest, AfterAFullDiskAStoreHoldsWhatItSaysItHolds) {
   std::filesystem::remove_all(directory);
 }
 
+// Three flushes of 20 MiB, of which half is removed. 26 MiB are free: less than what remains.
+void ReclaimLevelZero(const std::filesystem::path& disk) {
+  constexpr int kValues = 15'000;
+  storage::RocksEngineOptions options = SmallMemtables();
+  options.memtable_bytes = 64 << 20;
+  options.table_file_bytes = 2 << 20;
+  auto opened = storage::OpenRocksEngine(disk / "store", options);
+  ASSERT_TRUE(opened.ok()) << opened.status();
+  Engine& engine = **opened;
+  const auto removals = engine.NewBatch();
+  for (int i = kValues; i < 2 * kValues; ++i) {
+    const auto batch = engine.NewBatch();
+    batch->Put(Family::kRev, Key(i), Bytes(i, 4 << 10));
+    ASSERT_TRUE(engine.Write(batch.get()).ok());
+    ASSERT_TRUE((i + 1) % (kValues / 3) != 0 || engine.Flush().ok());
+    if (i % 2 == 0) removals->Delete(Family::kRev, Key(i));
+  }
+  const int fd = open((disk / "foreign").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  const auto available = static_cast<off_t>(std::filesystem::space(disk).available);
+  ASSERT_EQ(fallocate(fd, 0, 0, available - (26 << 20)), 0);
+  close(fd);
+  ASSERT_TRUE(engine.Write(removals.get()).ok());
+  std::atomic<bool> given_up = false;
+  EXPECT_EQ(engine.ReclaimSpace(&given_up), absl::OkStatus());
+  EXPECT_LT(engine.Stats().bytes_on_disk, 32U << 20U);
+  const auto snapshot = engine.Snapshot();
+  for (int i = kValues; i < 2 * kValues; ++i) {
+    const auto value = snapshot->Get(Family::kRev, Key(i));
+    ASSERT_TRUE(value.ok() && (i % 2 == 0 ? !*value : *value == Bytes(i, 4 << 10))) << i;
+  }
+}
+
+TEST(EngineDiskTest, SpaceIsReclaimedWhenLevelZeroDoesNotFitASecondTime) {
+  STELE_REQUIRE_LOOP_DISKS();
+  const std::filesystem::path directory = MakeDirectory();
+  {
+    LoopDisk disk(directory / "image", directory / "disk", std::uint64_t{192} << 20U);
+    EXPECT_EQ(ExitCodeOf([&] { ReclaimLevelZero(disk.path()); }), 0);
+  }
+  std::filesystem::remove_all(directory);
+}
+
 // Before all tests below: their threads of RocksDB would not see disks that are mounted later.
 TEST(EngineDiskTest, AFlushGoesOnWithTheRoomThatItIsGiven) {
   STELE_REQUIRE_LOOP_DISKS();
