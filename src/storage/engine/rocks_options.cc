@@ -170,8 +170,11 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
     // neighbours.
     result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(0));
   }
-  // Each compaction rewrites what overlaps, and few reads look here.
-  if (family == Family::kHistory) result.level0_file_num_compaction_trigger = 8;
+  // Each compaction rewrites what overlaps. Few reads look at the history, and files of changes
+  // overlap only while old versions are being removed.
+  if (family == Family::kHistory || family == Family::kRev) {
+    result.level0_file_num_compaction_trigger = 8;
+  }
   if (family == Family::kKey) {
     // Every put asks for the key's previous version, and often it is not in the place asked.
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
