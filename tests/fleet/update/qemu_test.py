@@ -1,4 +1,4 @@
-"""The reference host image under qemu: an update, a power cut, and two bad systems.
+"""The reference host image under qemu: an update, a power cut, two bad systems, and --join.
 
 The guest runs in a network namespace that has only a loopback interface.
 """
@@ -41,7 +41,7 @@ def write(path, text):
     path.write_text(text)
 
 
-def build_images(programs, directory):
+def build_images(programs, directory, versions):
     settings = directory / "guest"
     shutil.copytree(ROOT / "tools/host_image/settings", settings)
     write(settings / "stele", "ETCD_NAME=guest\nETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"
@@ -60,17 +60,21 @@ def build_images(programs, directory):
     (directory / "4/usr/bin/stele-agent").chmod(0o755)
     write(directory / f"4/{units}/stele-boot-guard.service.d/test.conf",
           "[Service]\nEnvironment=DEADLINE=90s\n")
-    for version in "1234":
-        subprocess.run([sys.executable, "-B", ROOT / "tools/host_image/build.py",
-                        f"--programs={programs}", f"--version={version}", f"--output={directory}",
-                        f"--keys={directory}/keys", f"--overlay={directory / version}",
-                        "--data-size=2", "--settings", *([settings] if version == "1" else [])],
-                       check=True)
+    for version in versions:
+        build_image(programs, directory, version, [settings] if version == "1" else [])
+
+
+def build_image(programs, directory, version, settings):
+    subprocess.run([sys.executable, "-B", ROOT / "tools/host_image/build.py",
+                    f"--programs={programs}", f"--version={version}", f"--output={directory}",
+                    f"--keys={directory}/keys", f"--overlay={directory / version}",
+                    "--data-size=2", "--settings", *settings], check=True)
 
 
 class QemuTest(unittest.TestCase):
     programs = None
     directory = None
+    store_flags = ["--endpoints=127.0.0.1:2379"]
 
     def setUp(self):
         self.server = BundleServer("127.0.0.1", self.directory)
@@ -106,7 +110,7 @@ class QemuTest(unittest.TestCase):
         fleet_lab.wait_until("GRUB chooses a slot", lambda: self.boots() != boots, PATIENCE_S)
 
     def stele(self, *words):
-        return subprocess.run([self.programs / "stele", "--endpoints=127.0.0.1:2379",
+        return subprocess.run([self.programs / "stele", *self.store_flags,
                                "--command-timeout=30s", *words], capture_output=True, text=True,
                               timeout=PATIENCE_S, check=False)
 
@@ -141,6 +145,8 @@ class QemuTest(unittest.TestCase):
         self.assertNotIn("update:", self.succeed("reboot-lock", "status"))
         return status["rollout"]
 
+
+class UpdateTest(QemuTest):
     def test_an_update_and_two_fallbacks(self):
         self.wait_for("slot A is good", lambda _: any(
             "marking slot A good" in line for line in self.console_lines()))
@@ -172,15 +178,52 @@ class QemuTest(unittest.TestCase):
         self.assertIn("slot A was not marked good within 90s", "\n".join(self.console_lines()))
 
 
+class JoinTest(QemuTest):
+    """The store runs outside the guest, which has only a token."""
+
+    def setUp(self):
+        host = "192.0.2.1"
+        address = f"{host}:3379"
+        fleet_lab.run(f"ip address add {host}/32 dev lo".split())
+        store = subprocess.Popen(
+            [self.programs / "steled", "--init", f"--advertise={address}",
+             f"--data-dir={self.directory}/store"], preexec_fn=fleet_lab.die_with_parent)
+        self.addCleanup(store.wait)
+        self.addCleanup(store.kill)
+        root = self.directory / "store/pki/root"
+        self.store_flags = [f"--endpoints=https://{address}", f"--cacert={root}/ca.crt",
+                            f"--cert={root}/client.crt", f"--key={root}/client.key"]
+        fleet_lab.wait_until("the store runs", lambda: self.stele("get", "a").returncode == 0)
+        settings = self.directory / "guest"
+        (settings / "stele").unlink()
+        self.succeed("member", "invite", "--agent", f"--out={settings}/token")
+        write(settings / "stele-agent",
+              f"STELE_JOIN={address}\nSTELE_JOIN_TOKEN_FILE=/var/settings/token\n"
+              "STELE_TTL=60s\nSTELE_COMMAND_TIMEOUT=30s\n")
+        build_image(self.programs, self.directory, "1", [settings])
+        super().setUp()
+
+    def test_a_host_joins_and_keeps_its_identity_through_an_update(self):
+        self.wait_for("slot A is good", lambda _: "marking slot A good" in self.this_boot())
+        users = self.succeed("user", "list").split()
+        self.assertEqual(len(users), 2, users)
+        self.assertEqual(self.roll_out("2")["state"], "done")
+        self.assertEqual(self.boots(), "AB")
+        self.assertEqual(self.succeed("user", "list").split(), users)
+        self.succeed("fleet", "run", "web", f"--image={fleet_lab.IMAGE}", "--port=8000",
+                     "--update-monitor=1s", "--timeout=5m")
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--programs", type=pathlib.Path, required=True)
     parser.add_argument("--images", type=pathlib.Path, help="built by the outer run")
+    parser.add_argument("--join", action="store_true")
     arguments = parser.parse_args()
     if arguments.images:
         fleet_lab.run("ip link set lo up".split())
         QemuTest.programs, QemuTest.directory = arguments.programs, arguments.images
-        unittest.main(argv=[sys.argv[0], "-v"])
+        unittest.main(argv=[sys.argv[0], "-v", "JoinTest" if arguments.join else "UpdateTest"])
     if os.geteuid() != 0 or os.uname().machine != "x86_64":
         print("skipped: the image is built as root on x86-64")
         return SKIPPED
@@ -189,7 +232,7 @@ def main():
         print("skipped: qemu, mmdebstrap or RAUC is missing; ./dev test --long provides them")
         return SKIPPED
     with tempfile.TemporaryDirectory(dir=ROOT / "build") as directory:
-        build_images(arguments.programs, pathlib.Path(directory))
+        build_images(arguments.programs, pathlib.Path(directory), "2" if arguments.join else "1234")
         code = subprocess.run(["unshare", "--net", sys.executable, "-B", *sys.argv,
                                f"--images={directory}"], check=False).returncode
         print("The serial console is in", shutil.copy(f"{directory}/console.log",
