@@ -58,10 +58,11 @@ void AimAtRepeats(Swarm* swarm) {
   swarm->operation_every = 60.0 * kMillisecond;
 }
 
-Find Hunt(const PlantedBug& bug, std::uint64_t seeds_max) {
+Find Hunt(const PlantedBug& bug, std::optional<double> budget_seconds) {
   const double start = ThreadSeconds();
   Find find;
-  while (find.violation.empty() && find.seed < seeds_max) {
+  while (find.violation.empty() &&
+         (budget_seconds ? find.seconds < *budget_seconds : find.seed < kMutantSeedsMax)) {
     RunOptions options;
     options.seed = ++find.seed;
     options.faulty_time = kFaultyTime;
@@ -82,7 +83,7 @@ Find Hunt(const PlantedBug& bug, std::uint64_t seeds_max) {
 
 }  // namespace
 
-HuntTotals HuntMutants(std::uint64_t seeds_max, int threads) {
+HuntTotals HuntMutants(std::optional<double> budget_seconds, int threads) {
   const auto bugs = PlantedBugs();
   std::atomic<std::size_t> next = 0;
   std::mutex mutex;
@@ -97,7 +98,7 @@ HuntTotals HuntMutants(std::uint64_t seeds_max, int threads) {
                     std::string(bugs[i].finder).c_str());
         continue;
       }
-      const Find find = Hunt(bugs[i], seeds_max);
+      const Find find = Hunt(bugs[i], budget_seconds);
       const std::lock_guard lock(mutex);
       const bool is_found = !find.violation.empty();
       ++totals.hunted;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace stele::sim {
 
@@ -17,7 +18,8 @@ struct HuntTotals {
 // A limit in seeds gives the same result on a slow or busy machine.
 inline constexpr std::uint64_t kMutantSeedsMax = 150;
 
-// Prints a table, a line for each bug. Tries the seeds from 1 to `seeds_max`.
-HuntTotals HuntMutants(std::uint64_t seeds_max, int threads);
+// Prints a table, a line for each bug. Each gets `budget_seconds` of processor time if that is
+// given, and kMutantSeedsMax seeds otherwise.
+HuntTotals HuntMutants(std::optional<double> budget_seconds, int threads);
 
 }  // namespace stele::sim

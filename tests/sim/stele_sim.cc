@@ -46,7 +46,7 @@ struct Flags {
   std::string bug;  // empty: none, or that of the schedule
   std::string repro;
   std::string write_schedule;
-  std::uint64_t budget = kMutantSeedsMax;
+  std::optional<double> budget;
   int shrink_budget = 120;
   std::uint64_t stride = 1;
   double days = kDaysMin;
@@ -217,7 +217,7 @@ void AddOptions(CLI::App* app, Flags* flags) {
   app->add_option("--mutation", flags->bug, "plant this bug");
   app->add_option("--repro", flags->repro, "run this schedule; --mutation overrides its bug");
   app->add_option("--write-schedule", flags->write_schedule, "of --seed, to this file");
-  app->add_option("--budget", flags->budget, "--all-mutations: seeds for each");
+  app->add_option("--budget", flags->budget, "--all-mutations: seconds of processor for each");
   app->add_option("--shrink-budget", flags->shrink_budget, "seconds; 0: leave it as it is");
   app->add_option("--stride", flags->stride, "--sweep: every so many operations");
   app->add_option("--days", flags->days, "--ci: cluster-days");

@@ -234,7 +234,7 @@ HuntTotals RunFullMutants() {
 
 // Both tiers; fails if a bug is missed.
 int RunAllMutations(int threads) {
-  const HuntTotals raft = HuntMutants(kMutantSeedsMax, threads);
+  const HuntTotals raft = HuntMutants(std::nullopt, threads);
   const HuntTotals full = RunFullMutants();
   const std::size_t hunted = raft.hunted + full.hunted;
   const std::size_t found = raft.found + full.found;
