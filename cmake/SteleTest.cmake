@@ -124,10 +124,8 @@ function(stele_test name)
     set(ARG_TIMEOUT 60)
   endif()
   add_executable(${name} ${ARG_SOURCES})
-  target_compile_definitions(${name} PRIVATE
-    STELE_SOURCE_DIR="${CMAKE_SOURCE_DIR}" STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
   target_link_libraries(${name} PRIVATE stele_options ${ARG_LIBS} GTest::gtest GTest::gmock
-                        GTest::gtest_main)
+                        GTest::gtest_main stele_test_paths)
   stele_unity(${name})
   if(ARG_OPTIMIZED)
     stele_optimize(1 ${name})

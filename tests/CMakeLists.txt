@@ -1,4 +1,7 @@
 stele_precompile_test_headers()
+stele_library(stele_test_paths SOURCES paths.cc)
+target_compile_definitions(stele_test_paths PRIVATE
+  STELE_SOURCE_DIR="${CMAKE_SOURCE_DIR}" STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
 add_subdirectory(raft)
 add_subdirectory(storage)

@@ -6,8 +6,7 @@ stele_library(stele_client_servers
   SOURCES etcd_process.cc
   LIBS stele_client stele_test_ports GTest::gtest)
 stele_use_test_headers(stele_client_servers)
-target_compile_definitions(stele_client_servers PRIVATE
-  STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+target_link_libraries(stele_client_servers PRIVATE stele_test_paths)
 stele_test(stele_client_test
   SOURCES auth_test.cc client_test.cc
   LIBS stele_client_servers TIMEOUT 60 WAITS)

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tests/paths.h"
 
 namespace stele::client {
 namespace {
@@ -103,7 +104,7 @@ std::vector<std::unique_ptr<EtcdProcess>> StartEtcdCluster(int members,
 
 std::string SteledProgram() {
   const char* named = std::getenv("STELE_SERVER_BINARY");
-  const std::string program = named != nullptr ? named : STELE_BIN_DIR "/steled";
+  const std::string program = named != nullptr ? named : ProgramPath("steled");
   return std::filesystem::exists(program) ? program : "";
 }
 

@@ -45,12 +45,11 @@ stele_unity_group(case_runner.cc report.cc watch_programs.cc)
 stele_unity_group(http_steps.cc http_check.cc program_generator.cc)
 stele_unity_group(watch_driver.cc watch_program.cc)
 stele_optimize(1 stele_conformance_parts)
-target_compile_definitions(stele_conformance_parts PRIVATE
-  STELE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+target_link_libraries(stele_conformance_parts PRIVATE stele_test_paths)
 
 add_executable(stele-conformance main.cc)
 stele_optimize(0 stele-conformance)
-target_compile_definitions(stele-conformance PRIVATE STELE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+target_link_libraries(stele-conformance PRIVATE stele_test_paths)
 target_link_libraries(stele-conformance PRIVATE stele_conformance_parts CLI11::CLI11)
 
 install(TARGETS stele-conformance COMPONENT client)

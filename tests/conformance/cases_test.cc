@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "tests/conformance/case.h"
 #include "tests/conformance/method_table.h"
+#include "tests/paths.h"
 
 namespace stele::conformance {
 namespace {
@@ -20,7 +21,7 @@ constexpr std::size_t kFewestCases = 400;
 
 const std::vector<Case>& AllCases() {
   static const auto* const cases = [] {
-    absl::StatusOr<std::vector<Case>> read = ReadCases(STELE_SOURCE_DIR "/tests/conformance/cases");
+    absl::StatusOr<std::vector<Case>> read = ReadCases(SourcePath("/tests/conformance/cases"));
     if (!read.ok()) ADD_FAILURE() << read.status();
     return new std::vector<Case>(read.ok() ? *read : std::vector<Case>{});
   }();
@@ -76,7 +77,7 @@ TEST(Cases, NameMethodsThatExist) {
 }
 
 TEST(Cases, ExplainDeliberateDifferences) {
-  std::ifstream file(STELE_SOURCE_DIR "/docs/compatibility.md");
+  std::ifstream file(SourcePath("/docs/compatibility.md"));
   const std::string page{std::istreambuf_iterator<char>(file), {}};
   for (const Case& test : AllCases()) {
     EXPECT_EQ(test.only.empty(), test.differs.empty()) << Place(test);

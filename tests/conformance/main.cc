@@ -20,6 +20,7 @@
 #include "tests/conformance/report.h"
 #include "tests/conformance/subject.h"
 #include "tests/conformance/watch_programs.h"
+#include "tests/paths.h"
 
 namespace stele::conformance {
 namespace {
@@ -55,7 +56,7 @@ std::string DefaultCases() {
   const std::filesystem::path installed =
       self.parent_path().parent_path() / "share/stele/conformance/cases";
   return std::filesystem::exists(installed) ? installed.string()
-                                            : STELE_SOURCE_DIR "/tests/conformance/cases";
+                                            : SourcePath("/tests/conformance/cases");
 }
 
 void AddServerFlags(CLI::App* app, Flags* flags) {

@@ -3,11 +3,12 @@
 #include <fstream>
 
 #include "absl/strings/str_split.h"
+#include "tests/paths.h"
 
 namespace stele::conformance {
 
 std::vector<std::vector<std::string>> ReadTable(std::string_view file_name) {
-  std::ifstream file(std::string(STELE_SOURCE_DIR "/tests/conformance/data/").append(file_name));
+  std::ifstream file(SourcePath("/tests/conformance/data/").append(file_name));
   std::vector<std::vector<std::string>> rows;
   std::string line;
   size_t width = 0;

@@ -4,12 +4,12 @@
 
 #include "absl/strings/escaping.h"
 #include "src/raft/check.h"
+#include "tests/paths.h"
 
 namespace stele::fuzz {
 
 std::vector<CorpusInput> ReadCorpus(std::string_view target) {
-  std::ifstream file(std::string(STELE_SOURCE_DIR) + "/tests/fuzz/corpus/" + std::string(target) +
-                     ".txt");
+  std::ifstream file(SourcePath() + "/tests/fuzz/corpus/" + std::string(target) + ".txt");
   std::vector<CorpusInput> inputs;
   std::string line;
   for (std::uint64_t number = 1; std::getline(file, line); ++number) {

@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "src/storage/posix_file_system.h"
 #include "src/storage/wal/crc32c.h"
+#include "tests/paths.h"
 
 namespace stele::server {
 namespace {
@@ -49,7 +50,7 @@ TEST_F(BootRecordTest, ComesBackAsWritten) {
 // The data directories in tests/process/cluster/golden_data are those of a member alone, which
 // never sets these fields. A member that misread them could vote with an older copy of its data.
 TEST_F(BootRecordTest, TheGoldenRecordOfAnOutdatedMemberIsReadAndWrittenUnchanged) {
-  const std::string golden = STELE_SOURCE_DIR "/tests/member/golden/boot_of_outdated_member";
+  const std::string golden = SourcePath("/tests/member/golden/boot_of_outdated_member");
   std::filesystem::copy_file(golden, dir_ + "/boot");
   const auto read = ReadBootRecord(&fs_, dir_);
   ASSERT_TRUE(read.ok() && read->has_value()) << read.status();

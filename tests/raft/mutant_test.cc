@@ -13,6 +13,7 @@
 
 #include "src/raft/check.h"
 #include "src/raft/mutation.h"
+#include "tests/paths.h"
 #include "tests/raft/script_cluster.h"
 #include "tests/raft/test_node.h"
 
@@ -48,7 +49,7 @@ struct Outcome {
 };
 
 Outcome RunScript(std::string_view script, Mutation mutation) {
-  std::ifstream file(std::filesystem::path(STELE_SOURCE_DIR) / "tests" / "raft" / "data" /
+  std::ifstream file(std::filesystem::path(SourcePath()) / "tests" / "raft" / "data" /
                      (std::string(script) + ".txt"));
   ScriptCluster cluster;
   cluster.Plant(mutation);

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/paths.h"
 #include "tests/raft/script_cluster.h"
 
 namespace stele::raft {
@@ -64,7 +65,7 @@ class ScriptTest : public ::testing::Test {
 
 bool RegisterScripts() {
   const std::filesystem::path directory =
-      std::filesystem::path(STELE_SOURCE_DIR) / "tests" / "raft" / "data";
+      std::filesystem::path(SourcePath()) / "tests" / "raft" / "data";
   std::vector<std::filesystem::path> paths;
   for (const auto& file : std::filesystem::directory_iterator(directory)) {
     if (file.path().extension() == ".txt") paths.push_back(file.path());

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "tests/paths.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/shrink.h"
 
@@ -156,7 +157,7 @@ TEST(ShrinkTest, LeavesWhatMatters) {
 // Each schedule names the bug that it finds, or none when the bug was ours and is gone.
 TEST(RegressTest, SchedulesFindTheirBugs) {
   std::size_t count = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(STELE_SOURCE_DIR "/tests/regress")) {
+  for (const auto& entry : std::filesystem::directory_iterator(SourcePath("/tests/regress"))) {
     if (entry.path().extension() != ".repro") continue;
     SCOPED_TRACE(entry.path().filename().string());
     std::ifstream file(entry.path());

@@ -11,6 +11,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/scheduler/plan.h"
 #include "src/fleet/store/fleet_state.h"
+#include "tests/paths.h"
 
 namespace stele::fleet {
 namespace {
@@ -23,7 +24,7 @@ constexpr absl::Time kNoon = absl::FromUnixSeconds(1'798'113'600);  // 2026-12-2
 // Lines of a key, a space and a value. The file never changes; a new format gets another.
 Changes GoldenRecords(const std::string& name = "format1.txt") {
   Changes changes = {true, 1};
-  std::ifstream file(STELE_SOURCE_DIR "/tests/fleet/unit/golden/" + name);
+  std::ifstream file(SourcePath("/tests/fleet/unit/golden/") + name);
   for (std::string key, value; std::getline(file >> key >> std::ws, value);) {
     changes.entries.push_back({key, value, 1, 1, 0});
   }

@@ -16,6 +16,7 @@
 #include <system_error>
 
 #include "src/raft/check.h"
+#include "tests/paths.h"
 
 namespace stele::process {
 namespace {
@@ -35,10 +36,10 @@ namespace {
 
 std::filesystem::path ServerBinary() {
   const char* named = std::getenv("STELE_SERVER_BINARY");
-  return named != nullptr ? named : STELE_BIN_DIR "/steled";
+  return named != nullptr ? named : ProgramPath("steled");
 }
 
-std::filesystem::path CommandLineBinary() { return STELE_BIN_DIR "/stele"; }
+std::filesystem::path CommandLineBinary() { return ProgramPath("stele"); }
 
 bool ServerIsStele() { return ServerBinary().filename() == "steled"; }
 

@@ -11,6 +11,7 @@
 #include "proto/stele.pb.h"
 #include "src/server/api/client_methods.h"
 #include "src/server/auth/method_access.h"
+#include "tests/paths.h"
 
 namespace stele::server {
 namespace {
@@ -76,7 +77,7 @@ std::string OpenMethodsOf(const std::string& document, const std::string& servic
 }
 
 TEST_F(MethodTableTest, TheDocumentNamesWhatIsNotThereYet) {
-  std::ifstream file(STELE_SOURCE_DIR "/docs/compatibility.md");
+  std::ifstream file(SourcePath("/docs/compatibility.md"));
   std::stringstream document;
   document << file.rdbuf();
   EXPECT_FALSE(rows_.UnimplementedPaths().empty());

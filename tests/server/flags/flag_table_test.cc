@@ -17,6 +17,7 @@
 #include "src/server/flags/flag_value.h"
 #include "src/server/flags/help_text.h"
 #include "src/server/metrics/limit_hits.h"
+#include "tests/paths.h"
 #include "tests/server/flags/parse.h"
 
 namespace stele::server {
@@ -31,7 +32,7 @@ const std::map<std::string, FlagKind>& Kinds() {
 }
 
 std::string ReadFile(const std::string& path) {
-  std::ifstream file(std::string(STELE_SOURCE_DIR) + path);
+  std::ifstream file(SourcePath() + path);
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
@@ -127,7 +128,7 @@ TEST(FlagTableTest, HelpNamesEveryFlag) {
 // With STELE_WRITE_DOCS=1 in the environment, the page is written instead.
 TEST(FlagTableTest, ThePageOfFlagsIsUpToDate) {
   if (std::getenv("STELE_WRITE_DOCS") != nullptr) {  // NOLINT(concurrency-mt-unsafe)
-    std::ofstream(std::string(STELE_SOURCE_DIR) + "/docs/flags.md") << FlagsPage();
+    std::ofstream(SourcePath() + "/docs/flags.md") << FlagsPage();
   }
   EXPECT_EQ(ReadFile("/docs/flags.md"), FlagsPage())
       << "run this test with STELE_WRITE_DOCS=1 in the environment";

@@ -4,5 +4,3 @@ stele_test(stele_gateway_test
     gateway_paths_test.cc gateway_service.cc json_gateway_test.cc json_splitter_test.cc
     json_transcoder_test.cc
   LIBS stele_gateway front_test_service)
-target_compile_definitions(stele_gateway_test PRIVATE
-  STELE_SERVICES_TABLE="${CMAKE_SOURCE_DIR}/tests/conformance/data/services.tsv")

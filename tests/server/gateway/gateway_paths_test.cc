@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "tests/paths.h"
 
 namespace stele::server {
 namespace {
@@ -16,7 +17,7 @@ namespace {
 // The table of the wire: service, method, request, response, paths.
 TEST(GatewayPathsTest, EveryPathOfTheWireIsThereAndNoOther) {
   std::map<std::string, std::string> expected;
-  std::ifstream table(STELE_SERVICES_TABLE);
+  std::ifstream table(SourcePath("/tests/conformance/data/services.tsv"));
   std::string line;
   std::getline(table, line);
   while (std::getline(table, line)) {

@@ -8,6 +8,8 @@
 #include <iterator>
 #include <string>
 
+#include "tests/paths.h"
+
 namespace stele::storage {
 
 class TestDirectory {
@@ -38,7 +40,7 @@ inline std::string ReadBytes(const std::string& path) {
 
 // A backup that release 0.1.0 made after ten puts of one key.
 inline std::string GoldenBackup() {
-  return std::string(STELE_SOURCE_DIR) + "/tests/storage/backup/data/ten_puts.snapshot";
+  return SourcePath() + "/tests/storage/backup/data/ten_puts.snapshot";
 }
 
 }  // namespace stele::storage

@@ -33,6 +33,7 @@
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/state_machine/state_machine.h"
+#include "tests/paths.h"
 
 namespace stele::storage {
 namespace {
@@ -256,7 +257,7 @@ class ScriptStore {
 };
 
 std::filesystem::path ScriptDir() {
-  return std::filesystem::path(STELE_SOURCE_DIR) / "tests/storage/mvcc/data";
+  return std::filesystem::path(SourcePath()) / "tests/storage/mvcc/data";
 }
 
 std::vector<std::string> ScriptNames() {

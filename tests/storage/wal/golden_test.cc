@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "src/storage/log_store.h"
 #include "src/storage/posix_file_system.h"
+#include "tests/paths.h"
 #include "tests/storage/wal/wal_fixture.h"
 
 namespace stele::storage {
@@ -18,7 +19,7 @@ namespace {
 constexpr LogIdentity kIdentity{.cluster_id = 0x0123456789abcdef, .member_id = 0xfedcba9876543210};
 
 std::filesystem::path GoldenDir() {
-  return std::filesystem::path(STELE_SOURCE_DIR) / "tests/storage/wal/golden/v1";
+  return std::filesystem::path(SourcePath()) / "tests/storage/wal/golden/v1";
 }
 
 LogStoreOptions GoldenOptions() {
