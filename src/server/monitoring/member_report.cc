@@ -11,6 +11,8 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
     return time == absl::InfiniteFuture() ? 0 : absl::ToUnixMillis(time);
   };
   report->set_version(STELE_VERSION);
+  report->set_upgrade(values.is_finalized ? stelepb::ReportResponse::FINALIZED
+                                          : stelepb::ReportResponse::REVERSIBLE);
   report->set_leader(values.node.leader_id);
   report->set_is_learner(values.node.is_learner);
   report->set_commit_index(values.commit_index);

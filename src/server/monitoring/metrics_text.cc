@@ -269,6 +269,8 @@ void AddPeers(const MetricValues& values, Families* families) {
 }
 
 void AddOwn(const MetricValues& values, Families* families) {
+  families->Gauge("stele_upgrade_finalized", "0 from an upgrade until `stele cluster finalize`.",
+                  values.is_finalized ? 1 : 0);
   families->Gauge("stele_build_info", "This build.", 1, {{"version", STELE_VERSION}});
   families->Gauge("stele_client_connections", "Open client connections.",
                   values.client_connections);

@@ -72,6 +72,7 @@ struct MetricValues {
   std::uint64_t apply_inbox = 0;
   std::uint64_t disk_level = 0;
   bool in_repair = false;
+  bool is_finalized = false;
   std::uint64_t history_conflicts = 0;
   std::uint64_t set_aside_directories = 0;
   std::uint64_t space_alarms = 0;

@@ -74,6 +74,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
   question.set_epoch(boot_.record().epoch());
   question.set_start_id(host_.RandomId());
   question.set_history_id(replica_.View()->history_id());
+  question.set_apply_rule(static_cast<std::uint32_t>(storage::kNewestApplyRule));
   AdmissionSurroundings around;
   around.others = [this] { return peers_.transport().Peers(); };
   around.ask = [this, question](raft::NodeId peer, auto done) {

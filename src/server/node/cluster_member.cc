@@ -90,7 +90,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   Replica::Outputs outputs;
   outputs.applied = [this](storage::ApplyOutput* output) {
     if (output->members_changed) peers_->OnMembersChanged();
-    if (output->settings_changed) replacer_->OnSettingsChanged();
+    if (output->settings_changed) OnSettingsChanged();
     if (output->alarms_changed) maintenance_->TellAlarms();
     if (!output->state_checks.empty()) {
       maintenance_->state_watch().OnChecks(std::move(output->state_checks));
@@ -99,7 +99,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   };
   outputs.store_replaced = [this] {
     peers_->OnMembersChanged();
-    replacer_->OnSettingsChanged();
+    OnSettingsChanged();
     maintenance_->TellAlarms();
     around_.store_replaced();
   };
@@ -118,6 +118,11 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   outputs.apply_here = [this] { threads_.pumps().apply->RunHere(); };
   outputs.wake_watch = [this] { threads_.pumps().watch->Wake(); };
   return outputs;
+}
+
+void ClusterMember::OnSettingsChanged() {
+  replica_->proposals().FollowApplyRules(*replica_->View(), replica_->member_id());
+  replacer_->OnSettingsChanged();
 }
 
 void ClusterMember::AttachThreads() {

@@ -76,6 +76,7 @@ class ClusterMember {
   MemberStorage::Outputs StorageOutputs();
   void MakeParts();
   Replica::Outputs ReplicaOutputs();
+  void OnSettingsChanged();
   void AttachThreads();
   void EverySecond();
   void AdviseIfLeaderless();

@@ -11,6 +11,7 @@
 #include "src/server/node/backup.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
 namespace {
@@ -161,6 +162,7 @@ MetricValues Node::Metrics() const {
   values.apply_inbox = replica.apply_loop().inbox_size();
   values.disk_level = static_cast<std::uint64_t>(member_->storage().disk_space()->level());
   values.in_repair = member_->boot().in_repair();
+  values.is_finalized = storage::IsFinalized(*view);
   values.history_conflicts = member_->peers().history_guard().conflict_count();
   values.set_aside_directories = member_->storage().kept_data()->count();
   for (const etcdserverpb::AlarmMember& alarm : view->Alarms()) {

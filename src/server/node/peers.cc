@@ -13,7 +13,6 @@
 #include "src/server/peer/peer_service.h"
 #include "src/server/recovery/moved_member.h"
 #include "src/server/runtime/mutation.h"
-#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
 
@@ -184,6 +183,9 @@ void Peers::MakeMethods(StateWatch* state_watch) {
   outputs.state_report = [state_watch](const stelepb::StateReport& report, StateWatch::Done done) {
     state_watch->Answer(report, std::move(done));
   };
+  outputs.check_release = [this](const stelepb::AdmissionQuestion& question) {
+    return admission_desk_->CheckRelease(question);
+  };
   outputs.admission = [this](const stelepb::AdmissionQuestion& question, auto done) {
     admission_desk_->Answer(question, std::move(done));
   };
@@ -210,7 +212,7 @@ void Peers::OnMembersChanged() {
     if (member.id() == identity_.self.value) is_learner = member.is_learner();
   }
   replica_.set_is_learner(is_learner);
-  replica_.proposals().set_apply_rule(storage::CommonApplyRule(*view, identity_.self.value));
+  replica_.proposals().FollowApplyRules(*view, identity_.self.value);
   transport_->set_history_id(view->history_id());
   transport_->Follow(OthersOf(members, identity_.self), removed, std::move(own_urls));
   gate_.Expel(removed);

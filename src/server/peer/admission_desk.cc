@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
 #include "src/member/identity.h"
 
 namespace stele::server {
@@ -16,6 +18,20 @@ void SetLastEntry(raft::EntryId last, stelepb::AdmissionAnswer* answer) {
 }  // namespace
 
 AdmissionDesk::AdmissionDesk(Surroundings surroundings) : around_(std::move(surroundings)) {}
+
+absl::Status AdmissionDesk::CheckRelease(const stelepb::AdmissionQuestion& question) {
+  if (question.apply_rule() >= around_.view()->finalized_rule()) return absl::OkStatus();
+  const std::string cause = fmt::format(
+      "member {:x} is refused: its release is older than the one that this cluster is finalized "
+      "for. Upgrade it to Stele " STELE_VERSION,
+      question.member_id());
+  const std::lock_guard lock(mutex_);
+  const std::uint64_t start = question.start_id();
+  if (std::exchange(refused_starts_[question.member_id()], start) != start) {
+    spdlog::error("{}", cause);
+  }
+  return absl::FailedPreconditionError(cause);
+}
 
 void AdmissionDesk::Answer(const stelepb::AdmissionQuestion& question, Done done) {
   const std::shared_ptr<const storage::ReadView> view = around_.view();

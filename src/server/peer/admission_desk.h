@@ -31,6 +31,8 @@ class AdmissionDesk {
 
   explicit AdmissionDesk(Surroundings surroundings);
 
+  // Refuses a member whose release is older than the one that the cluster is finalized for.
+  absl::Status CheckRelease(const stelepb::AdmissionQuestion& question);
   // `done` is called once, here or on the core's thread.
   void Answer(const stelepb::AdmissionQuestion& question, Done done);
 
@@ -48,6 +50,7 @@ class AdmissionDesk {
   std::mutex mutex_;
   // By member, as heard here: the member table may not have it yet.
   std::map<std::uint64_t, Start> newest_;
+  std::map<std::uint64_t, std::uint64_t> refused_starts_;  // by member; each is logged once
 };
 
 }  // namespace stele::server

@@ -187,6 +187,9 @@ void AnswerAdmission(const PeerIdentity& identity, const PeerServiceOutputs& out
   }
   stelepb::AdmissionQuestion question;
   if (!TakeQuestion(identity, bytes, call.get(), &question)) return;
+  if (absl::Status status = outputs.check_release(question); !status.ok()) {
+    return call->Finish(status);
+  }
   outputs.admission(question, [call = std::move(call)](const stelepb::AdmissionAnswer& answer) {
     call->Reply(answer.SerializeAsString());
   });

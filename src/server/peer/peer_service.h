@@ -32,6 +32,8 @@ struct PeerServiceOutputs {
   std::function<void(PeerAddress)> announced;
   std::function<void(stelepb::Command change, MemberChanger::Done done)> change_members;
   std::function<void(const stelepb::AdmissionQuestion&, AdmissionDesk::Done)> admission;
+  std::function<absl::Status(const stelepb::AdmissionQuestion&)> check_release =
+      [](const stelepb::AdmissionQuestion& /*question*/) { return absl::OkStatus(); };
   std::function<void(const stelepb::StateReport&, StateWatch::Done)> state_report;
   std::string id_salt;  // of the founders, see BootRecord
 };

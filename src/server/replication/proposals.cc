@@ -1,9 +1,11 @@
 #include "src/server/replication/proposals.h"
 
+#include <algorithm>
 #include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/finalization.h"
 #include "src/server/rpc/errors.h"
 #include "src/storage/state_machine/command_cost.h"
 
@@ -25,10 +27,31 @@ storage::CommandResult Failure(std::uint64_t request_id, const absl::Status& sta
   return result;
 }
 
+absl::Status CheckRuleOfSetting(const std::string& name, storage::ApplyRule rule) {
+  if (name == kFinalizeSetting && rule < storage::kNewestApplyRule) {
+    return absl::FailedPreconditionError(
+        "stele: not every member has been started with Stele " STELE_VERSION
+        "; upgrade or remove the others first. `stele status` shows their versions");
+  }
+  if (rule < storage::ApplyRule::kSettings) {
+    return absl::FailedPreconditionError(
+        "stele: this needs Stele 0.3.0 or later on every member; upgrade the other members first");
+  }
+  if (NeedsFinalizedCluster(name) && rule < storage::ApplyRule::kRevocations) {
+    return NotFinalizedError("revoking a certificate");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Proposals::Proposals(Options options, const Clock* clock, std::uint64_t first_request_id)
     : options_(std::move(options)), clock_(clock), next_request_id_(first_request_id) {}
+
+void Proposals::FollowApplyRules(const storage::ReadView& view, std::uint64_t self) {
+  common_rule_ = storage::CommonApplyRule(view, self);
+  apply_rule_ = std::min(common_rule_.load(), storage::AllowedApplyRule(view));
+}
 
 void Proposals::Propose(stelepb::Command* command, Done done) {
   Register(command, std::move(done), &submit_);
@@ -56,12 +79,10 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
     }
   }
   command->set_request_id(request_id);
-  const storage::ApplyRule rule = apply_rule_.load();
+  const bool finalizes = command->has_setting() && command->setting().name() == kFinalizeSetting;
+  const storage::ApplyRule rule = finalizes ? common_rule_.load() : apply_rule_.load();
   command->set_apply_rule(static_cast<std::uint32_t>(rule));
-  if (command->has_setting() && rule < storage::ApplyRule::kSettings) {
-    refusal = absl::FailedPreconditionError(
-        "stele: this needs Stele 0.3.0 or later on every member; upgrade the other members first");
-  }
+  if (command->has_setting()) refusal.Update(CheckRuleOfSetting(command->setting().name(), rule));
   // A restore to a point in time needs the times of all commands.
   const bool is_stamped = rule >= storage::ApplyRule::kSettings ||
                           (rule == storage::ApplyRule::kChangesStamped && MayChangeKeys(*command));

@@ -54,6 +54,8 @@ class Proposals final : public Proposer {
 
   // By which rules commands are applied from now on. Any thread.
   void set_apply_rule(storage::ApplyRule rule) { apply_rule_ = rule; }
+  // Takes the newest rule that all members know and that the cluster may use. Any thread.
+  void FollowApplyRules(const storage::ReadView& view, std::uint64_t self);
 
   void Propose(stelepb::Command* command, Done done) override;
   // The same for a command that takes another way to the log.
@@ -94,6 +96,7 @@ class Proposals final : public Proposer {
   const Clock* const clock_;
   Submit submit_;
   std::atomic<storage::ApplyRule> apply_rule_ = storage::ApplyRule::kFirst;
+  std::atomic<storage::ApplyRule> common_rule_ = storage::ApplyRule::kFirst;
 
   mutable std::mutex mutex_;
   std::uint64_t next_request_id_;

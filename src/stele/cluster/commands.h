@@ -12,4 +12,6 @@ std::vector<cli::Command> CertCommands();    // cert issue, renew, status, forge
 std::vector<cli::Command> RotateCommands();  // cert rotate-ca
 std::vector<cli::Command> PolicyCommands();  // cluster ...
 
+std::vector<cli::Command> FinalizeCommands();  // cluster finalize
+
 }  // namespace stele::cluster

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/finalization.h"
 #include "src/command/go_text.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/spare_findings.h"
@@ -47,6 +48,10 @@ bool Votes(const Survey& survey, const MemberState& member) {
   return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
 }
 
+bool AwaitsFinalization(const MemberState& member) {
+  return member.report && member.report->upgrade() == Report::REVERSIBLE;
+}
+
 class Findings {
  public:
   Findings(const Survey& survey, absl::Time now) : survey_(survey), now_(now) {}
@@ -78,6 +83,10 @@ class Findings {
     if (versions.size() > 1) {
       Note("the members run different versions: " + absl::StrJoin(versions, ", "),
            "upgrade the others one at a time (upgrading.md)");
+    } else if (std::ranges::any_of(survey_.members, AwaitsFinalization)) {
+      Note(absl::StrCat("the upgrade is not finalized, so the cluster can go back to ",
+                        kPreviousRelease),
+           "to keep this release and use all of its features: stele cluster finalize");
     }
     std::stable_partition(findings_.begin(), findings_.end(),
                           [](const Finding& finding) { return finding.is_problem; });

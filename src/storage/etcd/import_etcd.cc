@@ -20,6 +20,7 @@
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
+#include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/state_machine/stored_state.h"
 
 namespace stele::storage {
@@ -57,6 +58,7 @@ class Import {
     if (!status.ok()) return status;
     // All changes up to the compact revision may have been removed by it.
     state_.current_revision = std::max(state_.current_revision, state_.compact_revision);
+    state_.finalized_rule = static_cast<std::uint32_t>(kNewestApplyRule);  // a new cluster
     batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
     status = engine_->Write(batch_.get());
     if (!status.ok()) return status;

@@ -25,9 +25,19 @@ enum class ApplyRule : std::uint32_t {
   kChangesStamped = 3,
   // The cluster has settings, and changes may carry a message (store format 4).
   kSettings = 4,
+  // Certificates can be revoked (store format 5). The first rule that waits for finalization.
+  kRevocations = 5,
 };
 // What this program announces.
-inline constexpr auto kNewestApplyRule = ApplyRule::kSettings;
+inline constexpr auto kNewestApplyRule = ApplyRule::kRevocations;
+
+// The newest rule that the cluster may use. Rules up to 4 need no finalization.
+inline ApplyRule AllowedApplyRule(const ReadView& view) {
+  return std::max(ApplyRule::kSettings, static_cast<ApplyRule>(view.finalized_rule()));
+}
+
+// False from an upgrade to this release until `stele cluster finalize`.
+inline bool IsFinalized(const ReadView& view) { return AllowedApplyRule(view) >= kNewestApplyRule; }
 
 // The newest rule that all members know, as far as the member `self` can tell by its view: an older
 // program has not noted what others announced, so this may be too old, never too new. Members that

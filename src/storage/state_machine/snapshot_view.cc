@@ -165,6 +165,7 @@ class SnapshotView : public ReadView {
   std::map<std::uint64_t, std::uint32_t> ApplyRules() const override {
     return ValueOrStop(ReadApplyRules(*snapshot_));
   }
+  std::uint32_t finalized_rule() const override { return state_.finalized_rule; }
   std::uint64_t history_id() const override { return ValueOrStop(ReadHistoryId(*snapshot_)); }
   stelepb::History history() const override { return ValueOrStop(ReadHistory(*snapshot_)); }
   std::vector<stelepb::MemberRecord> Founders() const override {

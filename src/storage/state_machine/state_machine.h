@@ -263,6 +263,8 @@ class ReadView {
 
   // The newest rule of apply that each member has announced, by id (apply_rules.h).
   virtual std::map<std::uint64_t, std::uint32_t> ApplyRules() const { return {}; }
+  // The rule for which the cluster was finalized or bootstrapped; 0 for none.
+  virtual std::uint32_t finalized_rule() const { return 0; }
 
   // Tells this cluster from others that have the same cluster id, because they were bootstrapped
   // with the same flags or restored from the same backup; 0: no member has announced itself yet.

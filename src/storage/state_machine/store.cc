@@ -1,5 +1,6 @@
 #include "src/storage/state_machine/store.h"
 
+#include <algorithm>
 #include <limits>
 #include <span>
 #include <string>
@@ -47,6 +48,18 @@ ChangeStamp StampOf(const stelepb::Command& command, const StoredState& state) {
                                                                 : ChangeCause::kLeaseExpired;
   }
   return stamp;
+}
+
+// The rule that the cluster is finalized for once this command has succeeded. Members propose a
+// rule only from the finalization on. A new cluster has that of its first announcement.
+ApplyRule FinalizedBy(const stelepb::Command& command, const StoredState& state,
+                      const MemberMap& members) {
+  const bool is_new_cluster =
+      command.has_member_attributes() && state.current_revision == 1 && !state.needs_format_4 &&
+      std::ranges::all_of(members, [](const auto& each) { return each.second.boot_epoch() == 0; });
+  const std::uint32_t rule =
+      is_new_cluster ? command.member_attributes().apply_rule() : command.apply_rule();
+  return std::min(static_cast<ApplyRule>(rule), kNewestApplyRule);
 }
 
 std::size_t DeletionBytesOf(std::span<const EventBatch> batches) {
@@ -228,6 +241,10 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
     const std::string_view bytes = entry.data.view();
     const bool command_is_known = ParseDeepMessage(bytes, kCommandDepthMax, &command) &&
                                   command.operation_case() != stelepb::Command::OPERATION_NOT_SET;
+    if (static_cast<ApplyRule>(command.apply_rule()) > kNewestApplyRule) {
+      return absl::FailedPreconditionError(
+          "the cluster was finalized for a newer release; upgrade this member");
+    }
     STELE_CHECK(command_is_known);
     absl::Status failure = ApplyCommandEntry(entry.id, &command, output, &effects.answer_code);
     if (!failure.ok()) return failure;
@@ -270,6 +287,7 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     if (!committed.ok()) return committed;
     BeginPass(output);
   }
+  const ApplyRule finalized = FinalizedBy(*command, state_, members_);
   const ChangeStamp stamp = StampOf(*command, state_);
   writes_->set_stamp(stamp);
   CommandResult result;
@@ -304,6 +322,11 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     if (writes_->has_spilled()) {
       if (absl::Status status = RollBackPartialRevision(); !status.ok()) return status;
     }
+  }
+  if (result.status.ok() && finalized > ApplyRule::kSettings &&
+      static_cast<std::uint32_t>(finalized) > state_.finalized_rule) {
+    state_.finalized_rule = static_cast<std::uint32_t>(finalized);
+    output->settings_changed = true;
   }
   if (!stamp.message.empty() && writes_->current_revision() != state_.current_revision) {
     state_.needs_format_4 = true;

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/storage/mvcc/key_codec.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::storage {
 
@@ -13,6 +14,8 @@ constexpr unsigned kFormatWithoutTimes = 2;
 constexpr unsigned kFormatWithTimes = 3;
 // The same state record as format 3. Older releases would ignore or misread the other records.
 constexpr unsigned kFormatWithSettings = 4;
+// Also the same record. From 5 on, the version is the rule for which the cluster was finalized.
+constexpr auto kNewestFormat = static_cast<unsigned>(kNewestApplyRule);
 // Added to the version while a revision is partly written, so that a program which cannot roll it
 // back refuses the store instead of applying the entry to half of its keys.
 constexpr unsigned kPartialRevisionBit = 0x80;
@@ -30,9 +33,11 @@ std::int64_t LoadSigned(const char* bytes) {
 }  // namespace
 
 std::string EncodeStoredState(const StoredState& state) {
-  const bool has_times = state.needs_format_4 || state.newest_time != NewestTime{};
+  const bool has_times =
+      state.finalized_rule != 0 || state.needs_format_4 || state.newest_time != NewestTime{};
   unsigned format = has_times ? kFormatWithTimes : kFormatWithoutTimes;
   if (state.needs_format_4) format = kFormatWithSettings;
+  if (state.finalized_rule != 0) format = state.finalized_rule;
   std::string bytes;
   bytes.reserve(kStoredStateBytes + kNewestTimeBytes);
   bytes.push_back(
@@ -57,10 +62,10 @@ absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   if (bytes.empty()) return absl::DataLossError("store: state record is empty");
   const unsigned first = static_cast<unsigned char>(bytes[0]);
   const unsigned format = first & ~kPartialRevisionBit;
-  if (format < kFormatWithoutTimes || format > kFormatWithSettings) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the store has format version ", first, "; this program knows only versions ",
-                     kFormatWithoutTimes, " to ", kFormatWithSettings));
+  if (format < kFormatWithoutTimes || format > kNewestFormat) {
+    return absl::FailedPreconditionError(absl::StrCat("the store has format version ", first,
+                                                      "; this program knows only versions ",
+                                                      kFormatWithoutTimes, " to ", kNewestFormat));
   }
   const bool has_times = format >= kFormatWithTimes;
   if (bytes.size() != kStoredStateBytes + (has_times ? kNewestTimeBytes : 0)) {
@@ -70,6 +75,7 @@ absl::StatusOr<StoredState> DecodeStoredState(std::string_view bytes) {
   StoredState state;
   state.has_partial_revision = (first & kPartialRevisionBit) != 0;
   state.needs_format_4 = format == kFormatWithSettings;
+  state.finalized_rule = format > kFormatWithSettings ? format : 0;
   state.applied.index.value = LoadBigEndian64(numbers);
   state.applied.term.value = LoadBigEndian64(numbers + 8);
   state.current_revision = LoadSigned(numbers + 16);

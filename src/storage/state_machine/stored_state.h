@@ -25,6 +25,8 @@ struct StoredState {
   NewestTime newest_time = {};
   // The store holds, or has held, records that releases before 0.3.0 do not know.
   bool needs_format_4 = false;
+  // 0, or an apply rule from 5 on, which is then also the format version.
+  std::uint32_t finalized_rule = 0;
 
   friend bool operator==(const StoredState&, const StoredState&) = default;
 };

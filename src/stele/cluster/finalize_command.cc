@@ -1,0 +1,74 @@
+// stele cluster finalize.
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "src/base/finalization.h"
+#include "src/stele/cluster/commands.h"
+#include "src/stele/cluster/registry.h"
+#include "src/stele/status/commands.h"
+#include "src/stele/status/verdict.h"
+#include "src/text/printable.h"
+
+namespace stele::cluster {
+namespace {
+
+// The cluster knows only how each member last started. One that is down may be on its way back.
+absl::Status CheckAllAreUpgraded(const status::Survey& survey, bool allows_down) {
+  if (survey.members.empty()) return cli::Failure(cli::kExitBadConnection, survey.error);
+  for (const status::MemberState& member : survey.members) {
+    if (member.report && member.report->upgrade() == stelepb::ReportResponse::UNKNOWN) {
+      return cli::Failure(cli::kExitError, absl::StrCat(status::NameOf(member), " runs ",
+                                                        text::Printable(member.report->version()),
+                                                        "; upgrade all members first"));
+    }
+    if (!allows_down && status::RoleOf(survey, member) == "down") {
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat(status::NameOf(member),
+                                       " is down; start or remove it, or "
+                                       "use --force if it will return with the new release"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+class FinalizeCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("force", &is_forced_, "Finalize although an upgraded member is down");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
+    if (!arguments.empty()) {
+      return cli::Failure(cli::kExitBadArguments, "cluster finalize takes no arguments");
+    }
+    absl::Status result = CheckAllAreUpgraded(status::SurveyorOf(session).Run(), is_forced_);
+    if (result.ok()) result = PutSetting(caller, kFinalizeSetting, "");
+    if (!result.ok()) return result;
+    // An older member stores the setting without effect.
+    const auto report = client::Report(caller);
+    if (!report.ok()) return report.status();
+    if (report->upgrade() != stelepb::ReportResponse::FINALIZED) {
+      return cli::Failure(cli::kExitError,
+                          "the cluster is not finalized; check the members' versions with `stele "
+                          "status`, and try again");
+    }
+    cli::Session::Write(absl::StrCat("The cluster is finalized for Stele ",
+                                     text::Printable(report->version()),
+                                     ". Earlier releases cannot open its data.\n"));
+    return absl::OkStatus();
+  }
+
+ private:
+  bool is_forced_ = false;
+};
+
+}  // namespace
+
+std::vector<cli::Command> FinalizeCommands() {
+  return {{"cluster finalize", "", "Makes an upgrade permanent, and enables its new formats",
+           "Until then, the members can go back to the previous release one at a time.\n",
+           cli::Prepare<FinalizeCommand>}};
+}
+
+}  // namespace stele::cluster
