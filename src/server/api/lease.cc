@@ -313,7 +313,9 @@ void AddLeaseMethods(const LeaseLimits& limits, const ClientPorts& ports,
     if (absl::Status refused = MethodRows::CheckLeaderWish(*call, *facts); !refused.ok()) {
       call->Finish(refused);
     }
-    if (facts->is_learner()) call->Finish(NotSupportedForLearnerError());
+    if (absl::Status refused = MethodRows::CheckLearnerStream(*call, *facts); !refused.ok()) {
+      call->Finish(refused);
+    }
     return std::make_unique<KeepAliveStream>(api.get(), std::move(call));
   };
   rows->Add(std::move(keep_alive));

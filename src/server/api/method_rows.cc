@@ -66,9 +66,9 @@ absl::Status MethodRows::CheckLeaderWish(const Call& call, const NodeFacts& fact
   return call.Metadata("hasleader") == "true" ? NoLeaderError() : absl::OkStatus();
 }
 
-absl::Status MethodRows::CheckLearner(const google::protobuf::Message& request,
+absl::Status MethodRows::CheckLearner(const Call& call, const google::protobuf::Message& request,
                                       const NodeFacts& facts) {
-  if (!facts.is_learner()) return absl::OkStatus();
+  if (facts.serves_clients()) return absl::OkStatus();
   const auto* range = dynamic_cast<const etcdserverpb::RangeRequest*>(&request);
   const bool served =
       (range != nullptr && range->serializable()) ||
@@ -77,7 +77,18 @@ absl::Status MethodRows::CheckLearner(const google::protobuf::Message& request,
       dynamic_cast<const stelepb::ReportRequest*>(&request) != nullptr ||
       dynamic_cast<const etcdserverpb::SnapshotRequest*>(&request) != nullptr ||
       request.GetDescriptor()->file() == grpc::health::v1::HealthCheckRequest::descriptor()->file();
-  return served ? absl::OkStatus() : NotSupportedForLearnerError();
+  if (served) return absl::OkStatus();
+  // Go's client tries another endpoint only if the code is the one of its own release.
+  const std::string version = call.Metadata("client-api-version").value_or("");
+  const absl::Status error = NotSupportedForLearnerError();
+  return version == "3.4" || version == "3.5" ? absl::UnavailableError(error.message()) : error;
+}
+
+absl::Status MethodRows::CheckLearnerStream(const Call& call, const NodeFacts& facts) {
+  if (facts.serves_clients()) return absl::OkStatus();
+  // Go's client of any release opens a watch again only after Unavailable.
+  const absl::Status error = NotSupportedForLearnerError();
+  return call.Metadata("client-api-version") ? absl::UnavailableError(error.message()) : error;
 }
 
 }  // namespace stele::server

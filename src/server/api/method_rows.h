@@ -66,8 +66,9 @@ class MethodRows final : public MethodTable {
   // A client that asks for `hasleader` is refused while there is no leader.
   static absl::Status CheckLeaderWish(const Call& call, const NodeFacts& facts);
   // A learner serves serializable reads, its status, its health and backups, and no other streams.
-  static absl::Status CheckLearner(const google::protobuf::Message& request,
+  static absl::Status CheckLearner(const Call& call, const google::protobuf::Message& request,
                                    const NodeFacts& facts);
+  static absl::Status CheckLearnerStream(const Call& call, const NodeFacts& facts);
 
  private:
   template <class Request, class Handler>
@@ -101,7 +102,7 @@ class MethodRows final : public MethodTable {
         call = sampler->Offer(std::move(call), path, *request);
       }
       if (audit) call = Audited(std::move(call), path, *request, audit);
-      if (absl::Status refused = CheckLearner(*request, *facts); !refused.ok()) {
+      if (absl::Status refused = CheckLearner(*call, *request, *facts); !refused.ok()) {
         return call->Finish(refused);
       }
       if (guard == nullptr || guard->open()) {

@@ -41,8 +41,8 @@ void ClientServices::MakeWatchService(const Surroundings& around) {
   }
   watch_service_ = std::make_unique<WatchService>(
       &around.replica->watch_hub(),
-      [replica = around.replica] {
-        return replica->is_learner() ? NotSupportedForLearnerError() : absl::OkStatus();
+      [replica = around.replica](const Call& call) {
+        return MethodRows::CheckLearnerStream(call, *replica);
       },
       around.security->gate_keeper(), std::move(note),
       [quotas = quotas_](const Call::CallerPtr& caller) { return quotas->AdmitWatch(caller); });
@@ -81,6 +81,7 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   ports.report = [common, replica = around.replica,
                   metrics = around.metrics](stelepb::ReportResponse* report) {
     FillReport(metrics(), report);
+    report->set_is_serving_spare(replica->is_learner() && replica->serves_clients());
     report->set_disk_free_bytes(static_cast<std::int64_t>(
         std::min<std::uint64_t>(storage::AvailableBytes(common->options.data_dir), INT64_MAX)));
     for (const auto& alarm : replica->View()->Alarms()) *report->add_alarms() = alarm;

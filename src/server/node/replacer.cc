@@ -43,6 +43,7 @@ Replacer::Replacer(const Common* common, TaskLoop* peer_loop, Replica* replica,
 
 void Replacer::OnSettingsChanged() {
   auto read = std::make_shared<const ClusterSettings>(ClusterSettings::Read(*replica_.View()));
+  replica_.set_learners_are_spares(read->policy.voters() > 0);
   const std::lock_guard lock(mutex_);
   settings_ = std::move(read);
 }

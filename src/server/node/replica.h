@@ -66,6 +66,7 @@ class Replica final : public NodeFacts {
   const PeerIdentity& identity() const { return storage_.identity(); }
   std::shared_ptr<const storage::ReadView> View() const { return storage_.View(); }
   void set_is_learner(bool is_learner) { is_learner_ = is_learner; }
+  void set_learners_are_spares(bool are_spares) { learners_are_spares_ = are_spares; }
 
   // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
   // taken this question: proof that both go round.
@@ -79,6 +80,7 @@ class Replica final : public NodeFacts {
   std::uint64_t raft_term() const override { return facts().term; }
   bool has_leader() const override { return facts().leader != 0; }
   bool is_learner() const override { return is_learner_; }
+  bool serves_clients() const override { return !is_learner_ || learners_are_spares_; }
   NodeStatus Status() const override;
   std::uint64_t store_bytes() const override { return apply_loop().store_bytes(); }
 
@@ -99,6 +101,7 @@ class Replica final : public NodeFacts {
   std::unique_ptr<ApplyStage> stage_;
   std::unique_ptr<RaftLoop> raft_loop_;
   std::atomic<bool> is_learner_ = false;
+  std::atomic<bool> learners_are_spares_ = false;
 };
 
 }  // namespace stele::server

@@ -154,8 +154,9 @@ class NodeFacts {
   virtual std::uint64_t member_id() const = 0;
   virtual std::uint64_t raft_term() const = 0;
   virtual bool has_leader() const = 0;
-  // A learner serves little more than serializable reads.
   virtual bool is_learner() const { return false; }
+  // A learner that is no spare serves little more than serializable reads.
+  virtual bool serves_clients() const { return !is_learner(); }
   virtual NodeStatus Status() const = 0;
   // The size of this member's store, a moment ago; cheap.
   virtual std::uint64_t store_bytes() const { return 0; }

@@ -55,8 +55,8 @@ class RefusedStream : public CallHandler {
 
 }  // namespace
 
-WatchService::WatchService(WatchHub* hub, std::function<absl::Status()> admit, CallGuard* guard,
-                           WatchRequests::Note note, WatchRequests::Count count)
+WatchService::WatchService(WatchHub* hub, std::function<absl::Status(const Call&)> admit,
+                           CallGuard* guard, WatchRequests::Note note, WatchRequests::Count count)
     : hub_(hub),
       admit_(std::move(admit)),
       guard_(guard),
@@ -68,7 +68,7 @@ Method WatchService::WatchMethod() {
   method.path = "/etcdserverpb.Watch/Watch";
   method.kind = MethodKind::kBidiStream;
   method.on_stream = [this](const std::shared_ptr<Call>& call) -> std::unique_ptr<CallHandler> {
-    if (const absl::Status status = admit_ ? admit_() : absl::OkStatus(); !status.ok()) {
+    if (const absl::Status status = admit_ ? admit_(*call) : absl::OkStatus(); !status.ok()) {
       call->Finish(status);
       return std::make_unique<RefusedStream>();
     }

@@ -18,7 +18,7 @@ class WatchService {
   // `admit` decides about every new stream; a status that is not ok ends it (a learner, for
   // example, serves no watches). May be null. `guard` decides about every watch, if there is one,
   // and `note` hears of it, if there is one.
-  explicit WatchService(WatchHub* hub, std::function<absl::Status()> admit = nullptr,
+  explicit WatchService(WatchHub* hub, std::function<absl::Status(const Call&)> admit = nullptr,
                         CallGuard* guard = nullptr, WatchRequests::Note note = nullptr,
                         WatchRequests::Count count = nullptr);
 
@@ -26,7 +26,7 @@ class WatchService {
 
  private:
   WatchHub* const hub_;
-  const std::function<absl::Status()> admit_;
+  const std::function<absl::Status(const Call&)> admit_;
   CallGuard* const guard_;
   const WatchRequests::Note note_;
   const WatchRequests::Count count_;

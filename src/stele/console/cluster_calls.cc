@@ -56,7 +56,7 @@ Answer Members::Watchers() {
   Json silent = Json::array();
   std::int64_t total = 0;
   for (const status::MemberState& member : survey.members) {
-    if (member.is_learner) continue;
+    if (!ServesClients(member)) continue;
     if (!member.report) {
       silent.push_back(status::NameOf(member));
       continue;

@@ -74,7 +74,7 @@ absl::StatusOr<stelepb::ActivityResponse> ClusterActivity(const Surveyor& survey
   std::vector<stelepb::ActivityResponse> members;
   absl::Status failure = absl::UnavailableError("no member answers");
   for (const MemberState& member : survey.members) {
-    if (!member.report || member.is_learner) continue;
+    if (!member.report || !ServesClients(member)) continue;
     absl::StatusOr<stelepb::ActivityResponse> activity =
         client::Activity(surveyor.CallerOf(member));
     if (activity.ok()) {

@@ -43,7 +43,7 @@ class WatchersCommand {
     std::vector<text::Words> rows = {{"MEMBER", "CLIENT", "USER", "BEHIND", "UNREAD", "KEYS"}};
     nlohmann::json json = nlohmann::json::array();
     for (const MemberState& member : survey.members) {
-      if (member.is_learner) continue;
+      if (!ServesClients(member)) continue;
       if (!member.report) {
         std::cerr << NameOf(member) << " does not answer, so its watchers are not shown.\n";
         continue;

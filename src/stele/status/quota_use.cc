@@ -58,7 +58,7 @@ absl::StatusOr<std::vector<stelepb::QuotaUse>> ClusterQuotas(const Surveyor& sur
       absl::UnavailableError(survey.error.empty() ? "no member answers" : survey.error);
   std::vector<stelepb::QuotasResponse> responses;
   for (const MemberState& member : survey.members) {
-    if (!member.report || member.is_learner) continue;
+    if (!member.report || !ServesClients(member)) continue;
     absl::StatusOr<stelepb::QuotasResponse> response = client::Quotas(surveyor.CallerOf(member));
     if (!response.ok()) {
       status = response.status();

@@ -74,14 +74,14 @@ void AddAlarms(const client::Caller& caller, const MemberState& member, Survey* 
   }
 }
 
-// The voter that knows a leader and has applied the most; null if no voter has answered.
+// The voter or spare that knows a leader and has applied the most; null if none has answered.
 const MemberState* BestInformed(const std::vector<MemberState>& members) {
   const MemberState* best = nullptr;
   const auto rank = [](const MemberState& member) {
     return std::pair(member.report->leader() != 0, member.report->applied_index());
   };
   for (const MemberState& member : members) {
-    if (!member.report || member.is_learner) continue;
+    if (!member.report || !ServesClients(member)) continue;
     if (best == nullptr || rank(member) > rank(*best)) best = &member;
   }
   return best;

@@ -30,6 +30,11 @@ struct MemberState {
   Refusal refusal = Refusal::kNone;
 };
 
+// Voters and spares do.
+inline bool ServesClients(const MemberState& member) {
+  return !member.is_learner || (member.report && member.report->is_serving_spare());
+}
+
 struct Survey {
   std::vector<MemberState> members;  // empty: no endpoint answered
   std::vector<etcdserverpb::AlarmMember> alarms;

@@ -170,7 +170,7 @@ TEST_F(WatchServiceTest, UnderstandsTheLeaderRequirement) {
 }
 
 TEST_F(WatchServiceTest, RefusesWhomItMayNotServe) {
-  WatchService refusing(hub_.get(), [] {
+  WatchService refusing(hub_.get(), [](const Call&) {
     return absl::FailedPreconditionError("etcdserver: rpc not supported for learner");
   });
   auto call = std::make_shared<FakeCall>();
