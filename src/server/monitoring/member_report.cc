@@ -22,6 +22,9 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   }
   report->set_store_bytes(as_signed(values.node.bytes_on_disk));
   report->set_quota_bytes(values.quota_bytes);
+  report->set_has_refusing_quota(
+      values.quotas != nullptr &&
+      std::ranges::any_of(*values.quotas, &stelepb::QuotaUse::is_refusing));
   report->set_key_count(as_signed(values.node.keys_estimate));
   report->set_compact_revision(std::max<std::int64_t>(values.compact_revision, 0));
   report->set_disk_level(static_cast<stelepb::ReportResponse::DiskLevel>(values.disk_level));

@@ -34,10 +34,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   network_ = std::make_unique<GrpcPeerNetwork>(security_.dialer());
   member_ = std::make_unique<ClusterMember>(
       ClusterMember::Surroundings{&common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
-                                  [this](const storage::ApplyOutput& output) {
-                                    security_.OnAuthOutput(output);
-                                    if (output.settings_changed) OnSettings();
-                                  },
+                                  [this](const storage::ApplyOutput& output) { OnApplied(output); },
                                   [this] {
                                     security_.OnStoreReplaced();
                                     OnSettings();
@@ -131,6 +128,15 @@ void Node::Stop() {
   join_port_.reset();
   member_->Stop([this] { listeners_->CloseClientPorts(kDrainPatience); },
                 [this] { listeners_->CloseOtherPorts(); });
+}
+
+void Node::OnApplied(const storage::ApplyOutput& output) {
+  security_.OnAuthOutput(output);
+  if (output.settings_changed) OnSettings();
+  // Only the member that took a request counts it, as with refusals.
+  for (const auto& [request, excess] : output.quota_warnings) {
+    if (member_->replica().proposals().IsAwaited(request)) services_->quotas().NoteWarning(excess);
+  }
 }
 
 void Node::OnSettings() {

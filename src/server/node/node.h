@@ -58,6 +58,7 @@ class Node {
   BlockingReplica Blocking() const;
   absl::Status PrepareCluster();
   MetricValues Metrics() const;
+  void OnApplied(const storage::ApplyOutput& output);
   void OnSettings();  // on the apply thread
   void AddClusterValues(const storage::ReadView& view, MetricValues* values) const;
 

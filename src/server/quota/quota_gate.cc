@@ -24,6 +24,8 @@ constexpr absl::Duration kRateDelayMax = absl::Milliseconds(250);
 constexpr std::size_t kAsideBytesMax = std::size_t{32} << 20U;
 constexpr std::size_t kCallBytes = 3000;
 constexpr absl::Duration kQuotaWarningInterval = absl::Minutes(1);
+// A quota is reported as refusing for so long after a refusal, or until its limits change.
+constexpr absl::Duration kRefusingFor = absl::Minutes(5);
 
 struct MemberQuota {
   QuotaName name;
@@ -34,9 +36,11 @@ struct MemberQuota {
   std::int64_t refusals = 0;
   std::int64_t warnings = 0;
   absl::Duration logged_at = -absl::InfiniteDuration();
+  absl::Duration refused_at = -absl::InfiniteDuration();
 
   void NoteExcess(const absl::Status& error, absl::Duration now) {
     ++(limits.warn_only() ? warnings : refusals);
+    if (!limits.warn_only()) refused_at = now;
     if (now - logged_at < kQuotaWarningInterval) return;
     logged_at = now;
     spdlog::warn("{}{}", std::string(error.message()),
@@ -152,6 +156,7 @@ void QuotaGate::OnSettings(const storage::ReadView& view) {
     MemberQuota& quota = quotas[QuotaSetting(name)] = state_->quotas[QuotaSetting(name)];
     if (quota.limits.SerializeAsString() != each.limits().SerializeAsString()) {
       quota.writes = quota.write_bytes = quota.reads = {};  // a debt does not outlive its limit
+      quota.refused_at = -absl::InfiniteDuration();
     }
     quota.name = name;
     quota.limits = each.limits();
@@ -263,6 +268,7 @@ std::vector<stelepb::QuotaUse> QuotaGate::Use(const storage::ReadView& view) {
     if (quota == state_->quotas.end()) continue;
     use.set_refusals(quota->second.refusals);
     use.set_warnings(quota->second.warnings);
+    use.set_is_refusing(around_.now() - quota->second.refused_at < kRefusingFor);
     const auto watches = state_->watches.find(use.name());
     if (use.is_user() && watches != state_->watches.end()) use.set_watches(watches->second);
   }

@@ -47,6 +47,9 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
   // A copy of `caller` that counts as one watch for as long as it lives.
   absl::StatusOr<Call::CallerPtr> AdmitWatch(const Call::CallerPtr& caller);
 
+  // Counts what apply has let pass under a quota that only warns.
+  void NoteWarning(const absl::Status& excess) { OnEnd(excess, nullptr, {}); }
+
   std::vector<stelepb::QuotaUse> Use(const storage::ReadView& view);
 
  private:

@@ -125,6 +125,12 @@ void WarnOfDoubts(const client::Caller& caller, const stelepb::QuotaUse& use) {
   }
   if (!use.is_user()) {
     if (use.name().empty()) cli::Warn("the prefix is empty, so the quota is for all keys");
+    if (limits.keys() > 0 || limits.bytes() > 0) {
+      cli::Warn(absl::StrCat(
+          "old versions do not count against this quota, so overwrites can still fill the store "
+          "with history. Compact regularly (--auto-compaction-retention)",
+          limits.write_bytes() > 0 ? "" : ", and limit the growth with --write-bytes"));
+    }
     return;
   }
   if (const auto auth = caller.client->AuthStatus(caller.options); auth.ok() && !auth->enabled()) {

@@ -35,6 +35,18 @@ Refusal RefusalOf(const absl::Status& status) {
   return is_login ? Refusal::kLogin : Refusal::kNone;
 }
 
+std::vector<std::string> RefusingQuotas(const client::Caller& caller) {
+  const absl::StatusOr<stelepb::QuotasResponse> listed = client::Quotas(caller);
+  if (!listed.ok()) return {"a quota"};
+  std::vector<std::string> names;
+  for (const stelepb::QuotaUse& quota : listed->quotas()) {
+    if (!quota.is_refusing()) continue;
+    names.push_back(absl::StrCat("the quota of ", quota.is_user() ? "user " : "prefix ",
+                                 text::Quoted(quota.name())));
+  }
+  return names;
+}
+
 MemberState AskMember(const client::Caller& caller, const std::string& endpoint) {
   MemberState member;
   member.endpoint = endpoint;
@@ -49,6 +61,7 @@ MemberState AskMember(const client::Caller& caller, const std::string& endpoint)
   if (report.ok()) {
     member.id = report->header().member_id();
     member.is_learner = report->is_learner();
+    if (report->has_refusing_quota()) member.refusing_quotas = RefusingQuotas(caller);
     member.report = *std::move(report);
   } else {
     member.error = cli::ShortReason(report.status());

@@ -26,6 +26,8 @@ struct MemberState {
   // For etcd and release 0.1.0, it has what Maintenance.Status tells.
   std::optional<stelepb::ReportResponse> report;
   bool is_full_report = false;
+  // Such as `the quota of prefix "/a/"`, or `a quota` if this user may not know. Safe to print.
+  std::vector<std::string> refusing_quotas;
   std::string error;  // why there is no report
   Refusal refusal = Refusal::kNone;
 };

@@ -80,6 +80,7 @@ class Findings {
       Problem(BackupProblem(*backup),
               "repair the storage or the access to it; uploads then resume");
     }
+    CheckQuotas();
     if (versions.size() > 1) {
       Note("the members run different versions: " + absl::StrJoin(versions, ", "),
            "upgrade the others one at a time (upgrading.md)");
@@ -173,6 +174,18 @@ class Findings {
       Problem(absl::StrCat(NameOf(member), " uses ", Size(report.store_bytes()),
                            " of its quota of ", Size(report.quota_bytes())),
               "raise --quota-backend-bytes, or " + MakeRoom(""));
+    }
+  }
+
+  // A quota that refuses does its job, so the cluster can still be healthy.
+  void CheckQuotas() {
+    std::set<std::string> names;
+    for (const MemberState& member : survey_.members) {
+      names.insert(member.refusing_quotas.begin(), member.refusing_quotas.end());
+    }
+    for (const std::string& name : names) {
+      Note(name + " has refused requests in the last five minutes",
+           "see its use with stele quota list, and raise it with stele quota set");
     }
   }
 

@@ -139,22 +139,29 @@ absl::Status QuotaTable::Draft(const KeySource& keys, std::string_view key,
   return absl::OkStatus();
 }
 
-absl::Status QuotaTable::CheckDraft() const {
+absl::Status QuotaTable::ExcessOfDraft(const Quota& quota) {
+  const stelepb::QuotaLimits& limits = quota.limits;
+  const QuotaCounts& counts = quota.counts;
+  const bool adds_keys = quota.draft_keys > 0;
+  if (adds_keys && limits.keys() > 0 && counts.keys + quota.draft_keys > limits.keys()) {
+    return QuotaExceededError(false, quota.name.name, absl::StrCat(limits.keys(), " keys"));
+  }
+  // Kubernetes updates an object before it deletes it, so existing keys may grow a tenth further.
+  const std::int64_t base =
+      adds_keys ? limits.bytes() : std::max(limits.bytes(), counts.initial_bytes);
+  const std::int64_t excess = counts.bytes + quota.draft_bytes - base;
+  if (quota.draft_bytes > 0 && limits.bytes() > 0 && excess > (adds_keys ? 0 : base / 10)) {
+    return QuotaExceededError(false, quota.name.name, absl::StrCat(limits.bytes(), " bytes"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status QuotaTable::CheckDraft(std::vector<absl::Status>* warnings) const {
   for (const Quota* quota : drafted_) {
-    const stelepb::QuotaLimits& limits = quota->limits;
-    const QuotaCounts& counts = quota->counts;
-    if (limits.warn_only()) continue;
-    const bool adds_keys = quota->draft_keys > 0;
-    if (adds_keys && limits.keys() > 0 && counts.keys + quota->draft_keys > limits.keys()) {
-      return QuotaExceededError(false, quota->name.name, absl::StrCat(limits.keys(), " keys"));
-    }
-    // Kubernetes updates an object before it deletes it, so existing keys may grow a tenth further.
-    const std::int64_t base =
-        adds_keys ? limits.bytes() : std::max(limits.bytes(), counts.initial_bytes);
-    const std::int64_t excess = counts.bytes + quota->draft_bytes - base;
-    if (quota->draft_bytes > 0 && limits.bytes() > 0 && excess > (adds_keys ? 0 : base / 10)) {
-      return QuotaExceededError(false, quota->name.name, absl::StrCat(limits.bytes(), " bytes"));
-    }
+    absl::Status excess = ExcessOfDraft(*quota);
+    if (excess.ok()) continue;
+    if (!quota->limits.warn_only()) return excess;
+    warnings->push_back(std::move(excess));
   }
   return absl::OkStatus();
 }
@@ -181,14 +188,18 @@ void QuotaTable::Drop() {
   drafted_.clear();
 }
 
-absl::Status QuotaTable::CheckGrant(const std::string& user) const {
+absl::Status QuotaTable::CheckGrant(const std::string& user,
+                                    std::vector<absl::Status>* warnings) const {
   const auto found = quotas_.find(QuotaSetting({true, user}));
   if (found == quotas_.end()) return absl::OkStatus();
   const stelepb::QuotaLimits& limits = found->second.limits;
-  if (limits.warn_only() || limits.leases() <= 0 || found->second.counts.leases < limits.leases()) {
+  if (limits.leases() <= 0 || found->second.counts.leases < limits.leases()) {
     return absl::OkStatus();
   }
-  return QuotaExceededError(true, user, absl::StrCat(limits.leases(), " leases"));
+  absl::Status excess = QuotaExceededError(true, user, absl::StrCat(limits.leases(), " leases"));
+  if (!limits.warn_only()) return excess;
+  warnings->push_back(std::move(excess));
+  return absl::OkStatus();
 }
 
 void QuotaTable::NoteGrant(std::int64_t lease, const std::string& user, WriteBatch* batch) {

@@ -40,14 +40,15 @@ class QuotaTable {
                           std::optional<std::size_t> value_size) {
     return empty() ? absl::OkStatus() : Draft(keys, key, before, value_size);
   }
-  // The answer to the command if its net effect exceeds a quota; otherwise ok.
-  absl::Status CheckDraft() const;
+  // The answer to the command if its net effect exceeds a quota; otherwise ok. The answers of
+  // quotas that only warn go into `warnings`.
+  absl::Status CheckDraft(std::vector<absl::Status>* warnings) const;
   // Returns the new counts for the state digest, or "" if none has changed.
   std::string Keep();
   void Drop();
 
   // For a lease that does not exist yet.
-  absl::Status CheckGrant(const std::string& user) const;
+  absl::Status CheckGrant(const std::string& user, std::vector<absl::Status>* warnings) const;
   void NoteGrant(std::int64_t lease, const std::string& user, WriteBatch* batch);
   void NoteRevoke(std::int64_t lease, WriteBatch* batch);
 
@@ -67,6 +68,7 @@ class QuotaTable {
 
   absl::Status Draft(const KeySource& keys, std::string_view key,
                      const std::optional<KeyMeta>& before, std::optional<std::size_t> value_size);
+  static absl::Status ExcessOfDraft(const Quota& quota);
   void Touch(Quota* quota);
   absl::StatusOr<std::int64_t> SizeOf(const KeySource& keys, std::string_view key,
                                       const KeyMeta& meta) const;

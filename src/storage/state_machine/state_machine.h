@@ -151,6 +151,8 @@ struct ApplyOutput {
   // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
   bool spilled = false;
   std::vector<StateCheckResult> state_checks;
+  // What quotas that only warn would have answered, with the ID of the request.
+  std::vector<std::pair<std::uint64_t, absl::Status>> quota_warnings;
   ApplyCounts counts;
 };
 

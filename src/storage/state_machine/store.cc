@@ -298,21 +298,11 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     result.status = RefusedByAuth(MakePass(output), *command);
     if (IsEngineFailure(result.status)) return result.status;
   }
-  const bool counts_lease = !quotas_.empty() && command->has_lease_grant();
-  if (result.status.ok() && counts_lease) {
-    result.status = quotas_.CheckGrant(command->caller().user());
-  }
   if (result.status.ok()) {
-    result.status = ApplyCommand(id, command, output, &result);
+    result.status = quotas_.empty() && !command->has_setting()
+                        ? ApplyCommand(id, command, output, &result)
+                        : ApplyWithinQuotas(id, command, output, &result);
     if (IsEngineFailure(result.status)) return result.status;
-  }
-  if (!quotas_.empty()) {
-    if (result.status.ok() && counts_lease) {
-      quotas_.NoteGrant(command->lease_grant().id(), command->caller().user(), batch_.get());
-    }
-    if (result.status.ok()) result.status = quotas_.CheckDraft();
-    if (!result.status.ok()) quotas_.Drop();
-    quota_counts_ = quotas_.Keep();
   }
   if (result.status.ok() || Planted(Mutation::kFailedTxnKept)) {
     writes_->Keep();
@@ -346,6 +336,25 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
       result.response);
   if (result.request_id != 0) output->results.push_back(std::move(result));
   return absl::OkStatus();
+}
+
+absl::Status Store::ApplyWithinQuotas(const raft::EntryId& id, stelepb::Command* command,
+                                      ApplyOutput* output, CommandResult* result) {
+  std::vector<absl::Status> warnings;
+  const bool is_grant = command->has_lease_grant();
+  absl::Status status;
+  if (is_grant) status = quotas_.CheckGrant(command->caller().user(), &warnings);
+  if (status.ok()) status = ApplyCommand(id, command, output, result);
+  if (status.ok() && is_grant) {
+    quotas_.NoteGrant(command->lease_grant().id(), command->caller().user(), batch_.get());
+  }
+  if (status.ok()) status = quotas_.CheckDraft(&warnings);
+  if (!status.ok()) quotas_.Drop();
+  quota_counts_ = quotas_.Keep();
+  for (absl::Status& warning : warnings) {
+    output->quota_warnings.emplace_back(result->request_id, std::move(warning));
+  }
+  return status;
 }
 
 void Store::ApplyConfEntry(const raft::Entry& entry, stelepb::Command* change,

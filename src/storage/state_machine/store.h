@@ -46,6 +46,8 @@ class Store : public StateMachine {
   void ApplyConfEntry(const raft::Entry& entry, stelepb::Command* change, ApplyOutput* output);
   absl::Status ApplyCommand(const raft::EntryId& id, stelepb::Command* command, ApplyOutput* output,
                             CommandResult* result);
+  absl::Status ApplyWithinQuotas(const raft::EntryId& id, stelepb::Command* command,
+                                 ApplyOutput* output, CommandResult* result);
   absl::Status ApplySetting(const stelepb::SettingChange& change, raft::Index index,
                             ApplyOutput* output);
   ApplyPass MakePass(ApplyOutput* output);
