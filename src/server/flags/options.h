@@ -32,6 +32,7 @@ struct Options {
   std::vector<std::string> listen_peer_urls;
   std::vector<std::string> initial_advertise_peer_urls;
   std::vector<std::string> listen_metrics_urls;
+  bool metrics_hide_names = false;
   std::string initial_cluster;  // default: this member alone
   std::string initial_cluster_state;
   std::string initial_cluster_token;

@@ -22,7 +22,7 @@ HttpEndpoints::HttpEndpoints(const NodeFacts* facts, Reader* reader,
                              std::function<MetricValues()> metrics)
     : health_(facts, reader), metrics_(std::move(metrics)) {}
 
-void HttpEndpoints::Handle(const HttpRequest& request, HttpRespond respond) {
+void HttpEndpoints::Answer(const HttpRequest& request, bool shows_names, HttpRespond respond) {
   const bool known = HealthChecks::Serves(request.path) || request.path == "/version" ||
                      request.path == "/metrics";
   if (!known) {
@@ -47,7 +47,9 @@ void HttpEndpoints::Handle(const HttpRequest& request, HttpRespond respond) {
   }
   HttpResponse response;
   response.content_type = "text/plain; version=0.0.4; charset=utf-8";
-  response.body = MetricsText(metrics_());
+  MetricValues values = metrics_();
+  if (!shows_names) values.quotas = nullptr;
+  response.body = MetricsText(values);
   respond(std::move(response));
 }
 

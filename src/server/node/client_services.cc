@@ -25,6 +25,9 @@ ClientServices::ClientServices(const Surroundings& around)
   quotas_->OnSettings(*around.replica->View());
   MakeWatchService(around);
   http_ = std::make_unique<HttpEndpoints>(around.replica, &around.replica->reads(), around.metrics);
+  if (around.common->options.metrics_hide_names) {
+    without_names_ = std::make_unique<EndpointsWithoutNames>(http_.get());
+  }
   internal_watches_ = std::make_unique<HubWatchSource>(&around.replica->watch_hub());
   MakeMethods(around);
   if (around.common->options.enable_grpc_gateway) MakeGateway(around);

@@ -39,6 +39,10 @@ class ClientServices {
 
   const MethodRows* methods() const { return &client_methods_; }
   HttpEndpoints* http() const { return http_.get(); }
+  // For all ports but those of --listen-metrics-urls.
+  HttpRoutes* public_http() const {
+    return without_names_ != nullptr ? without_names_.get() : http();
+  }
   // None with --enable-grpc-gateway=false.
   const std::shared_ptr<JsonGateway>& gateway() const { return gateway_; }
 
@@ -54,6 +58,7 @@ class ClientServices {
   std::unique_ptr<WatchService> watch_service_;
   std::unique_ptr<HubWatchSource> internal_watches_;
   std::unique_ptr<HttpEndpoints> http_;
+  std::unique_ptr<HttpRoutes> without_names_;
   MethodRows client_methods_;
   std::shared_ptr<JsonGateway> gateway_;
 };

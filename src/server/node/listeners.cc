@@ -148,7 +148,7 @@ absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   client.hits = common_.limit_hits;
   client_front_ = std::make_unique<Front>(std::move(client));
   absl::Status status =
-      Prefix("--listen-peer-urls: ", peer_front_->Bind(peer_methods, services_.http()));
+      Prefix("--listen-peer-urls: ", peer_front_->Bind(peer_methods, services_.public_http()));
   const auto bind_more = [&](const char* flag, const std::vector<std::string>& urls,
                              std::unique_ptr<Front>* front) {
     if (urls.empty() || !status.ok()) return;
@@ -160,12 +160,13 @@ absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
       more.answers = common_.answer_memory;
     }
     *front = std::make_unique<Front>(std::move(more));
-    status = Prefix(flag, (*front)->Bind(&NoMethods(), services_.http()));
+    HttpRoutes* const http = front == &metrics_front_ ? services_.http() : services_.public_http();
+    status = Prefix(flag, (*front)->Bind(&NoMethods(), http));
   };
   bind_more("--listen-metrics-urls: ", options_.listen_metrics_urls, &metrics_front_);
   bind_more("--listen-client-http-urls: ", options_.listen_client_http_urls, &http_front_);
   if (!status.ok()) return status;
-  HttpRoutes* routes = http_front_ == nullptr ? services_.http() : NoHttpRoutes();
+  HttpRoutes* routes = http_front_ == nullptr ? services_.public_http() : NoHttpRoutes();
   status = Prefix("--listen-client-urls: ", client_front_->Bind(services_.methods(), routes));
   // Only now: who cannot start says in one line why.
   if (status.ok() && shares.clients < options_.max_connections) {
