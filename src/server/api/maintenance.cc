@@ -80,6 +80,19 @@ void AddHashMethods(const ClientPorts& ports, MethodRows* rows) {
       });
 }
 
+// Waits for the compaction that the client has just asked for, without which nothing is freed.
+void Defragment(const ClientPorts& ports, const std::shared_ptr<Call>& call) {
+  const std::int64_t revision = ports.reader->Serializable()->compact_revision();
+  const auto reclaim = [ports, call, revision] {
+    if (absl::Status status = ports.defragment(); !status.ok()) return call->Finish(status);
+    // The reply passes through the apply thread, which has measured the new size by then.
+    ports.compaction->WhenCompacted(revision, [call] {
+      call->Reply(pb::DefragmentResponse().SerializeAsString());  // etcd's has no header
+    });
+  };
+  ports.compaction->WhenCompacted(revision, [ports, reclaim] { ports.in_background(reclaim); });
+}
+
 }  // namespace
 
 void AddMaintenanceMethods(std::int64_t quota_bytes, const ClientPorts& ports, MethodRows* rows) {
@@ -91,10 +104,7 @@ void AddMaintenanceMethods(std::int64_t quota_bytes, const ClientPorts& ports, M
   rows->AddUnary<pb::DefragmentRequest>(
       "/etcdserverpb.Maintenance/Defragment", facts,
       [ports](const std::shared_ptr<Call>& call, std::unique_ptr<pb::DefragmentRequest>) {
-        ports.in_background([ports, call] {
-          if (absl::Status status = ports.defragment(); !status.ok()) return call->Finish(status);
-          call->Reply(pb::DefragmentResponse().SerializeAsString());  // etcd's has no header
-        });
+        Defragment(ports, call);
       });
   rows->AddUnary<pb::MoveLeaderRequest>(
       "/etcdserverpb.Maintenance/MoveLeader", facts,

@@ -21,6 +21,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
     if (peer.connected) report->add_connected_peers(peer.member_id);
   }
   report->set_store_bytes(as_signed(values.node.bytes_on_disk));
+  report->set_store_bytes_in_use(as_signed(values.node.bytes_in_use));
   report->set_quota_bytes(values.quota_bytes);
   report->set_has_refusing_quota(
       values.quotas != nullptr &&

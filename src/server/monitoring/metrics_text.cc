@@ -113,7 +113,7 @@ void AddStore(const MetricValues& values, Families* families) {
                   values.node.bytes_on_disk);
   families->Gauge("etcd_debugging_mvcc_db_total_size_in_bytes", "Bytes of the store on disk.",
                   values.node.bytes_on_disk);
-  families->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of live data, estimated.",
+  families->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes that count against the quota.",
                   values.node.bytes_in_use);
   families->Gauge("etcd_debugging_mvcc_keys_total", "Live keys.", values.node.keys_estimate);
   families->Gauge("etcd_debugging_mvcc_current_revision", "The current revision.",

@@ -103,7 +103,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
     maintenance_->TellAlarms();
     around_.store_replaced();
   };
-  outputs.compacted = [this] { maintenance_->MakeRoomIfShort(); };
+  outputs.compacted = [this] { maintenance_->ReclaimIfDue(); };
   outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
   outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
   outputs.leader_known = [this](bool known) {

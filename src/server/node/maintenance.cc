@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/storage/backup/backup_source.h"
 
 namespace stele::server {
@@ -14,6 +15,7 @@ namespace {
 constexpr absl::Duration kHandOverAgainAfter = absl::Seconds(30);
 // Meanwhile there may be no room for deletes and compactions, which are what helps.
 constexpr absl::Duration kMakeRoomAgainAfter = absl::Seconds(20);
+constexpr std::uint64_t kGarbageThatHelps = std::uint64_t{8} << 20U;
 constexpr absl::Duration kRecountInterval = absl::Seconds(10);
 
 }  // namespace
@@ -129,27 +131,37 @@ absl::Status Maintenance::Defragment() {
   return status;
 }
 
-// RocksDB rewrites files as more is written, and on a short disk nothing is.
-void Maintenance::MakeRoomIfShort() {
-  if (storage_.disk_space()->level() == DiskSpace::Level::kEnough ||
-      makes_room_soon_.exchange(true)) {
-    return;
-  }
-  threads_.scans().Post([this] {
-    makes_room_soon_ = false;
+// RocksDB rewrites files only as more is written, and takes a tombstone for as small as it is.
+bool Maintenance::IsReclaimDue() const {
+  const storage::SpaceUse space = replica_.apply_loop().space_use();
+  if (storage_.disk_space()->level() != DiskSpace::Level::kEnough) return space.garbage > 0;
+  return storage::IsWorthReclaiming(space, QuotaBytes(options_));
+}
+
+void Maintenance::ReclaimIfDue() {
+  if (!IsReclaimDue()) return;
+  if (reclaim_wishes_++ > 0) return;  // the running attempt looks again when it ends
+  threads_.reclaim().Post([this] {
     const std::uint64_t attempt = ++room_attempts_;
-    if (const absl::Status status = Defragment(); !status.ok()) {
-      spdlog::warn("failed to reclaim disk space: {}; retrying", std::string(status.message()));
-      threads_.peer_loop().RunAfter(kMakeRoomAgainAfter, [this, attempt] {
-        if (attempt == room_attempts_) MakeRoomIfShort();  // a later one has its own time
-      });
-    }
+    const absl::Status status = storage_.store()->ReclaimSpace(lifecycle_.stopping());
+    if (*lifecycle_.stopping()) return;
+    replica_.apply_loop().RenewStats();
+    replica_.apply_loop().Ask([this] {
+      if (reclaim_wishes_.exchange(0) > 1) ReclaimIfDue();
+    });
+    if (status.ok()) return;
+    spdlog::warn("failed to reclaim disk space: {}; retrying", std::string(status.message()));
+    threads_.peer_loop().RunAfter(kMakeRoomAgainAfter, [this, attempt] {
+      if (attempt == room_attempts_) ReclaimIfDue();  // a later one has its own time
+    });
   });
 }
 
 // A leader that can take no more writes lets another one lead, who perhaps can.
 void Maintenance::OnDiskLevel(DiskSpace::Level level) {
-  if (level == DiskSpace::Level::kEnough || !replica_.facts().is_leader) return;
+  if (level == DiskSpace::Level::kEnough) return;
+  if (replica_.apply_loop().space_use().garbage >= kGarbageThatHelps) ReclaimIfDue();
+  if (!replica_.facts().is_leader) return;
   const std::int64_t now = absl::ToInt64Nanoseconds(clock_.Now());
   std::int64_t last = handed_over_at_ns_;
   if (now - last < absl::ToInt64Nanoseconds(kHandOverAgainAfter)) return;

@@ -47,7 +47,7 @@ class Maintenance {
 
   // Any thread.
   void OnDiskLevel(DiskSpace::Level level);
-  void MakeRoomIfShort();
+  void ReclaimIfDue();
   absl::Status Defragment();
   void MakeBackup(BackupDone done);
 
@@ -58,6 +58,7 @@ class Maintenance {
  private:
   void MakeScrub(Repair* repair);
   void MakeStateWatch(Repair* repair, PeerTransport* transport);
+  bool IsReclaimDue() const;
   void StartAutoCompaction();
   void TickAutoCompaction();
   void RecountKeptData();
@@ -75,7 +76,7 @@ class Maintenance {
   std::unique_ptr<AutoCompaction> auto_compaction_;  // peer loop's thread
   std::set<std::string> told_alarms_;                // apply thread
   std::atomic<std::uint64_t> backups_{0};            // begun in this life
-  std::atomic<bool> makes_room_soon_{false};
+  std::atomic<std::uint64_t> reclaim_wishes_{0};
   std::atomic<std::uint64_t> room_attempts_{0};
   std::atomic<std::int64_t> handed_over_at_ns_{std::numeric_limits<std::int64_t>::min() / 2};
 };

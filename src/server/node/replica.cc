@@ -174,8 +174,9 @@ NodeStatus Replica::Status() const {
   status.raft_term = facts.term;
   status.last_index = facts.last_index;
   status.applied_index = apply_loop().applied_index();
-  status.bytes_on_disk = stats.bytes_on_disk + stats.memtable_bytes;
-  status.bytes_in_use = stats.bytes_live_estimate + stats.memtable_bytes;
+  const storage::SpaceUse space = apply_loop().space_use();
+  status.bytes_on_disk = space.total;
+  status.bytes_in_use = space.in_use;
   status.keys_estimate = stats.keys_estimate;
   return status;
 }

@@ -11,6 +11,7 @@ Threads::Pumps::Pumps(Host* host, const Rooms& rooms, Threads* threads)
       disk(host->MakeRunner(rooms.disk, "disk")),
       files(host->MakeRunner(&threads->files_, "files")),
       scans(host->MakeRunner(&threads->scans_, "scans")),
+      reclaim(host->MakeRunner(&threads->reclaim_, "reclaim")),
       pages(host->MakeRunner(&threads->pages_, "pages")),
       json(host->MakeRunner(&threads->json_, "json")),
       hash_one(host->MakeRunner(threads->hashes_.pumps().data(), "hash-1")),
@@ -21,6 +22,7 @@ void Threads::Attach(const Rooms& rooms) {
   pumps_ = std::make_unique<Pumps>(host_, rooms, this);
   files_.set_wake([this] { pumps_->files->Wake(); });
   scans_.set_wake([this] { pumps_->scans->Wake(); });
+  reclaim_.set_wake([this] { pumps_->reclaim->Wake(); });
   pages_.set_wake([this] { pumps_->pages->Wake(); });
   json_.set_wake([this] { pumps_->json->Wake(); });
   hashes_.pumps()[0].set_wake([this] { pumps_->hash_one->Wake(); });
@@ -29,9 +31,9 @@ void Threads::Attach(const Rooms& rooms) {
 
 void Threads::Start() {
   Pumps& all = *pumps_;
-  for (const auto* runner :
-       {&all.raft, &all.apply, &all.reads, &all.watch, &all.lease, &all.disk, &all.files,
-        &all.scans, &all.pages, &all.json, &all.hash_one, &all.hash_two, &all.scrub}) {
+  for (const auto* runner : {&all.raft, &all.apply, &all.reads, &all.watch, &all.lease, &all.disk,
+                             &all.files, &all.scans, &all.reclaim, &all.pages, &all.json,
+                             &all.hash_one, &all.hash_two, &all.scrub}) {
     (*runner)->Start();
   }
 }
@@ -39,8 +41,8 @@ void Threads::Start() {
 void Threads::Stop() {
   Pumps& all = *pumps_;
   for (const auto* runner :
-       {&all.scrub, &all.hash_two, &all.hash_one, &all.json, &all.pages, &all.scans, &all.files,
-        &all.lease, &all.disk, &all.raft, &all.apply, &all.reads, &all.watch}) {
+       {&all.scrub, &all.hash_two, &all.hash_one, &all.json, &all.pages, &all.scans, &all.reclaim,
+        &all.files, &all.lease, &all.disk, &all.raft, &all.apply, &all.reads, &all.watch}) {
     (*runner)->Stop();
   }
   files_.set_wake([] {});  // what is posted from here on is destroyed with it

@@ -35,6 +35,7 @@ class Threads {
     const std::unique_ptr<Runner> disk;
     const std::unique_ptr<Runner> files;
     const std::unique_ptr<Runner> scans;
+    const std::unique_ptr<Runner> reclaim;
     const std::unique_ptr<Runner> pages;
     const std::unique_ptr<Runner> json;
     const std::unique_ptr<Runner> hash_one;
@@ -55,6 +56,7 @@ class Threads {
   TaskLoop& peer_loop() { return peer_loop_; }
   TaskPump& files() { return files_; }
   TaskPump& scans() { return scans_; }
+  TaskPump& reclaim() { return reclaim_; }
   TaskPump& pages() { return pages_; }
   TaskPump& json() { return json_; }
   HashPool& hashes() { return hashes_; }
@@ -63,10 +65,11 @@ class Threads {
   Host* const host_;
   TaskLoop& peer_loop_;
   // Outlive the loops and fronts, whose tasks and calls may still leave something to remove.
-  TaskPump files_;  // reads and writes the files of snapshots and backups
-  TaskPump scans_;  // what reads or rewrites the whole store
-  TaskPump pages_;  // pieces of long answers
-  TaskPump json_;   // large messages to and from JSON
+  TaskPump files_;    // reads and writes the files of snapshots and backups
+  TaskPump scans_;    // what reads or rewrites the whole store
+  TaskPump reclaim_;  // automatic defragmentation, for which no call should wait
+  TaskPump pages_;    // pieces of long answers
+  TaskPump json_;     // large messages to and from JSON
   HashPool hashes_;
   std::unique_ptr<Pumps> pumps_;
 };

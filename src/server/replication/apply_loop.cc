@@ -36,8 +36,8 @@ ApplyLoop::ApplyLoop(const Options& options, CurrentStore* store, const Clock* c
       outputs_(std::move(outputs)),
       applied_index_(store->state_machine().applied_index().value),
       flush_checked_at_(applied_index_) {
-  stats_ = store->engine().Stats();
-  store_bytes_ = stats_.bytes_on_disk + stats_.memtable_bytes;
+  TakeStats();
+  stats_taken_at_ = -absl::InfiniteDuration();
 }
 
 void ApplyLoop::WhenCompacted(std::int64_t revision, absl::AnyInvocable<void()> done) {
@@ -145,6 +145,7 @@ void ApplyLoop::ApplyPending() {
 
 bool ApplyLoop::ApplyBatch() {
   storage::ApplyOutput output;
+  const std::uint64_t kept_before = storage::UncompressedBytes(store_->state_machine().kept_data());
   times_.began = clock_->Now();
   absl::Status status = store_->state_machine().ApplyPrefix(pending_, &output);
   if (status.ok() && output.spilled) status = store_->engine().StartFlush();
@@ -158,7 +159,8 @@ bool ApplyLoop::ApplyBatch() {
   std::uint64_t bytes = 0;
   for (const raft::Entry& entry : std::span(pending_).first(applied)) bytes += entry.data.size();
   bytes_since_check_ += bytes;
-  store_bytes_ += bytes;
+  const std::uint64_t kept = storage::UncompressedBytes(store_->state_machine().kept_data());
+  store_bytes_ = std::min(kept, store_bytes() + kept - std::min(kept, kept_before));
   pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(applied));
   applied_index_.store(output.applied_index.value, std::memory_order_relaxed);
   for (const storage::CommandResult& result : output.results) {
@@ -192,6 +194,10 @@ void ApplyLoop::CountKeys() {
     const std::lock_guard lock(stats_mutex_);
     stats_.keys_estimate = *keys;
   }
+  stats_are_old_ = true;
+  if (counting_keys_) return;
+  TakeStats();
+  outputs_.compacted();
 }
 
 void ApplyLoop::Count(std::size_t entries, absl::Duration took,
@@ -253,6 +259,7 @@ void ApplyLoop::CountCompaction(absl::Duration step_began, bool more) {
   meters_.compaction_milliseconds.Observe(absl::ToDoubleMilliseconds(now - compaction_began_));
   meters_.compacted_at_unix_seconds = absl::ToUnixSeconds(absl::Now());
   compaction_began_ = absl::ZeroDuration();
+  TakeStats();
   outputs_.compacted();
 }
 
@@ -311,9 +318,16 @@ void ApplyLoop::TakeStats() {
   stats_are_old_ = false;
   storage::EngineStats stats = store_->engine().Stats();
   stats.keys_estimate = store_->state_machine().View()->key_count().value_or(stats.keys_estimate);
-  store_bytes_ = stats.bytes_on_disk + stats.memtable_bytes;
+  const storage::SpaceUse space = storage::MeasureSpace(stats, store_->state_machine().kept_data());
+  store_bytes_ = space.in_use;
   const std::lock_guard lock(stats_mutex_);
   stats_ = stats;
+  space_ = space;
+}
+
+storage::SpaceUse ApplyLoop::space_use() const {
+  const std::lock_guard lock(stats_mutex_);
+  return space_;
 }
 
 storage::EngineStats ApplyLoop::engine_stats() const {

@@ -29,6 +29,7 @@
 #include "src/server/runtime/mailbox.h"
 #include "src/server/runtime/pump.h"
 #include "src/server/runtime/slow_requests.h"
+#include "src/storage/state_machine/space_use.h"
 
 namespace stele::server {
 
@@ -50,7 +51,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
     std::function<void(ReleaseInput)> release_log;
     // The store was replaced by a snapshot: everybody who follows it starts over from View().
     std::function<void()> store_replaced;
-    // What a compaction removes is removed; the engine's files may hold it still.
+    // What a compaction removes is removed; the engine's files may hold it still. Also called once
+    // a newly opened store has been measured.
     std::function<void()> compacted = [] {};
     std::function<void(const absl::Status&)> fail_stop;
   };
@@ -85,7 +87,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   std::uint64_t applied_index() const { return applied_index_.load(std::memory_order_relaxed); }
   // As of a moment ago.
   storage::EngineStats engine_stats() const;
-  // How large the store is on disk and in memory: as of a moment ago, and what came since.
+  storage::SpaceUse space_use() const;
+  // What counts against the quota: as of a moment ago, and what came since.
   std::uint64_t store_bytes() const { return store_bytes_.load(std::memory_order_relaxed); }
   // Measures the store soon, although nothing is applied. Any thread.
   void RefreshStats() { inputs_.Post(Input(StatsWish{})); }
@@ -167,6 +170,7 @@ class ApplyLoop final : public Pump, public CompactionWatch {
 
   mutable std::mutex stats_mutex_;
   storage::EngineStats stats_;
+  storage::SpaceUse space_;
   absl::Duration stats_taken_at_ = -absl::InfiniteDuration();
   bool stats_are_old_ = false;  // something may have changed since
   std::atomic<std::uint64_t> store_bytes_{0};

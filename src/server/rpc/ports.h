@@ -158,7 +158,7 @@ class NodeFacts {
   // A learner that is no spare serves little more than serializable reads.
   virtual bool serves_clients() const { return !is_learner(); }
   virtual NodeStatus Status() const = 0;
-  // The size of this member's store, a moment ago; cheap.
+  // The bytes in use of this member's store, a moment ago; cheap.
   virtual std::uint64_t store_bytes() const { return 0; }
 };
 

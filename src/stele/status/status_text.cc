@@ -29,9 +29,9 @@ text::Words MemberRow(const Survey& survey, const MemberState& member) {
   text::Words row = {NameOf(member), member.endpoint, RoleOf(survey, member)};
   if (!member.report) return row;
   const stelepb::ReportResponse& report = *member.report;
-  std::string store = SizeText(report.store_bytes());
+  std::string store = SizeText(BytesInUse(report));
   if (report.quota_bytes() > 0) {
-    absl::StrAppend(&store, " (", 100 * report.store_bytes() / report.quota_bytes(), "%)");
+    absl::StrAppend(&store, " (", 100 * BytesInUse(report) / report.quota_bytes(), "%)");
   }
   const std::int64_t certificate_end = CertificateEndMs(report);
   row.insert(row.end(), {report.version(), absl::StrCat(LagOf(survey, member)), store,
@@ -74,7 +74,8 @@ nlohmann::json MemberJson(const Survey& survey, const MemberState& member) {
   json.update({{"version", report.version()},
                {"revision", report.header().revision()},
                {"lag", LagOf(survey, member)},
-               {"store_bytes", report.store_bytes()}});
+               {"store_bytes", report.store_bytes()},
+               {"store_bytes_in_use", BytesInUse(report)}});
   if (report.quota_bytes() > 0) json["quota_bytes"] = report.quota_bytes();
   if (CertificateEndMs(report) != 0) json["certificate_end_ms"] = CertificateEndMs(report);
   if (!member.is_full_report) return json;

@@ -37,6 +37,11 @@ inline bool ServesClients(const MemberState& member) {
   return !member.is_learner || (member.report && member.report->is_serving_spare());
 }
 
+// What counts against the member's quota.
+inline std::int64_t BytesInUse(const stelepb::ReportResponse& report) {
+  return report.store_bytes_in_use() > 0 ? report.store_bytes_in_use() : report.store_bytes();
+}
+
 struct Survey {
   std::vector<MemberState> members;  // empty: no endpoint answered
   std::vector<etcdserverpb::AlarmMember> alarms;

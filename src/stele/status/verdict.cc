@@ -170,9 +170,9 @@ class Findings {
               "free disk space on its host, or " + MakeRoom(""));
     }
     const auto quota = static_cast<double>(report.quota_bytes());
-    if (quota > 0 && static_cast<double>(report.store_bytes()) > kQuotaShareMax * quota) {
-      Problem(absl::StrCat(NameOf(member), " uses ", Size(report.store_bytes()),
-                           " of its quota of ", Size(report.quota_bytes())),
+    if (quota > 0 && static_cast<double>(BytesInUse(report)) > kQuotaShareMax * quota) {
+      Problem(absl::StrCat(NameOf(member), " uses ", Size(BytesInUse(report)), " of its quota of ",
+                           Size(report.quota_bytes())),
               "raise --quota-backend-bytes, or " + MakeRoom(""));
     }
   }

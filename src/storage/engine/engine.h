@@ -93,9 +93,13 @@ class EngineSnapshot {
 
 struct EngineStats {
   std::uint64_t bytes_on_disk = 0;
-  std::uint64_t bytes_live_estimate = 0;
   std::uint64_t memtable_bytes = 0;
   std::uint64_t keys_estimate = 0;  // that exist
+  // Of bytes_on_disk, those in replaced files that a reader still has open.
+  std::uint64_t obsolete_bytes = 0;
+  // The keys and values of Family::kRev before compression, including removed ones that still take
+  // space.
+  std::uint64_t change_bytes = 0;
 };
 
 // A file of the store that does not change any more, and what its bytes must add up to.
@@ -134,9 +138,8 @@ class Engine {
   // accordingly. For the thread that writes.
   virtual void LendCache(std::size_t /*bytes*/) {}
 
-  // Gives space back that removed and overwritten records still hold, where that is worth the work;
-  // returns at once where not. Any thread; blocks, but nobody else: reads and writes go on. Gives
-  // up soon after `given_up` is set.
+  // Frees the space of all records that were removed before the call, or says why it cannot. Any
+  // thread; blocks, but nobody else: reads and writes go on. Gives up soon after `given_up` is set.
   virtual absl::Status ReclaimSpace(std::atomic<bool>* /*given_up*/) { return absl::OkStatus(); }
   // Those in use now; any of them may be let go at any time. Any thread.
   virtual std::vector<StoredFile> Files() = 0;

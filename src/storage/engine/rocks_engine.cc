@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstdarg>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -24,6 +25,7 @@
 #include "src/storage/engine/manifest_guard.h"
 #include "src/storage/engine/space_reclaimer.h"
 #include "src/storage/engine/table_files.h"
+#include "src/storage/engine/table_sizes.h"
 #include "src/storage/file_system.h"
 
 namespace stele::storage {
@@ -272,10 +274,12 @@ std::optional<std::uint32_t> FileChecksum(const rocksdb::LiveFileMetaData& file)
 class RocksEngine : public Engine {
  public:
   RocksEngine(std::unique_ptr<rocksdb::DB> db, const Handles& handles,
-              std::shared_ptr<rocksdb::Cache> cache, const RocksEngineOptions& options)
+              std::shared_ptr<rocksdb::Cache> cache, std::shared_ptr<TableSizes> sizes,
+              const RocksEngineOptions& options)
       : db_(std::move(db)),
         handles_(handles),
         cache_(std::move(cache)),
+        sizes_(std::move(sizes)),
         cache_bytes_(options.block_cache_bytes),
         room_beside_reclaiming_(options.room_beside_reclaiming),
         lacks_room_(options.compaction_lacks_room),
@@ -341,13 +345,18 @@ class RocksEngine : public Engine {
   EngineStats Stats() override {
     EngineStats stats;
     for (rocksdb::ColumnFamilyHandle* handle : handles_) {
-      stats.bytes_on_disk +=
+      const std::uint64_t all =
           Property(db_.get(), handle, rocksdb::DB::Properties::kTotalSstFilesSize);
-      stats.bytes_live_estimate +=
-          Property(db_.get(), handle, rocksdb::DB::Properties::kEstimateLiveDataSize);
+      const std::uint64_t current =
+          Property(db_.get(), handle, rocksdb::DB::Properties::kLiveSstFilesSize);
+      stats.bytes_on_disk += all;
+      stats.obsolete_bytes += all - std::min(all, current);
       stats.memtable_bytes +=
           Property(db_.get(), handle, rocksdb::DB::Properties::kSizeAllMemTables);
     }
+    rocksdb::ColumnFamilyHandle* const changes = handles_[Slot(Family::kRev)];
+    stats.change_bytes = sizes_->RawBytes(db_.get(), changes) +
+                         Property(db_.get(), changes, rocksdb::DB::Properties::kSizeAllMemTables);
     stats.keys_estimate = Property(db_.get(), handles_[static_cast<std::size_t>(Family::kKey)],
                                    rocksdb::DB::Properties::kEstimateNumKeys);
     return stats;
@@ -374,6 +383,7 @@ class RocksEngine : public Engine {
   }
 
   absl::Status ReclaimSpace(std::atomic<bool>* given_up) override {
+    const std::lock_guard one_at_a_time(reclaim_mutex_);
     SpaceReclaimer reclaimer(db_.get(), {handles_.begin(), handles_.end()}, room_beside_reclaiming_,
                              lacks_room_);
     // What was just removed is in memory, and its tombstones must be in files to be worked off. A
@@ -382,7 +392,13 @@ class RocksEngine : public Engine {
       return absl::ResourceExhaustedError("not enough free disk space to defragment");
     }
     absl::Status flushed = Flush();
-    return flushed.ok() ? ToStatus(reclaimer.Run(*given_up), "compact") : flushed;
+    if (!flushed.ok()) return flushed;
+    const rocksdb::Status status = reclaimer.Run(*given_up);
+    if (status.IsBusy()) return absl::AbortedError(status.getState());
+    if (!IsNoSpaceForTable(status)) return ToStatus(status, "compact");
+    return absl::ResourceExhaustedError(
+        "not enough free disk space to defragment all of the store; free some, or delete more keys "
+        "and compact");
   }
 
  private:
@@ -399,6 +415,8 @@ class RocksEngine : public Engine {
   const std::unique_ptr<rocksdb::DB> db_;
   const Handles handles_;
   const std::shared_ptr<rocksdb::Cache> cache_;
+  const std::shared_ptr<TableSizes> sizes_;
+  std::mutex reclaim_mutex_;
   const std::size_t cache_bytes_;
   std::size_t lent_bytes_ = 0;
   const std::uint64_t room_beside_reclaiming_;
@@ -471,6 +489,8 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& dir,
   }
   rocksdb::DBOptions db_options = MakeDbOptions(options);
   db_options.listeners.push_back(std::make_shared<BackgroundListener>(options));
+  const auto sizes = std::make_shared<TableSizes>();
+  db_options.listeners.push_back(sizes);
   rocksdb::DB* db = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> opened;
   rocksdb::Status status;
@@ -493,7 +513,7 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& dir,
   Handles handles{};
   for (std::size_t i = 0; i < kFamilies; ++i) handles[Slot(kAllFamilies[i])] = opened[i];
   return std::unique_ptr<Engine>(
-      new RocksEngine(std::unique_ptr<rocksdb::DB>(db), handles, cache, options));
+      new RocksEngine(std::unique_ptr<rocksdb::DB>(db), handles, cache, sizes, options));
 }
 
 }  // namespace stele::storage

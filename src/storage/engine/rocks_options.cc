@@ -13,6 +13,7 @@
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "src/raft/check.h"
+#include "src/storage/engine/table_cuts.h"
 #include "src/storage/transfer_pace.h"
 #include "src/storage/wal/crc32c.h"
 
@@ -149,6 +150,9 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
   result.write_buffer_size = options.memtable_bytes;
   result.max_write_buffer_number = 2;
   result.target_file_size_base = options.table_file_bytes;
+  // A compaction holds its inputs and its outputs on the disk until it ends.
+  result.max_compaction_bytes = 8 * options.table_file_bytes;
+  result.sst_partitioner_factory = TableCutter();
   result.force_consistency_checks = true;
   result.level_compaction_dynamic_level_bytes = true;
   result.compression = options.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
@@ -167,7 +171,8 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
     // An insert then searches from the place of the last one. The keys of a transaction are often
-    // neighbours.
+    // neighbours. With this hint, DeleteRange corrupts the memtable in RocksDB before 9.2: never
+    // call it.
     result.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(0));
   }
   // Each compaction rewrites what overlaps. Few reads look at the history, and files of changes

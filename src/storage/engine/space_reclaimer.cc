@@ -11,6 +11,7 @@
 #include "rocksdb/options.h"
 #include "rocksdb/table_properties.h"
 #include "src/storage/engine/manifest_guard.h"
+#include "src/storage/engine/table_cuts.h"
 #include "src/storage/engine/table_files.h"
 #include "src/storage/posix_file_system.h"
 
@@ -19,18 +20,21 @@ namespace {
 
 constexpr int kRefusedMax = 3;
 
-// Whether a rewrite would give back at least a tenth of the family's records. Overwritten records
-// show in the estimate of what is live, removed ones as tombstones.
-bool HoldsGarbage(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle) {
+// The names of the family's tables with tombstones. The counts in RocksDB's file metadata are
+// loaded for only some files.
+std::set<std::string> TablesWithTombstones(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
+                                           rocksdb::Status* status) {
   rocksdb::TablePropertiesCollection tables;
-  if (!db->GetPropertiesOfAllTables(handle, &tables).ok()) return true;
-  std::uint64_t records = 0;
-  std::uint64_t tombstones = 0;
-  for (const auto& [file, properties] : tables) {
-    records += properties->num_entries;
-    tombstones += properties->num_deletions;
+  *status = db->GetPropertiesOfAllTables(handle, &tables);
+  std::set<std::string> names;
+  for (const auto& [path, properties] : tables) {
+    if (properties->num_deletions > 0) names.insert(TableName(path));
   }
-  if (10 * tombstones > records) return true;
+  return names;
+}
+
+// Whether a tenth of the family may be records that were overwritten.
+bool HoldsOverwritten(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle) {
   const std::uint64_t bytes = Property(db, handle, rocksdb::DB::Properties::kTotalSstFilesSize);
   const std::uint64_t live = Property(db, handle, rocksdb::DB::Properties::kEstimateLiveDataSize);
   return 10 * live < 9 * bytes;
@@ -39,19 +43,16 @@ bool HoldsGarbage(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle) {
 // Table files of one compaction.
 struct Piece {
   std::vector<std::string> files;  // relative names
-  std::uint64_t bytes = 0;
-  std::string smallest;  // key, and the largest
+  std::string smallest;            // key, and the largest
   std::string largest;
   int level = 0;
   int output_level = 0;
-  std::uint64_t bytes_met = 0;  // there, of files that must be written anew
-  int files_met = 0;
+  std::vector<rocksdb::SstFileMetaData> met;  // the files there that must be rewritten
 
   void Add(const rocksdb::SstFileMetaData& file) {
     smallest = files.empty() ? file.smallestkey : std::min(smallest, file.smallestkey);
     largest = files.empty() ? file.largestkey : std::max(largest, file.largestkey);
     files.push_back(file.relative_filename);
-    bytes += file.size;
   }
 };
 
@@ -70,9 +71,7 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
       if (level.files.empty()) continue;
       for (const rocksdb::SstFileMetaData& file : level.files) {
         const bool is_met = file.smallestkey <= piece.largest && file.largestkey >= piece.smallest;
-        if (!is_met) continue;
-        piece.bytes_met += file.size;
-        ++piece.files_met;
+        if (is_met) piece.met.push_back(file);
       }
       break;
     }
@@ -82,10 +81,7 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
       const bool is_wanted = level.level == last_level ? last.contains(file.relative_filename)
                                                        : file.smallest_seqno <= newest;
       if (!is_wanted || stuck.contains(file.relative_filename)) continue;
-      if (singly) {  // the newest comes first
-        piece.files.clear();
-        piece.bytes = 0;
-      }
+      if (singly) piece.files.clear();  // the newest comes first
       piece.Add(file);
       if (level.level > 0) break;  // those of level 0 overlap each other
     }
@@ -95,10 +91,19 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
 
 // What was removed all over the store meets all of it at once, and what remains of that is
 // written before anything is given back. Files of fewer keys meet less.
-bool MustSplit(const Piece& piece, std::uint64_t room_beside, std::uint64_t available) {
-  constexpr std::uint64_t kBytesMin = 10 << 10;  // more than one block
-  const bool can = piece.bytes >= kBytesMin && piece.output_level > 1 && piece.files_met > 1;
-  return can && piece.bytes_met + room_beside > available;
+// Returns where to split the piece so that each part meets one file, or at most `bytes_max`.
+std::vector<std::string> CutsOf(const Piece& piece, std::uint64_t bytes_max) {
+  std::vector<std::string> cuts;
+  if (piece.output_level <= 1) return cuts;  // level 0 cannot hold the parts
+  std::uint64_t bytes = 0;
+  for (const rocksdb::SstFileMetaData& file : piece.met) {
+    if (bytes > 0 && bytes + file.size > bytes_max) {
+      cuts.push_back(file.smallestkey);
+      bytes = 0;
+    }
+    bytes += file.size;
+  }
+  return cuts;
 }
 
 }  // namespace
@@ -111,15 +116,43 @@ bool SpaceReclaimer::AwaitRoomToFlush() {
   return true;
 }
 
+// A snapshot keeps every record that it can see.
+bool SpaceReclaimer::AwaitOlderReaders(const std::atomic<bool>& given_up) {
+  constexpr int kPolls = 150;
+  for (int poll = 0; poll < kPolls && !given_up; ++poll) {
+    const std::uint64_t oldest =
+        Property(db_, db_->DefaultColumnFamily(), rocksdb::DB::Properties::kOldestSnapshotSequence);
+    if (oldest == 0 || oldest >= began_at_) return true;
+    absl::SleepFor(absl::Milliseconds(20));
+  }
+  return false;
+}
+
+std::uint64_t SpaceReclaimer::PieceBytesMax(std::uint64_t file_bytes) const {
+  const std::uint64_t available = AvailableBytes(db_->GetName());
+  const std::uint64_t room = available - std::min(available, room_beside_ + UnflushedBytes(db_));
+  return std::min(8 * file_bytes, room / 2);
+}
+
 rocksdb::Status SpaceReclaimer::Run(const std::atomic<bool>& given_up) {
   rocksdb::Status status;
+  const bool is_held = !AwaitOlderReaders(given_up);
   // A thread of its own, as its weight is gone for good.
   std::thread([&] {
     WriteAsCompaction(db_, [room = room_beside_] { return room; });
     for (rocksdb::ColumnFamilyHandle* handle : families_) {
-      if (status.ok() && HoldsGarbage(db_, handle)) status = Rewrite(handle, given_up);
+      // What one family lacks the space for, another may make possible.
+      if (!status.ok() && !IsNoSpaceForTable(status)) return;
+      if (rocksdb::Status result = Rewrite(handle, given_up); !result.ok()) status = result;
     }
   }).join();
+  if (!status.ok()) return status;
+  if (given_up) return rocksdb::Status::Busy("the defragmentation was interrupted");
+  for (rocksdb::ColumnFamilyHandle* handle : families_) {
+    if (!is_held || TablesWithTombstones(db_, handle, &status).empty()) continue;
+    return rocksdb::Status::Busy(
+        "a long read still uses deleted data; defragment again when it has ended");
+  }
   return status;
 }
 
@@ -134,33 +167,30 @@ void SpaceReclaimer::AwaitRoom() {
 rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
                                         const std::atomic<bool>& given_up) {
   constexpr int kGoneMax = 100;
-  constexpr std::size_t kParts = 16;
+  rocksdb::Status result;
+  std::set<std::string> last = TablesWithTombstones(db_, handle, &result);
+  if (!result.ok() || (last.empty() && !HoldsOverwritten(db_, handle))) return result;
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // as the family's options say
   const std::uint64_t file_bytes = db_->GetOptions(handle).target_file_size_base;
+  options.output_file_size_limit = file_bytes;
   const rocksdb::SequenceNumber newest = db_->GetLatestSequenceNumber();
   rocksdb::ColumnFamilyMetaData family;
   db_->GetColumnFamilyMetaData(handle, &family);
-  std::set<std::string> last;  // of the last level, and with tombstones
-  for (const rocksdb::SstFileMetaData& file : family.levels.back().files) {
-    if (file.num_deletions > 0) last.insert(file.relative_filename);
-  }
   // Enough for every file to go down all levels. What is written meanwhile may look old, too.
   std::size_t pieces_left = family.levels.size() * (family.file_count + 1);
   int gone = 0;
   int refused = 0;
   // Level 0 is first merged whole, which needs the least room if most of it was removed.
   bool singly = false;
-  std::set<std::string> whole;  // what could not be split
   std::set<std::string> stuck;  // what finds no room, and does not keep the others from theirs
-  rocksdb::Status result;
   while (!given_up && pieces_left > 0) {
     Piece piece = NextPiece(db_, handle, newest, last, stuck, singly);
     if (piece.files.empty()) break;
-    const bool splits = !whole.contains(piece.files.front()) &&
-                        MustSplit(piece, room_beside_, AvailableBytes(db_->GetName()));
+    std::vector<std::string> cuts = CutsOf(piece, PieceBytesMax(file_bytes));
+    const bool splits = !cuts.empty();
+    CutTablesAt(std::move(cuts));
     if (splits) piece.output_level = piece.level == 0 ? piece.output_level - 1 : piece.level;
-    options.output_file_size_limit = splits ? piece.bytes / kParts : file_bytes;
     std::vector<std::string> made;
     rocksdb::Status status =
         db_->CompactFiles(options, handle, piece.files, piece.output_level, -1, &made);
@@ -179,8 +209,6 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
     } else if (!status.ok()) {
       result = status;
       stuck.insert(piece.files.begin(), piece.files.end());
-    } else if (splits && made.size() == 1) {
-      whole.insert(made[0].substr(made[0].rfind('/') + 1));
     }
     gone = 0;
     refused = 0;

@@ -21,22 +21,26 @@ class SpaceReclaimer {
       : db_(db),
         families_(std::move(families)),
         room_beside_(room_beside),
-        lacks_room_(std::move(lacks_room)) {}
+        lacks_room_(std::move(lacks_room)),
+        began_at_(db->GetLatestSequenceNumber()) {}
 
   // Whether a flush would find room, perhaps after some time.
   bool AwaitRoomToFlush();
-  // Of what was flushed before. Blocks, and ends soon after `given_up` becomes true. NoSpace: only
-  // a part was given back.
+  // Of what was flushed before. Blocks, and ends soon after `given_up` becomes true. NoSpace, or
+  // Busy with the cause: only a part was given back.
   rocksdb::Status Run(const std::atomic<bool>& given_up);
 
  private:
   void AwaitRoom();
+  bool AwaitOlderReaders(const std::atomic<bool>& given_up);
+  std::uint64_t PieceBytesMax(std::uint64_t file_bytes) const;
   rocksdb::Status Rewrite(rocksdb::ColumnFamilyHandle* handle, const std::atomic<bool>& given_up);
 
   rocksdb::DB* const db_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   const std::uint64_t room_beside_;
   const std::function<void()> lacks_room_;
+  const rocksdb::SequenceNumber began_at_;
 };
 
 }  // namespace stele::storage

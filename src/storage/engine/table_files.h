@@ -18,6 +18,8 @@ namespace stele::storage {
 // What RocksDB writes through. Never destroyed.
 rocksdb::Env* TableFileEnv();
 
+inline std::string TableName(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
 // 0 where RocksDB cannot tell.
 std::uint64_t Property(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
                        const std::string& name);

@@ -20,6 +20,7 @@ class LeaseTable {
  public:
   absl::Status Open(const EngineSnapshot& snapshot);
 
+  std::size_t size() const { return ttl_seconds_.size(); }
   bool Contains(std::int64_t id) const { return ttl_seconds_.count(id) != 0; }
   // REQUIRES: !Contains(id)
   void Grant(std::int64_t id, std::int64_t ttl_seconds, WriteBatch* batch);

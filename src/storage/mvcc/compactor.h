@@ -8,9 +8,11 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/mvcc/revision.h"
+#include "src/storage/mvcc/version_sizes.h"
 
 namespace stele::storage {
 
@@ -28,8 +30,11 @@ struct CompactionCursor {
 void RetargetCompaction(std::int64_t old_target, CompactionCursor* cursor);
 
 // Walks at most `changes_max` changes and adds what is to be removed to `batch`.
-// cursor->finished == target afterwards if nothing is left.
+// cursor->finished == target afterwards if nothing is left. `sizes` lives from one call to the
+// next, and `removed` gets each version with the bytes that its removal frees.
 absl::Status CompactSome(const EngineSnapshot& snapshot, std::int64_t target,
-                         std::size_t changes_max, CompactionCursor* cursor, WriteBatch* batch);
+                         std::size_t changes_max, CompactionCursor* cursor, VersionSizes* sizes,
+                         absl::FunctionRef<void(Revision, std::uint64_t)> removed,
+                         WriteBatch* batch);
 
 }  // namespace stele::storage

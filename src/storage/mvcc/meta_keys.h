@@ -23,6 +23,8 @@ inline constexpr std::string_view kAuthKey = "E";     // stelepb::AuthRecord
 inline constexpr std::string_view kHistoryKey = "H";  // the history's id (8)
 inline constexpr std::string_view kTermsKey = "T";    // stelepb::History, its terms only
 
+inline constexpr std::string_view kKeptBytesKey = "B";  // kept_bytes.h
+
 // The table's byte and the id, big-endian.
 std::string TableKey(char table, std::uint64_t id);
 // Exclusive end of a table.

@@ -219,6 +219,7 @@ void PendingWrites::Keep() {
   draft_.clear();
   draft_deletion_bytes_ = 0;
   key_difference_ += std::exchange(draft_key_difference_, 0);
+  change_bytes_ += std::exchange(draft_change_bytes_, 0);
   ++current_revision_;
 }
 
@@ -235,6 +236,7 @@ void PendingWrites::Encode(const DraftChange& change, Revision revision) {
   EncodeRevisionKey(revision, &engine_key_);
   EncodeChange(record, &engine_value_);
   batch_->Put(Family::kRev, engine_key_, engine_value_);
+  draft_change_bytes_ += engine_key_.size() + engine_value_.size();
 
   if (change.before) {
     EncodeHistoryKey(change.key, change.before->mod, &engine_key_);
@@ -278,6 +280,7 @@ void PendingWrites::Drop() {
   }
   draft_deletion_bytes_ = 0;
   draft_key_difference_ = 0;
+  draft_change_bytes_ = 0;
   spilled_changes_ = 0;
 }
 

@@ -69,6 +69,8 @@ class PendingWrites : public KeySource {
   bool has_spilled() const { return has_spilled_; }
   // Keys that the kept changes created, less those they deleted.
   std::int64_t key_difference() const { return key_difference_; }
+  // What the kept changes add to Family::kRev.
+  std::uint64_t change_bytes() const { return change_bytes_; }
   // Nothing of this pass has changed a key.
   bool IsEmpty() const { return overlay_.empty() && !has_spilled_; }
   // The changes of this pass. Valid as long as nobody appends to what it was given.
@@ -126,6 +128,8 @@ class PendingWrites : public KeySource {
   std::size_t draft_deletion_bytes_ = 0;
   std::int64_t draft_key_difference_ = 0;
   std::int64_t key_difference_ = 0;
+  std::uint64_t draft_change_bytes_ = 0;
+  std::uint64_t change_bytes_ = 0;
 
   bool has_spilled_ = false;
   std::uint32_t spilled_changes_ = 0;  // of the draft; they are in `base_`

@@ -17,6 +17,7 @@ stele_library(stele_store
     ../mvcc/compare.cc
     ../mvcc/errors.cc
     ../mvcc/event_reader.cc
+    ../mvcc/kept_bytes.cc
     ../mvcc/key_codec.cc
     ../mvcc/empty_spans.cc
     ../mvcc/key_counts.cc
@@ -50,6 +51,7 @@ stele_library(stele_store
     refound.cc
     setting_table.cc
     snapshot_view.cc
+    space_use.cc
     state_digest.cc
     store.cc
     stored_state.cc

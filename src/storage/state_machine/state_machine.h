@@ -318,6 +318,13 @@ struct StateMachineOptions {
   std::size_t spill_bytes = std::size_t{16} << 20;
 };
 
+// What the store keeps for its users, without the engine's garbage and before compression.
+struct KeptData {
+  std::uint64_t version_bytes = 0;
+  std::uint64_t leases = 0;
+  bool is_complete = true;  // false: version_bytes is a lower bound
+};
+
 class StateMachine {
  public:
   // Opens whatever the engine holds. `engine` outlives the state machine. Writes only to roll back
@@ -337,9 +344,10 @@ class StateMachine {
   // the number of entries. Applies at least one; `output->applied_index` is the last.
   virtual absl::Status ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutput* output) = 0;
 
-  // Counts a bounded number of the keys that the store held when it was opened; returns whether
-  // more are left. See ReadView::key_count.
+  // Counts a bounded number of the keys and bytes that the store held when it was opened; returns
+  // whether more are left. See ReadView::key_count.
   virtual absl::StatusOr<bool> CountKeysStep() = 0;
+  virtual KeptData kept_data() const = 0;
 
   // Removes a bounded number of superseded versions behind the compact revision; returns whether
   // more is left. Invisible to readers and identical in effect on every member.

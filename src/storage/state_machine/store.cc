@@ -101,7 +101,8 @@ absl::Status Store::Load() {
   }
   if (std::exchange(state_.has_partial_revision, false)) {
     absl::Status status = RollBackPartialRevision();
-    if (status.ok()) status = WriteState(batch_.get());
+    batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
+    if (status.ok()) status = engine_->Write(batch_.get());
     if (!status.ok()) return status;
     snapshot = engine_->Snapshot();
   }
@@ -114,6 +115,10 @@ absl::Status Store::Load() {
   opened = auth_.Open(*snapshot);
   if (opened.ok()) opened = settings_.Open(*snapshot);
   if (opened.ok()) opened = quotas_.Open(*snapshot);
+  if (opened.ok()) {
+    opened = kept_bytes_.Open(*snapshot, state_.current_revision,
+                              {state_.compact_revision, state_.compaction});
+  }
   if (!opened.ok()) return opened;
   absl::StatusOr<std::vector<stelepb::MemberRecord>> members = ReadMembers(*snapshot);
   if (!members.ok()) return members.status();
@@ -205,6 +210,7 @@ absl::Status Store::CommitPass() {
   const std::span<const EventBatch> events = writes_->KeptEvents();
   const bool has_spilled = writes_->has_spilled();
   key_total_.Add(writes_->key_difference());
+  kept_bytes_.Add(writes_->change_bytes());
   writes_.reset();
   if (Planted(Mutation::kStateApart) && engine_->Write(batch_.get()).ok()) batch_->Clear();
   absl::Status written = WriteState(batch_.get());
@@ -433,6 +439,7 @@ absl::Status Store::ApplySetting(const stelepb::SettingChange& change, raft::Ind
 
 absl::Status Store::WriteState(WriteBatch* batch) {
   quotas_.Write(batch);
+  kept_bytes_.Save(state_.current_revision, {state_.compact_revision, state_.compaction}, batch);
   STELE_CHECK(state_.compact_revision <= state_.current_revision);
   batch->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
   return engine_->Write(batch);
@@ -465,19 +472,23 @@ void Store::Publish() {
 
 absl::StatusOr<bool> Store::CountKeysStep() {
   STELE_CHECK(writes_ == nullptr);
-  if (key_total_.value()) return false;
+  if (absl::Status status = kept_bytes_.Step(*snapshot_); !status.ok()) return status;
+  if (key_total_.value()) return !kept_bytes_.is_complete();
   if (absl::Status status = key_total_.Step(); !status.ok()) return status;
   if (!key_total_.value()) return true;
   Publish();
-  return false;
+  return !kept_bytes_.is_complete();
 }
 
 absl::StatusOr<bool> Store::CompactStep() {
   STELE_CHECK(writes_ == nullptr);
   if (CompactionFinished(state_.compact_revision)) return false;
   batch_->Clear();
-  absl::Status status = CompactSome(*snapshot_, state_.compact_revision, options_.compaction_batch,
-                                    &state_.compaction, batch_.get());
+  absl::Status status = CompactSome(
+      *snapshot_, state_.compact_revision, options_.compaction_batch, &state_.compaction,
+      &walked_sizes_,
+      [this](Revision version, std::uint64_t bytes) { kept_bytes_.Remove(version, bytes); },
+      batch_.get());
   if (status.ok()) status = WriteState(batch_.get());
   if (!status.ok()) return status;
   Publish();

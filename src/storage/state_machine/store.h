@@ -7,6 +7,7 @@
 
 #include "src/storage/engine/engine.h"
 #include "src/storage/lease/lease_table.h"
+#include "src/storage/mvcc/kept_bytes.h"
 #include "src/storage/mvcc/key_total.h"
 #include "src/storage/mvcc/pending_writes.h"
 #include "src/storage/mvcc/read_memory.h"
@@ -26,6 +27,9 @@ class Store : public StateMachine {
   absl::Status Apply(const std::vector<raft::Entry>& entries, ApplyOutput* output) override;
   absl::Status ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutput* output) override;
   absl::StatusOr<bool> CountKeysStep() override;
+  KeptData kept_data() const override {
+    return {kept_bytes_.value(), leases_.size(), kept_bytes_.is_complete()};
+  }
   absl::StatusOr<bool> CompactStep() override;
   bool CompactionFinished(std::int64_t revision) const override;
   std::shared_ptr<const ReadView> View() const override;
@@ -72,6 +76,8 @@ class Store : public StateMachine {
   AuthTable auth_;
   SettingTable settings_;
   KeyTotal key_total_;
+  KeptBytes kept_bytes_;
+  VersionSizes walked_sizes_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one
   const std::shared_ptr<ReadMemory> memory_;        // the views' too
   QuotaTable quotas_{&memory_->written};

@@ -48,8 +48,9 @@ const memberTable = (members) => card('Members', table(
     el('b', {title: member.id}, member.name), pill(member.role), mono(member.endpoint),
     member.version ?? '–', number(member.lag),
     member.quota_bytes
-      ? meter(member.store_bytes, member.quota_bytes, `${size(member.store_bytes)} of ${size(member.quota_bytes)}`)
-      : size(member.store_bytes),
+      ? meter(member.store_bytes_in_use, member.quota_bytes,
+        `${size(member.store_bytes_in_use)} of ${size(member.quota_bytes)}`)
+      : size(member.store_bytes_in_use),
     size(member.disk_free_bytes),
     member.certificate_end_ms
       ? el('span', {title: time(member.certificate_end_ms)}, time(member.certificate_end_ms).slice(0, 10)) : '–'])));
@@ -78,7 +79,7 @@ function addSample(status, activity) {
   const timeMs = Date.now();
   samples = samples.filter((sample) => timeMs - sample.timeMs < HISTORY_MS);
   samples.push({timeMs, rate: total?.per_second, p50: timed?.p50_us, p99: timed?.p99_us,
-    bytes: largest(figures(status.members, 'store_bytes'))});
+    bytes: largest(figures(status.members, 'store_bytes_in_use'))});
 }
 
 /** @param {import('./main.js').Visit} visit */
