@@ -35,6 +35,13 @@ absl::StatusOr<storage::LogEnd> MakeLog(Disk* disk, const std::string& member_di
                               {last, member.plan.conf_state},
                               options});
   if (!log.ok()) return log.status();
+  if (member.term_min > last.term) {
+    raft::HardState state = (*log)->hard_state();
+    state.term = member.term_min;
+    absl::Status status = (*log)->Append(state, {});
+    if (status.ok()) status = (*log)->Sync();
+    if (!status.ok()) return status;
+  }
   return (*log)->end();
 }
 

@@ -18,6 +18,7 @@ struct NewMember {
   bool forced = false;
   storage::RevisionJump jump;
   std::string wal_dir;  // from SeparateWalDir
+  raft::Term term_min = {};
 };
 
 // Where the store's files have to be before.

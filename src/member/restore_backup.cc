@@ -114,6 +114,7 @@ absl::StatusOr<RestoredMember> Restore(
   member.id_salt = SaltOf(unpacked->hash, unpacked->jump);
   member.plan = PlanFounding(request.members, request.name, request.token, member.id_salt);
   member.jump = unpacked->jump;
+  member.term_min = request.term_min;
   member.wal_dir = SeparateWalDir(request.wal_dir, request.data_dir);
   status = MakeNewMember(disk, dir, member);
   if (status.ok()) status = data_dir->PutRestoredInPlace();

@@ -22,6 +22,8 @@ struct RestoreRequest {
   std::string token;
   storage::RevisionJump jump;
   bool check_hash = true;  // which copies of an etcd server's own file have not
+  // The member's first term, unless the backup's is higher. It may differ between members.
+  raft::Term term_min = {};
 };
 
 struct RestoredMember {

@@ -15,6 +15,7 @@
 #include "src/command/child_program.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
+#include "src/command/runner.h"
 #include "src/member/undo_import.h"
 #include "src/stele/offline/running_etcd.h"
 #include "src/storage/posix_file_system.h"
@@ -72,6 +73,9 @@ absl::Status UndoMove(const MigrateFlags& flags, const std::vector<std::string>&
   Session::Write(absl::StrCat("etcd's files are in place in ", flags.data_dir,
                               ". Do the same on the other members before you start etcd.\n"));
   if (!kept->empty()) Session::Write(absl::StrCat("Stele's data is set aside in ", *kept, ".\n"));
+  Warn(
+      "etcd returns with its old term and revision. Restart the clients that have used Stele: "
+      "Patroni refuses a lower term");
   return absl::OkStatus();
 }
 

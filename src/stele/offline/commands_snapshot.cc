@@ -1,10 +1,12 @@
 // snapshot save, snapshot status, snapshot restore and snapshot export.
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "src/base/url.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
@@ -113,6 +115,11 @@ absl::Status Export(Session& /*session*/, const Arguments& arguments) {
                   result.database_bytes);
   }
   Session::Write(absl::StrCat("Revision ", result.revision, " exported to ", path, "\n"));
+  absl::FPrintF(stderr,
+                "Restore it on every member with a token that is new, such as "
+                "--initial-cluster-token=export-%d. With an old one, etcd has its old cluster ID "
+                "and a lower term, and clients such as Patroni refuse it.\n",
+                absl::ToUnixSeconds(absl::Now()));
   return absl::OkStatus();
 }
 
@@ -180,6 +187,9 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   request.token = flags.initial_cluster_token;
   request.jump = {flags.bump_revision, flags.mark_compacted};
   request.check_hash = !flags.skip_hash_check;
+  // A second restore of a backup has the cluster ID of the first, and Patroni refuses a term that
+  // falls under one ID. Nothing but the clock connects the two, and it outruns any elections.
+  request.term_min = {static_cast<uint64_t>(std::max<int64_t>(0, absl::ToUnixMillis(absl::Now())))};
   return request;
 }
 
@@ -261,7 +271,7 @@ std::vector<Command> SnapshotCommands() {
        PrepareRestore, /*is_local=*/true},
       {"snapshot export", "<backup> <file>", "Converts a backup to a snapshot that etcd restores",
        "  stele snapshot export monday.snapshot monday.db\n"
-       "  etcdutl snapshot restore monday.db --data-dir /var/lib/etcd/new\n"
+       "  etcdutl snapshot restore monday.db --data-dir DIR --initial-cluster-token NEW\n"
        "  The snapshot has the keys with their history and revisions, leases, alarms, users and\n"
        "  roles.\n",
        [](FlagSet&) -> Runner { return Export; }, /*is_local=*/true},
