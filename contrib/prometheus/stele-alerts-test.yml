@@ -252,7 +252,7 @@ tests:
 - name: SteleQuotaNearlyReached, with its cause
   interval: 1m
   input_series:
-  - series: etcd_mvcc_db_total_size_in_bytes{instance="a:2379",job="stele"}
+  - series: etcd_mvcc_db_total_size_in_use_in_bytes{instance="a:2379",job="stele"}
     values: 95x90
   - series: etcd_server_quota_backend_bytes{instance="a:2379",job="stele"}
     values: 100x90
@@ -269,7 +269,7 @@ tests:
 - name: SteleQuotaNearlyReached, without
   interval: 1m
   input_series:
-  - series: etcd_mvcc_db_total_size_in_bytes{instance="a:2379",job="stele"}
+  - series: etcd_mvcc_db_total_size_in_use_in_bytes{instance="a:2379",job="stele"}
     values: 95x90
   - series: etcd_server_quota_backend_bytes{instance="a:2379",job="stele"}
     values: -1x90
@@ -280,7 +280,7 @@ tests:
 - name: SteleQuotaReachedSoon, with its cause
   interval: 1m
   input_series:
-  - series: etcd_mvcc_db_total_size_in_bytes{instance="a:2379",job="stele"}
+  - series: etcd_mvcc_db_total_size_in_use_in_bytes{instance="a:2379",job="stele"}
     values: 0+10x90
   - series: etcd_server_quota_backend_bytes{instance="a:2379",job="stele"}
     values: 2000x90
@@ -297,7 +297,7 @@ tests:
 - name: SteleQuotaReachedSoon, without
   interval: 1m
   input_series:
-  - series: etcd_mvcc_db_total_size_in_bytes{instance="a:2379",job="stele"}
+  - series: etcd_mvcc_db_total_size_in_use_in_bytes{instance="a:2379",job="stele"}
     values: 900x90
   - series: etcd_server_quota_backend_bytes{instance="a:2379",job="stele"}
     values: 2000x90

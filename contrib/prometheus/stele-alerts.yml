@@ -71,7 +71,7 @@ groups:
 
       - alert: SteleQuotaNearlyReached
         expr: >-
-          etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.9
+          etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.9
           and etcd_server_quota_backend_bytes > 0
         for: 10m
         labels:
@@ -81,7 +81,7 @@ groups:
 
       - alert: SteleQuotaReachedSoon
         expr: >-
-          predict_linear(etcd_mvcc_db_total_size_in_bytes[4h], 4 * 3600) > etcd_server_quota_backend_bytes
+          predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes[4h], 4 * 3600) > etcd_server_quota_backend_bytes
           and etcd_server_quota_backend_bytes > 0
         for: 30m
         labels:

@@ -26,6 +26,7 @@ endfunction()
 
 # From tools/build_release.
 set(last_release ${CMAKE_SOURCE_DIR}/build/long/release-1c18fb1/steled)
+set(previous_release ${CMAKE_SOURCE_DIR}/build/long/release-44ed22e/steled)
 
 add_subdirectory(harness)
 add_subdirectory(faults)

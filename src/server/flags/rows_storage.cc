@@ -17,7 +17,7 @@ FlagGroup StorageFlags() {
       "Storage",
       {
           Works("quota-backend-bytes", FlagKind::kInt, "0", &Options::quota_backend_bytes,
-                "Store size at which writes are rejected. 0: 2 GiB; negative: no quota."),
+                "Size in use at which writes are rejected. 0: 2 GiB; negative: no quota."),
           Works("auto-compaction-mode", FlagKind::kText, "periodic", &Options::auto_compaction_mode,
                 "Unit of --auto-compaction-retention: 'periodic' or 'revision'."),
           Works("auto-compaction-retention", FlagKind::kText, "0",
@@ -71,7 +71,7 @@ FlagGroup IntegrityFlags() {
           Ignored("compact-hash-check-time", FlagKind::kDuration, "1m", kDigests)
               .Former("experimental-compact-hash-check-time"),
           Ignored("experimental-compact-hash-check-enabled", FlagKind::kBool, "false", kDigests),
-          Ignored("downgrade-check-time", FlagKind::kDuration, "5s", "there are no downgrades")
+          Ignored("downgrade-check-time", FlagKind::kDuration, "5s", "going back needs no check")
               .Former("experimental-downgrade-check-time"),
           Ignored("experimental-enable-lease-checkpoint", FlagKind::kBool, "false",
                   "a new leader resets every lease to its full TTL"),

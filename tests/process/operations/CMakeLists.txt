@@ -8,3 +8,4 @@ stele_python_test(stele_monitoring_test monitoring_test.py TIMEOUT 480 SHARDS 2
 stele_python_test(stele_service_manager_test service_manager_test.py TIMEOUT 180)
 stele_python_test(stele_store_size_test store_size_test.py TIMEOUT 120 WEIGHT 2)
 stele_python_test(stele_quota_process_test quota_test.py TIMEOUT 480 SERIAL SHORT_ARGS CommandsTest)
+stele_python_test(stele_space_test space_test.py TIMEOUT 1200 WEIGHT 2 SHORT_ARGS SmallStoreTest)

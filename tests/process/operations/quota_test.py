@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 import unittest
+import urllib.request
 
 from api_server import ApiServer
 from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
@@ -67,6 +68,35 @@ class CommandsTest(QuotaCase):
         self.ask(restored, "put", "/a/fifth", "v", fails=True)
         self.ask(restored, "quota", "delete", "--prefix=/a/")
         self.ask(restored, "put", "/a/fifth", "v")
+
+    def test_every_limit_counts_its_warnings_once(self):
+        members = self.bootstrap(3, ["--bcrypt-cost=4"])
+        self.add_users(members[0], "ci")
+        for words in ("quota set --warn-only --prefix=a --keys=1",
+                      "quota set --warn-only --prefix=b --bytes=4",
+                      "quota set --warn-only --for-user=ci --leases=1",
+                      "put a1 v", "put a2 v", "put b1 v", "put b2 v", *2 * ["lease grant 600"]):
+            self.ask(members[0], "--user=ci:p", *words.split())
+        self.assertEqual([(quota["warnings"], quota["refusals"])
+                          for quota in self.quotas(members[0], "--user=ci:p")], 3 * [(1, 0)])
+
+    def test_status_names_a_quota_that_refuses(self):
+        (member,) = self.bootstrap(1)
+        self.assertIn("history", self.ask(member, "quota", "set", "--prefix=/a/", "--bytes=1"))
+        self.assertNotIn("refused", self.ask(member, "status"))
+        self.ask(member, "put", "/a/key", "v", fails=True)
+        self.assertIn('the quota of prefix "/a/" has refused', self.ask(member, "status"))
+        self.ask(member, "quota", "set", "--prefix=/a/", "--bytes=100")
+        self.assertNotIn("refused", self.ask(member, "status"))
+
+    def test_names_can_be_kept_to_the_metrics_listener(self):
+        listener = f"127.0.0.1:{free_ports(1)[0]}"
+        (member,) = self.bootstrap(
+            1, ["--stele-metrics-hide-names", f"--listen-metrics-urls=http://{listener}"])
+        self.ask(member, "quota", "set", "--prefix=/tenant/", "--keys=1")
+        for url in f"http://{listener}", f"http://{member.address}", member.peer_url:
+            with urllib.request.urlopen(f"{url}/metrics", timeout=PATIENCE_S) as page:
+                self.assertEqual(b"/tenant/" in page.read(), url.endswith(listener), url)
 
     def test_mistakes_are_named(self):
         (member,) = self.bootstrap(1)

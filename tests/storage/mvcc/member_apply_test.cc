@@ -104,6 +104,46 @@ TEST_F(MemberApplyTest, ALearnerIsAddedPromotedAndRemovedForEver) {
   EXPECT_EQ(store_->View()->Founders()[0].peer_urls(0), "http://a:1");
 }
 
+stelepb::Command AnnouncementOf(std::uint64_t id, ApplyRule rule) {
+  stelepb::Command command;
+  command.mutable_member_attributes()->set_member_id(id);
+  command.mutable_member_attributes()->set_boot_epoch(1);
+  command.mutable_member_attributes()->set_apply_rule(static_cast<std::uint32_t>(rule));
+  return command;
+}
+
+TEST_F(MemberApplyTest, ANewClusterStartsFinalized) {
+  Apply(AnnouncementOf(1, kNewestApplyRule));
+  Open();
+  EXPECT_TRUE(IsFinalized(*store_->View()));
+}
+
+TEST_F(MemberApplyTest, AnUpgradeIsFinalizedByTheFirstEntryThatSucceedsUnderItsRule) {
+  Apply(AnnouncementOf(1, ApplyRule::kSettings));
+  Apply(AnnouncementOf(1, kNewestApplyRule));
+  Apply(AnnouncementOf(2, kNewestApplyRule));
+  stelepb::Command command;
+  command.set_apply_rule(static_cast<std::uint32_t>(kNewestApplyRule));
+  command.mutable_setting();  // fails without a name
+  Apply(command);
+  EXPECT_EQ(AllowedApplyRule(*store_->View()), ApplyRule::kSettings);
+  command.mutable_setting()->set_name("any");
+  Apply(command);
+  Open();
+  EXPECT_TRUE(IsFinalized(*store_->View()));
+}
+
+TEST_F(MemberApplyTest, AnEntryOfALaterReleaseIsNotApplied) {
+  stelepb::Command command;
+  command.set_apply_rule(static_cast<std::uint32_t>(kNewestApplyRule) + 1);
+  command.mutable_put()->set_key("key");
+  ApplyOutput output;
+  const raft::Entry entry{
+      {{1}, {1}}, raft::EntryType::kNormal, raft::Payload(command.SerializeAsString())};
+  EXPECT_TRUE(absl::IsFailedPrecondition(store_->Apply({entry}, &output)));
+  EXPECT_EQ(store_->View()->current_revision(), 1);
+}
+
 TEST_F(MemberApplyTest, NoRuleIsNewerThanWhatEveryMemberKnows) {
   const auto common = [&] { return CommonApplyRule(*store_->View(), 1); };
   const auto announce = [&](std::uint64_t id, std::uint32_t rule) {

@@ -10,9 +10,11 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/state_machine/state_machine.h"
 #include "tests/storage/mvcc/random_commands.h"
 #include "tests/storage/mvcc/test_engines.h"
+#include "tests/storage/mvcc/version_bytes.h"
 
 namespace stele::storage {
 namespace {
@@ -25,6 +27,10 @@ std::string Dump(Engine& engine) {
     const std::unique_ptr<Iterator> iterator =
         snapshot->NewIterator(static_cast<Family>(family), "");
     for (iterator->Seek(""); iterator->Valid(); iterator->Next()) {
+      // When a member saves this count is its own choice. CheckKeyCount checks the value.
+      if (static_cast<Family>(family) == Family::kMeta && iterator->key() == kKeptBytesKey) {
+        continue;
+      }
       text += std::to_string(family) + " " +
               ::testing::PrintToString(std::string(iterator->key())) + " = " +
               ::testing::PrintToString(std::string(iterator->value())) + "\n";
@@ -159,6 +165,7 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
   // Counts at the first step after each open, so that it overlaps with what was applied.
   void CheckKeyCount() {
     ASSERT_EQ(store_->CountKeysStep(), absl::StatusOr<bool>(false));
+    ASSERT_EQ(store_->kept_data().version_bytes, ScanVersionBytes(engine_->engine()));
     etcdserverpb::RangeRequest all;
     all.set_key(std::string(1, '\0'));
     all.set_range_end(all.key());

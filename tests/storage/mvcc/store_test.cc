@@ -462,10 +462,10 @@ TEST(StoredStateTest, OtherFormatIsRefused) {
   std::string bytes = EncodeStoredState({});
   ASSERT_TRUE(DecodeStoredState(bytes).ok());
   EXPECT_FALSE(DecodeStoredState(bytes + "x").ok());
-  bytes[0] = 5;
+  bytes[0] = 6;
   EXPECT_EQ(DecodeStoredState(bytes).status(),
             absl::FailedPreconditionError(
-                "the store has format version 5; this program knows only versions 2 to 4"));
+                "the store has format version 6; this program knows only versions 2 to 5"));
 }
 
 // The history of a range may be full of records that a compaction has removed.

@@ -1,0 +1,122 @@
+"""An upgrade can be taken back until `stele cluster finalize`.
+
+usage: finalize_test.py --server STELED [--release STELED_OF_THE_PREVIOUS_RELEASE] [TEST...]
+"""
+
+import argparse
+import shutil
+import sys
+import unittest
+
+import golden_data_test
+from members import EARLY_SNAPSHOTS, MembersTest, start_all
+from gateway_client import b64
+from upgrade_test import Writers
+
+RELEASE = None
+REMINDER = "stele cluster finalize"
+
+
+class FinalizeCase(MembersTest):
+    def ask(self, member, *words, code=0):
+        done = self.stele(f"--endpoints={member.address}", *words)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+
+class OneProgramTest(FinalizeCase):
+    def test_a_new_cluster_starts_finalized(self):
+        members = self.bootstrap(3)
+        self.assertEqual([each.metric("stele_upgrade_finalized") for each in members], 3 * [1])
+        self.assertNotIn(REMINDER, self.ask(members[0], "status"))
+        self.ask(members[0], "cluster", "finalize")
+
+    def test_data_of_the_previous_release_waits_for_root(self):
+        unpacked = golden_data_test.unpack(golden_data_test.GOLDEN / "with-messages")
+        self.addCleanup(shutil.rmtree, unpacked)
+        member = self.recover(unpacked / "data")
+        login = member.call("auth/authenticate", name="root", password="secret")
+        member.client.fields["Authorization"] = login["token"]
+        gated = {"name": b64("pki/revoked/none"), "remove": True}
+        self.assertIn(REMINDER, member.client.post("/v3/stele/change-setting", gated).text)
+        self.ask(member, "--user=alice:secret", "cluster", "finalize", code=1)
+        self.assertIn(REMINDER, self.ask(member, "--user=root:secret", "status"))
+        self.ask(member, "--user=root:secret", "cluster", "finalize")
+        self.assertNotIn(REMINDER, self.ask(member, "--user=root:secret", "status"))
+        self.assertEqual(member.client.post("/v3/stele/change-setting", gated).status, 200)
+
+
+class TwoReleasesTest(FinalizeCase):
+    def roll(self, members, binary, writers):
+        for number, member in enumerate(members):
+            writers.wait_for_more(member)
+            self.use_features(member)
+            member.end() if number == 1 else member.stop()
+            writers.wait_for_more(member)
+            member.binary = binary
+            start_all([member])
+
+    def use_features(self, member):
+        keys = self.root / "keys.json"
+        revision = member.fill("overwritten", 10)
+        keys.write_text(f'{{"revision": {revision}}}')
+        self.ask(member, "apply", "-f", keys, "--prefix=applied/", "-m", "a reason")
+        self.ask(member, "quota", "set", "--prefix=old/", "--keys=10", "--warn-only")
+        self.ask(member, "compaction", "--physical", revision)
+        self.ask(member, "defrag", "--command-timeout=30s")
+
+    def test_up_and_back_and_up_again_under_writes(self):
+        members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
+        writers = Writers(members)
+        self.addCleanup(writers.stop)
+        self.roll(members[:2], self.server, writers)
+        for member in members:
+            self.assertIn("upgrade all", self.ask(member, "cluster", "finalize", code=1))
+        self.roll(members[2:], self.server, writers)
+        self.assertIn(REMINDER, self.ask(members[0], "status"))
+        self.roll(members, RELEASE, writers)
+        self.roll(members, self.server, writers)
+        self.ask(members[0], "cluster", "finalize")
+        writers.wait_for_more(members[0])
+        writers.stop()
+        for member in members:
+            found = member.call("kv/range", key=b64("old/"), range_end=b64("old0"))["kvs"]
+            self.assertEqual(writers.acknowledged - {kv["value"] for kv in found}, set())
+            self.assertNotRegex(member.log_path.read_text(), "quarantine|history conflict")
+        print(f"{len(writers.acknowledged)} writes acknowledged, 0 lost")
+        members[0].stop()
+        members[0].binary = RELEASE
+        members[0].start()
+        self.assertEqual(members[0].wait_for_exit(), 1)
+        self.assertIn("format version 5", members[0].log())
+        members[0].binary = self.server
+        start_all(members[:1])
+
+    def test_a_member_that_missed_the_finalization_cannot_go_back(self):
+        members = self.bootstrap(3, [], RELEASE)
+        for member in members:
+            member.stop()
+            member.binary = self.server
+            start_all([member])
+        first, _, late = members
+        late.stop()
+        first.fill("key", 1)
+        self.assertIn("is down", self.ask(first, "cluster", "finalize", code=1))
+        self.ask(first, "cluster", "finalize", "--force")
+        late.binary = RELEASE
+        late.start()
+        first.wait_for_log("its release is older")
+        late.wait_for_log("waiting for other members")
+        late.stop()
+        late.binary = self.server
+        late.start()
+        self.assertEqual(late.count("key"), 1)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--server", required=True)
+    parser.add_argument("--release")
+    arguments, rest = parser.parse_known_args()
+    MembersTest.server, RELEASE = arguments.server, arguments.release
+    unittest.main(argv=[sys.argv[0], *rest])
