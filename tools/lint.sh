@@ -32,10 +32,10 @@ tidy() {
   build stele_generated
   local database=build/$preset/lint
   mkdir -p "$database"
-  python3 -B tools/tidy_rules.py "build/$preset/compile_commands.json" "$database" "$@"
   say "clang-tidy"
   local start=$SECONDS
-  ninja -f "$database/build.ninja" -j "$(tools/job_count)" -k 0 || fail "clang-tidy has found something"
+  python3 -B tools/tidy.py "build/$preset/compile_commands.json" "$database" "$(tools/job_count)" "$@" ||
+    fail "clang-tidy has found something"
   say "Nothing found, $((SECONDS - start)) s"
 }
 

@@ -38,7 +38,7 @@ bootstrap_long_tests() {
 }
 
 run_tests() {
-  local arguments=() report start=$SECONDS code=0 tier=default excluded='' part=
+  local arguments=() report start code=0 tier=default excluded='' part=
   while [[ $# -gt 0 ]]; do
     case $1 in
       --preset) preset=${2:-}; shift 2 || fail "--preset needs a name" ;;
@@ -72,13 +72,14 @@ run_tests() {
   export LSAN_OPTIONS="suppressions=$PWD/tests/lsan.supp print_suppressions=0 ${LSAN_OPTIONS:-}"
   report=$PWD/build/$preset/test-report.xml
   rm -f "$report"
+  start=$SECONDS
   say "Testing the $tier tier in build/$preset"
   # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
   ctest --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
     --output-on-failure --output-junit "$report" --test-output-size-passed 1000000 \
     "${arguments[@]}" || code=$?
   if [[ $preset == tsan ]]; then daemon_under_tsan || code=$?; fi
-  say "Tested in $((SECONDS - start)) s, build included"
+  say "Tested in $((SECONDS - start)) s"
   [[ -s $report ]] || fail "the test tool left no report"
   python3 -B tools/summarize_tests.py "$report" "$code" "$tier"
 }

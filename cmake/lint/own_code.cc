@@ -24,7 +24,7 @@ class OwnCodeOnly : public clang::tidy::ClangTidyCheck {
   void check(const clang::ast_matchers::MatchFinder::MatchResult& result) override {
     std::vector<clang::Decl*> own;
     for (clang::Decl* declaration :
-         result.Nodes.getNodeAs<clang::TranslationUnitDecl>("unit")->decls()) {
+         result.Nodes.getNodeAs<clang::TranslationUnitDecl>("unit")->noload_decls()) {
       const clang::SourceLocation at =
           result.SourceManager->getExpansionLoc(declaration->getLocation());
       if (at.isValid() && !result.SourceManager->isInSystemHeader(at)) own.push_back(declaration);
