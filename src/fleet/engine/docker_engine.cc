@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "src/fleet/engine/container_options.h"
+#include "src/fleet/engine/default_bridge.h"
 
 namespace stele::fleet {
 namespace {
@@ -156,6 +157,7 @@ absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const 
     }
     return Explained(started, "cannot start the container");
   }
+  PinDefaultBridge();
   absl::StatusOr<std::vector<Container>> listed =
       ListWith({absl::StrCat(kInstanceLabel, "=", assignment.id)});
   if (!listed.ok()) return absl::UnavailableError(listed.status().message());
@@ -164,6 +166,7 @@ absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const 
 }
 
 absl::Status DockerEngine::Stop(const std::string& instance, absl::Duration grace) const {
+  PinDefaultBridge();  // an earlier agent may have started the containers
   ForgetOverdueCommand(instance);
   const int64_t seconds = absl::ToInt64Seconds(absl::Ceil(grace, absl::Seconds(1)));
   return UnlessAbsent(api_.Call({.method = "POST",

@@ -2,6 +2,7 @@
 
 import pathlib
 import signal
+import socket
 import time
 
 from lab_case import DiscoveryClient, LabCase, fleet_lab, get, main, resolve, serves
@@ -112,6 +113,19 @@ class FailuresTest(LabCase):
                 wait_until("it has work again", lambda: len(self.instances("web")) == 5 and any(
                     each["host"] == victim.name for each in self.instances("web")))
             self.assertEqual(client.failures, [])
+
+    def test_6_a_response_outlives_the_end_of_another_container(self):
+        if self.engine != "podman":
+            return  # Docker sets the MAC address of its bridge
+        self.run_job("slow", "--port=8000", "--health-cmd=true", "--",
+                     "nc", "-ll", "-p", "8000", "-e", "sh", "-c", "sleep 1; echo done")
+        host = self.host_of(self.instances("slow")[0])
+        wait_until("DNS has it", lambda: resolve(host, "slow"))
+        # As the port of a container. A bridge takes the lowest MAC address among its ports.
+        host.namespaces.ip("link add other address 00:00:00:00:00:02 master podman0 type veth")
+        with socket.create_connection(resolve(host, "slow")[0].split(":"), timeout=30) as request:
+            host.namespaces.ip("link delete other")
+            self.assertEqual(request.recv(10), b"done\n")
 
 
 class ExclusiveTest(LabCase):

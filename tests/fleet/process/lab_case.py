@@ -78,7 +78,8 @@ class DiscoveryClient(threading.Thread):
                 status, body = get(addresses[count % len(addresses)])
                 (self.answers if status == 200 else self.failures).append(body)
             except Exception as error:  # whatever it is, the request is lost
-                self.failures.append(repr(error))
+                self.failures.append(f"{time.strftime('%T')}, number {count} of {addresses}: "
+                                     f"{error!r}")
 
 
 class LabCase(unittest.TestCase):
