@@ -305,10 +305,8 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
     if (IsEngineFailure(result.status)) return result.status;
   }
   if (result.status.ok()) {
-    result.status = quotas_.empty() && !command->has_setting()
-                        ? ApplyCommand(id, command, output, &result)
-                        : ApplyWithinQuotas(id, command, output, &result);
-    if (IsEngineFailure(result.status)) return result.status;
+    absl::Status failure = ApplyWithinQuotas(id, command, output, &result);
+    if (!failure.ok()) return failure;
   }
   if (result.status.ok() || Planted(Mutation::kFailedTxnKept)) {
     writes_->Keep();
@@ -347,10 +345,14 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
 absl::Status Store::ApplyWithinQuotas(const raft::EntryId& id, stelepb::Command* command,
                                       ApplyOutput* output, CommandResult* result) {
   std::vector<absl::Status> warnings;
-  const bool is_grant = command->has_lease_grant();
-  absl::Status status;
+  const bool is_grant = !quotas_.empty() && command->has_lease_grant();
+  absl::Status& status = result->status;
   if (is_grant) status = quotas_.CheckGrant(command->caller().user(), &warnings);
-  if (status.ok()) status = ApplyCommand(id, command, output, result);
+  if (status.ok()) {
+    status = ApplyCommand(id, command, output, result);
+    if (IsEngineFailure(status)) return status;
+  }
+  if (quotas_.empty()) return absl::OkStatus();
   if (status.ok() && is_grant) {
     quotas_.NoteGrant(command->lease_grant().id(), command->caller().user(), batch_.get());
   }
@@ -360,7 +362,7 @@ absl::Status Store::ApplyWithinQuotas(const raft::EntryId& id, stelepb::Command*
   for (absl::Status& warning : warnings) {
     output->quota_warnings.emplace_back(result->request_id, std::move(warning));
   }
-  return status;
+  return absl::OkStatus();
 }
 
 void Store::ApplyConfEntry(const raft::Entry& entry, stelepb::Command* change,

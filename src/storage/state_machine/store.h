@@ -50,6 +50,7 @@ class Store : public StateMachine {
   void ApplyConfEntry(const raft::Entry& entry, stelepb::Command* change, ApplyOutput* output);
   absl::Status ApplyCommand(const raft::EntryId& id, stelepb::Command* command, ApplyOutput* output,
                             CommandResult* result);
+  // The answer goes into `result`. A failure is the engine's.
   absl::Status ApplyWithinQuotas(const raft::EntryId& id, stelepb::Command* command,
                                  ApplyOutput* output, CommandResult* result);
   absl::Status ApplySetting(const stelepb::SettingChange& change, raft::Index index,
