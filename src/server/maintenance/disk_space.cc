@@ -101,20 +101,22 @@ void DiskSpace::Look(const DiskSize& size) {
   std::uint64_t available = size.available;
   reserve_bytes_ = std::min(options_.reserve_bytes, size.total / kShareOfDisk);
   const std::uint64_t usual = UsualReserve(options_.reserve_bytes, size.total);
+  const std::uint64_t enough_again = EnoughAgain(usual) + (reclaiming_ ? 4 * usual : 0);
   if (!held_ && options_.reserve_bytes > 0) held_ = AdoptReserve();
   const bool compaction_lacks_room = compaction_lacks_room_.exchange(false);
   if (held_ && (available < usual / 8 || (compaction_lacks_room && level() == Level::kShort))) {
     GiveUpReserve();
     if (const absl::StatusOr<DiskSize> now = measure_(); now.ok()) available = now->available;
-  } else if (!held_ && options_.reserve_bytes > 0 &&
-             available >= reserve_bytes_ + EnoughAgain(usual) && MakeReserve()) {
+  } else if (!held_ && options_.reserve_bytes > 0 && available >= reserve_bytes_ + enough_again &&
+             MakeReserve()) {
     available -= reserve_bytes_;
   }
   const bool whole = held_ || options_.reserve_bytes == 0;
   // More is needed for the way back than for staying, so that the level does not flicker.
-  const std::uint64_t enough = level() == Level::kEnough ? usual / 2 : EnoughAgain(usual);
+  const std::uint64_t enough = level() == Level::kEnough ? usual / 2 : enough_again;
   const std::uint64_t little = whole ? usual / 8 : usual / 2;
   const bool has_enough = whole && available >= enough;
+  available_ = available;
   has_room_ = whole && available >= enough + kRoom;
   keeps_level_ = has_enough ? usual / 2 : available >= little ? little : 0;
   if (has_enough) return Publish(Level::kEnough, available);

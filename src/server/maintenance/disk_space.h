@@ -62,6 +62,10 @@ class DiskSpace final : public Pump {
   // For a WAL on another disk, whose segments are allocated ahead: that disk is exhausted when the
   // WAL has no room left and cannot get its next segment. Any thread.
   void set_wal_disk_is_full(bool is_full) { wal_disk_is_full_ = is_full; }
+  // While garbage is reclaimed, what one step frees is needed by the next. Any thread.
+  void set_reclaiming(bool reclaiming) { reclaiming_ = reclaiming; }
+  // At the last look. Any thread.
+  std::uint64_t available() const { return available_; }
   Level level() const { return level_.load(std::memory_order_relaxed); }
   // `changed` hears every new level, on the pump's thread. REQUIRES: before the pump runs.
   void set_changed(std::function<void(Level)> changed) { changed_ = std::move(changed); }
@@ -87,6 +91,8 @@ class DiskSpace final : public Pump {
   std::atomic<std::uint64_t> keeps_level_{0};  // bytes that must be available for that
   std::atomic<bool> compaction_lacks_room_{false};
   std::atomic<bool> wal_disk_is_full_{false};
+  std::atomic<bool> reclaiming_{false};
+  std::atomic<std::uint64_t> available_{0};
   std::mutex reserve_mutex_;
   bool held_ = false;      // the reserve is there, whole
   bool has_room_ = false;  // for more than a second of writing

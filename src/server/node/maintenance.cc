@@ -15,7 +15,6 @@ namespace {
 constexpr absl::Duration kHandOverAgainAfter = absl::Seconds(30);
 // Meanwhile there may be no room for deletes and compactions, which are what helps.
 constexpr absl::Duration kMakeRoomAgainAfter = absl::Seconds(20);
-constexpr std::uint64_t kGarbageThatHelps = std::uint64_t{8} << 20U;
 constexpr absl::Duration kRecountInterval = absl::Seconds(10);
 
 }  // namespace
@@ -132,21 +131,22 @@ absl::Status Maintenance::Defragment() {
 }
 
 // RocksDB rewrites files only as more is written, and takes a tombstone for as small as it is.
-bool Maintenance::IsReclaimDue() const {
-  const storage::SpaceUse space = replica_.apply_loop().space_use();
-  if (storage_.disk_space()->level() != DiskSpace::Level::kEnough) return space.garbage > 0;
-  return storage::IsWorthReclaiming(space, QuotaBytes(options_));
+bool Maintenance::HasMuchGarbage() const {
+  return storage::IsWorthReclaiming(replica_.apply_loop().space_use(), QuotaBytes(options_),
+                                    storage_.disk_space()->available());
 }
 
 void Maintenance::ReclaimIfDue() {
-  if (!IsReclaimDue()) return;
+  if (storage_.disk_space()->level() == DiskSpace::Level::kEnough && !HasMuchGarbage()) return;
   if (reclaim_wishes_++ > 0) return;  // the running attempt looks again when it ends
   threads_.reclaim().Post([this] {
     const std::uint64_t attempt = ++room_attempts_;
+    storage_.disk_space()->set_reclaiming(true);
     const absl::Status status = storage_.store()->ReclaimSpace(lifecycle_.stopping());
     if (*lifecycle_.stopping()) return;
     replica_.apply_loop().RenewStats();
     replica_.apply_loop().Ask([this] {
+      storage_.disk_space()->set_reclaiming(false);
       if (reclaim_wishes_.exchange(0) > 1) ReclaimIfDue();
     });
     if (status.ok()) return;
@@ -160,7 +160,7 @@ void Maintenance::ReclaimIfDue() {
 // A leader that can take no more writes lets another one lead, who perhaps can.
 void Maintenance::OnDiskLevel(DiskSpace::Level level) {
   if (level == DiskSpace::Level::kEnough) return;
-  if (replica_.apply_loop().space_use().garbage >= kGarbageThatHelps) ReclaimIfDue();
+  if (HasMuchGarbage()) ReclaimIfDue();
   if (!replica_.facts().is_leader) return;
   const std::int64_t now = absl::ToInt64Nanoseconds(clock_.Now());
   std::int64_t last = handed_over_at_ns_;

@@ -58,7 +58,7 @@ class Maintenance {
  private:
   void MakeScrub(Repair* repair);
   void MakeStateWatch(Repair* repair, PeerTransport* transport);
-  bool IsReclaimDue() const;
+  bool HasMuchGarbage() const;
   void StartAutoCompaction();
   void TickAutoCompaction();
   void RecountKeptData();

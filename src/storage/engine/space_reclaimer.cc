@@ -106,6 +106,11 @@ std::vector<std::string> CutsOf(const Piece& piece, std::uint64_t bytes_max) {
   return cuts;
 }
 
+bool OnlyOneFileFits(const rocksdb::LevelMetaData& level, std::uint64_t bytes) {
+  return level.size > bytes &&
+         std::ranges::all_of(level.files, [bytes](const auto& file) { return file.size <= bytes; });
+}
+
 }  // namespace
 
 bool SpaceReclaimer::AwaitRoomToFlush() {
@@ -128,10 +133,10 @@ bool SpaceReclaimer::AwaitOlderReaders(const std::atomic<bool>& given_up) {
   return false;
 }
 
-std::uint64_t SpaceReclaimer::PieceBytesMax(std::uint64_t file_bytes) const {
+std::uint64_t SpaceReclaimer::SpareBytes() const {
   const std::uint64_t available = AvailableBytes(db_->GetName());
   const std::uint64_t room = available - std::min(available, room_beside_ + UnflushedBytes(db_));
-  return std::min(8 * file_bytes, room / 2);
+  return room / 2;  // writes go on meanwhile
 }
 
 rocksdb::Status SpaceReclaimer::Run(const std::atomic<bool>& given_up) {
@@ -181,13 +186,14 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
   std::size_t pieces_left = family.levels.size() * (family.file_count + 1);
   int gone = 0;
   int refused = 0;
-  // Level 0 is first merged whole, which needs the least room if most of it was removed.
-  bool singly = false;
+  // Level 0 is first merged whole, which needs the least room if most of it was removed. If that
+  // might fill a disk on which one file surely fits, it is not tried.
+  bool singly = OnlyOneFileFits(family.levels.front(), SpareBytes());
   std::set<std::string> stuck;  // what finds no room, and does not keep the others from theirs
   while (!given_up && pieces_left > 0) {
     Piece piece = NextPiece(db_, handle, newest, last, stuck, singly);
     if (piece.files.empty()) break;
-    std::vector<std::string> cuts = CutsOf(piece, PieceBytesMax(file_bytes));
+    std::vector<std::string> cuts = CutsOf(piece, std::min(8 * file_bytes, SpareBytes()));
     const bool splits = !cuts.empty();
     CutTablesAt(std::move(cuts));
     if (splits) piece.output_level = piece.level == 0 ? piece.output_level - 1 : piece.level;

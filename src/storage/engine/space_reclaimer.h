@@ -33,7 +33,7 @@ class SpaceReclaimer {
  private:
   void AwaitRoom();
   bool AwaitOlderReaders(const std::atomic<bool>& given_up);
-  std::uint64_t PieceBytesMax(std::uint64_t file_bytes) const;
+  std::uint64_t SpareBytes() const;
   rocksdb::Status Rewrite(rocksdb::ColumnFamilyHandle* handle, const std::atomic<bool>& given_up);
 
   rocksdb::DB* const db_;

@@ -31,8 +31,10 @@ SpaceUse MeasureSpace(const EngineStats& engine, const KeptData& kept) {
 }
 
 // Reclaiming rewrites at most what is in use, so each fraction bounds its cost per freed byte.
-bool IsWorthReclaiming(const SpaceUse& space, std::int64_t quota_bytes) {
+bool IsWorthReclaiming(const SpaceUse& space, std::int64_t quota_bytes,
+                       std::uint64_t free_disk_bytes) {
   if (space.garbage >= std::max(kGarbageBytesMin, space.in_use / 2)) return true;
+  if (space.garbage >= std::max(kGarbageBytesMin / 8, free_disk_bytes / 4)) return true;
   if (quota_bytes < 0) return false;
   // Alerts that were written for etcd compare the size of the files with the quota.
   const bool is_near_quota = space.total > static_cast<std::uint64_t>(quota_bytes) / 5 * 4;

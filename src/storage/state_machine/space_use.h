@@ -23,6 +23,7 @@ std::uint64_t UncompressedBytes(const KeptData& kept);
 SpaceUse MeasureSpace(const EngineStats& engine, const KeptData& kept);
 
 // `quota_bytes` is negative for no quota.
-bool IsWorthReclaiming(const SpaceUse& space, std::int64_t quota_bytes);
+bool IsWorthReclaiming(const SpaceUse& space, std::int64_t quota_bytes,
+                       std::uint64_t free_disk_bytes);
 
 }  // namespace stele::storage

@@ -200,9 +200,9 @@ class SpaceWorkload {
   void CheckAfterCompaction() {
     EXPECT_EQ(store_->kept_data().version_bytes, ScanVersionBytes(*engine_));
     EXPECT_LE(Space().in_use, InEtcd());
-    if (!IsWorthReclaiming(Space(), kQuota)) return;
+    if (!IsWorthReclaiming(Space(), kQuota, 100 * kQuota)) return;
     ASSERT_EQ(Reclaim(), absl::OkStatus());
-    EXPECT_FALSE(IsWorthReclaiming(Space(), kQuota));
+    EXPECT_FALSE(IsWorthReclaiming(Space(), kQuota, 100 * kQuota));
     EXPECT_GE(Space().in_use, Incompressible());
   }
 
