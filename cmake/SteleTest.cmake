@@ -45,7 +45,10 @@ endmacro()
 # Registers a command as a test. Exit code 77 means that the test is skipped.
 #
 # ./dev test has three slots for each CPU, and two more. A test that mostly waits takes one slot, the
-# default. A test that computes takes a WEIGHT of 2 for each busy thread. A SERIAL test runs alone.
+# default. A test that computes takes a WEIGHT of 2 for each busy thread.
+#
+# A SERIAL test measures speed, so it runs alone, in the long tier, with STELE_JUDGES_SPEED set. Its
+# short form runs beside the others, and checks everything but the speed.
 #
 # SHARDS divides the cases of a test that mostly waits among that many processes, which run at once
 # and share the test's slots (tools/run_shards.py). A long form, and any test under a sanitizer, runs
@@ -63,7 +66,9 @@ function(stele_add_test name)
   if(ARG_UNPARSED_ARGUMENTS OR NOT ARG_TIMEOUT)
     message(FATAL_ERROR "${name}: no TIMEOUT, or unknown arguments: ${ARG_UNPARSED_ARGUMENTS}")
   endif()
-  if(NOT ARG_WEIGHT)
+  if(NOT ARG_WEIGHT AND ARG_SERIAL)
+    set(ARG_WEIGHT 2)
+  elseif(NOT ARG_WEIGHT)
     set(ARG_WEIGHT 1)
   endif()
   stele_allow_for_sanitizers(ARG_TIMEOUT)
@@ -84,8 +89,8 @@ function(stele_add_test name)
   endif()
   # COST: the tests that may take longest start first, so that none is left alone at the end.
   set(properties TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT} PROCESSORS ${ARG_WEIGHT}
-                 RUN_SERIAL ${ARG_SERIAL} SKIP_RETURN_CODE 77)
-  if(ARG_SHORT_ARGS OR ARG_SHORT_SCALE)
+                 SKIP_RETURN_CODE 77)
+  if(ARG_SHORT_ARGS OR ARG_SHORT_SCALE OR (ARG_SERIAL AND NOT ARG_LONG))
     set(ARG_LONG TRUE)
     add_test(NAME ${name}.short COMMAND ${default_command} ${ARG_SHORT_ARGS})
     set_tests_properties(${name}.short PROPERTIES ${properties})
@@ -103,7 +108,10 @@ function(stele_add_test name)
   else()
     add_test(NAME ${name} COMMAND ${default_command})
   endif()
-  set_tests_properties(${name} PROPERTIES ${properties})
+  if(ARG_SERIAL AND NOT STELE_SANITIZE)
+    list(APPEND ARG_ENVIRONMENT STELE_JUDGES_SPEED=1)
+  endif()
+  set_tests_properties(${name} PROPERTIES ${properties} RUN_SERIAL ${ARG_SERIAL})
   set_property(TEST ${name} PROPERTY LABELS ${ARG_LABELS})
   set_property(TEST ${name} PROPERTY ENVIRONMENT ${ARG_ENVIRONMENT})
 endfunction()

@@ -1,6 +1,6 @@
 # Tests against real server processes, by subject. STELE_SERVER_BINARY in the environment names
 # another server with the same flags (Debian's etcd, for instance). The tests mostly wait, so they
-# run beside each other. Those that measure time are marked SERIAL and run alone.
+# run beside each other. Those that measure time are marked SERIAL.
 
 # Both functions also take the options of stele_add_test (cmake/SteleTest.cmake): SERIAL, WEIGHT,
 # SHARDS, LONG, SHORT_ARGS and SHORT_SCALE. Put them before SOURCES, LIBS and ARGS.

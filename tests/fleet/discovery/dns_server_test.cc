@@ -53,6 +53,10 @@ class MockUpstream {
     AwaitEvents(listeners_.udp.get(), POLLIN);
     return ReceiveDatagram(listeners_.udp.get(), path_).value();
   }
+  bool HasDatagram() const {
+    pollfd wait = {listeners_.udp.get(), POLLIN, 0};
+    return poll(&wait, 1, 0) > 0;
+  }
   void Reply(const std::string& message) { SendDatagram(listeners_.udp.get(), message, path_); }
 
   void AnswerOverTcp() const {
@@ -127,10 +131,10 @@ TEST_F(DnsServerTest, MovesToAnUpstreamThatWorksAndStaysThere) {
   for (const bool is_first : {true, false}) {
     MessageChannel client = Send("a.example", false);
     if (is_first) failing.Reply(UpstreamReplyTo(failing.TakeDatagram(), LDNS_RCODE_SERVFAIL));
-    const Clock::time_point start = Clock::now();
+    if (is_first) silent.TakeDatagram();
     upstream_.Reply(UpstreamReplyTo(upstream_.TakeDatagram()));
     EXPECT_THAT(Describe(Receive(client)), ElementsAre("NOERROR", kUpstreamAnswer));
-    EXPECT_LT(Clock::now() - start, std::chrono::seconds(2));
+    EXPECT_FALSE(silent.HasDatagram() || failing.HasDatagram());
   }
 }
 

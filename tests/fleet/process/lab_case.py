@@ -168,9 +168,10 @@ class LabCase(unittest.TestCase):
                       host.podman("ps", "--format={{.Names}} {{.Pid}} {{.StartedAt}}").splitlines())
 
     def assert_within(self, what, seconds, limit):
-        """The short form shares the CPUs with other tests, so it allows 10 s more."""
+        """The short form shares the CPUs with other tests, so it only reports the time."""
         print(f"{what}: {seconds:.1f} s", flush=True)
-        self.assertLess(seconds, limit + (10 if self.short else 0), what)
+        if not self.short:
+            self.assertLess(seconds, limit, what)
 
     def print_logs_after_failure(self):
         if self._outcome.result.errors or self._outcome.result.failures:

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tests/process/harness/cluster.h"
+#include "tests/process/harness/experiment.h"
 #include "tests/process/harness/load_keys.h"
 
 namespace stele::process {
@@ -103,7 +104,7 @@ class LeaseTest : public ::testing::Test {
           absl::Nanoseconds(lease.last_seen_ns -
                             std::max(lease.renewal_end_ns, latest_renewal_ns)) -
           lease.ttl;
-      EXPECT_LE(late, kLateness) << lease.key << " expired too late";
+      EXPECT_LE(late, SpeedLimit(kLateness)) << lease.key << " expired too late";
       latest = std::max(latest, late);
     }
     std::cout << leases_.size() << " leases expired, none early, the latest " << latest

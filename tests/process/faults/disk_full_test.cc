@@ -161,7 +161,7 @@ TEST_F(DiskFullTest, AMemberThatIsAlone) {
     }
     experiment.ExpectWritesResume(-1);
     const absl::Duration resumed = absl::Now() - freed_at;
-    EXPECT_LE(resumed, absl::Seconds(3));
+    EXPECT_LE(resumed, SpeedLimit(absl::Seconds(3)));
     std::cout << "writes resumed " << resumed << " after there was space\n";
   }
   EXPECT_TRUE(cluster.process(0).running());

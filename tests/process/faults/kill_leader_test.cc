@@ -33,7 +33,7 @@ TEST(KillLeaderTest, LosesNothingAndResumesSoon) {
             << ", time to the next acknowledged write: median " << gaps[gaps.size() / 2] << ", max "
             << gaps.back() << "\n";
   // Randomised in [T, 2T), perhaps after a split vote, on a machine that has other things to do.
-  EXPECT_LT(gaps.back(), absl::Seconds(10));
+  EXPECT_LT(gaps.back(), SpeedLimit(absl::Seconds(10)));
 }
 
 }  // namespace

@@ -45,7 +45,7 @@ class PowerCutTest : public ::testing::Test {
       }
       EXPECT_EQ(code, 1) << "a member whose disk is gone ends with 1";
       const absl::Duration noticed = absl::Now() - cut_at;
-      EXPECT_LE(noticed, kTimeToNotice);
+      EXPECT_LE(noticed, SpeedLimit(kTimeToNotice));
       slowest_to_notice_ = std::max(slowest_to_notice_, noticed);
       ++noticed_;
     }

@@ -136,6 +136,12 @@ int Scaled(int count) {
 
 bool ServerIsSanitized() { return std::getenv("STELE_SANITIZED") != nullptr; }
 
+bool JudgesSpeed() { return std::getenv("STELE_JUDGES_SPEED") != nullptr; }
+
+absl::Duration SpeedLimit(absl::Duration promised) {
+  return JudgesSpeed() ? promised : promised + absl::Seconds(30);
+}
+
 absl::Duration TimeLimit(absl::Duration without_sanitizer) {
   return ServerIsSanitized() ? 4 * without_sanitizer : without_sanitizer;
 }

@@ -72,6 +72,10 @@ int Scaled(int count);
 
 // Whether the server runs under a sanitizer, where its speed says nothing about the product.
 bool ServerIsSanitized();
+// Whether the test has the machine to itself (SERIAL in cmake/SteleTest.cmake).
+bool JudgesSpeed();
+// `promised` if it has, and otherwise a limit that only a hang exceeds.
+absl::Duration SpeedLimit(absl::Duration promised);
 
 // A time limit that allows for a sanitizer.
 absl::Duration TimeLimit(absl::Duration without_sanitizer);

@@ -11,6 +11,7 @@ from reserved_ports import free_ports
 READY = b"ready to serve client requests"
 PATIENCE_S = 30
 SANITIZED = "STELE_SANITIZED" in os.environ  # memory use and speed then mean nothing
+JUDGES_SPEED = "STELE_JUDGES_SPEED" in os.environ  # the test has the machine to itself
 
 
 def dying_with_parent(command):

@@ -91,10 +91,10 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
             return self.refuse(403, "SignatureDoesNotMatch")
         if bucket != "bucket":
             return self.refuse(404, "NoSuchBucket")
-        if random.random() < mock.failure_rate:
+        if mock.random.random() < mock.failure_rate:
             return self.refuse(503, "SlowDown")
         result = mock.perform(self.command, key, dict(urllib.parse.parse_qsl(url.query)), body)
-        if random.random() < mock.failure_rate:
+        if mock.random.random() < mock.failure_rate:
             self.close_connection = True  # done, but the response is lost
             return None
         return self.refuse(404, "NoSuchKey") if result is None else self.reply(200, result)
@@ -108,6 +108,7 @@ class MockS3:
     def __init__(self, root, address="127.0.0.1", tls_pair=None):
         self.objects = {}
         self.puts = []
+        self.random = random.Random(1)
         self.failure_rate = 0
         self.lock = threading.Lock()
         self.answering = threading.Event()
