@@ -1,0 +1,284 @@
+"""The table of the drill: faults, and what operators do. An action is one function.
+
+After each, the cluster must become healthy and pass all checks. `drill.endure()` lets the clients
+work during a fault, and runs the checks if `stele status` says healthy even then."""
+
+import datetime
+import secrets
+import shutil
+import signal
+import subprocess
+import time
+
+from checks import expect_one_holder, expect_state
+from secure_members import Repeater
+from site_under_test import USERS, wait_until
+from workload import LOG
+
+ACTIONS = {}
+# Actions that the product does not survive yet, each with a part of the failure's text.
+KNOWN_FAILURES = {
+    "cut_off_a_script_that_holds_a_lock": "a lock had two holders",
+    "keep_certificates_after_total_loss": "the old certificate works",
+    "replace_the_backup_key": "the restore fails",
+    "restore_a_time_after_a_wrong_clock": "acknowledged writes are missing",
+    "restore_after_a_practice": "the restore fails",
+    "restore_twice": "revisions are used again",
+}
+
+
+def action(function):
+    ACTIONS[function.__name__] = function
+    return function
+
+
+@action
+def kill(drill, _site):
+    member = drill.any_member()
+    member.end()
+    drill.endure()
+    member.start()
+
+
+@action
+def kill_all(_drill, site):
+    for member in site.members:
+        member.end()
+    for member in site.members:
+        member.start()
+
+
+@action
+def pause(drill, _site):
+    member = drill.any_member()
+    member.process.send_signal(signal.SIGSTOP)
+    drill.endure()
+    member.process.send_signal(signal.SIGCONT)
+
+
+@action
+def partition(drill, _site):
+    with drill.any_member().host.cut_off():
+        drill.endure()
+
+
+@action
+def fill_a_disk(drill, _site):
+    filler = drill.any_member().host.disk / "filler"
+    subprocess.run(["cp", "--sparse=never", "/dev/zero", filler], capture_output=True, check=False)
+    drill.endure()
+    filler.unlink()
+
+
+@action
+def overwrite_most_of_the_quota(drill, site):
+    for number in range(72):
+        value = drill.random.randbytes(1 << 20)
+        wait_until("a large value fits", lambda: site.run(
+            drill.load.files, "put", f"/drill/large/{number % 24}", stdin=value)[0] == 0, limit=30)
+        if number % 3 == 0:
+            site.as_root("compaction", "--physical", site.revision())
+    site.admin("del", "--prefix", "/drill/large/")
+    site.as_root("compaction", site.revision())
+    site.admin("defrag", "--cluster")
+
+
+@action
+def wrong_clock(drill, site, offset_s=None):
+    member = drill.any_member("leader", "follower")
+    member.stop()
+    member.start(environment=drill.clock(offset_s or drill.random.choice([-1800, 1800]))).ready()
+    site.admin("put", "/drill/heartbeat", "x", members=[member])
+    drill.endure()
+    member.stop()
+    member.start().ready()
+
+
+@action
+def wipe_a_disk(drill, site):
+    member = drill.any_member()
+    member.wipe()
+    drill.endure()
+    site.join(member)
+
+
+@action
+def wipe_a_disk_whose_unit_has_init(drill, site):
+    member = drill.any_member()
+    member.wipe()
+    member.start("--init").ready().stop()
+    site.join(member)
+    assert site.keys(LOG, member), "the host serves an empty store"
+
+
+@action
+def roll_a_disk_back(drill, site):
+    member = drill.any_member()
+    member.stop()
+    image = shutil.copytree(member.data_dir, site.root / "image", symlinks=True)
+    member.start().ready()
+    drill.endure()
+    member.wipe()
+    shutil.move(image, member.data_dir)
+    member.start()
+
+
+@action
+def start_a_clone(drill, site):
+    member, clone = drill.any_member(), site.new_member()
+    member.stop()
+    shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
+    member.start().ready()
+    clone.start(f"--name={member.name}")
+    drill.endure()
+    clone.wipe()
+
+
+@action
+def let_the_spare_replace_a_voter(drill, site):
+    (spare,) = site.with_role("spare")
+    member = drill.any_member("leader", "follower")
+    member.end()
+    site.admin("cluster", "set", "--replace-after=5s")
+    wait_until("the spare votes", lambda: spare in site.with_role("leader", "follower"))
+    site.admin("cluster", "set", "--replace-after=1h")
+    member.start()
+
+
+@action
+def move_to_new_addresses(drill, site):
+    for member in site.members:
+        member.stop()
+        member.host.take_new_address()
+        member.address = f"{member.host.address}:2379"
+    addresses = ",".join(member.address for member in site.members)
+    for member in site.members:
+        member.start(f"--join={addresses}")
+    for member in site.members:
+        member.ready()
+    site.await_health()
+    for user in USERS:
+        site.admin("cert", "renew", site.root / user, f"--endpoints={addresses}")
+    drill.load.start()
+
+
+@action
+def rotate_the_cas(drill, site):
+    def renew(_):
+        for user in USERS:
+            site.run(site.root / user, "cert", "renew", site.root / user)
+    with Repeater(renew, pause=1):
+        site.admin("cert", "rotate-ca")
+    kill_all(drill, site)  # open connections would hide a certificate that does not fit
+
+
+@action
+def lose_a_certificate(drill, site):
+    drill.finalize()
+    user = f"user-{drill.random.getrandbits(32)}"
+    lost, new = site.root / f"{user}-lost", site.root / f"{user}-new"
+    site.admin("cert", "issue", user, "--role=app", f"--out={lost}")
+    if site.as_root("cert", "revoke", lost)[0] != 0:  # a release without that command
+        site.admin("user", "delete", user)
+        site.admin("cert", "forget", user)
+    site.admin("cert", "issue", user, "--role=app", f"--out={new}")
+    site.admin("cert", "forget", user)  # or a rotation would wait for it
+    site.shut_out.append(lost)
+
+
+@action
+def upgrade(drill, _site):
+    """Goes back first, if the cluster can. Otherwise this is a rolling restart."""
+    drill.roll(*filter(None, [drill.way_back, drill.options.server]))
+
+
+@action
+def restore_beside_production(drill, site):
+    copy = site.restore(f"--archive-id={site.restorable()['archive_id']}", "--to=latest")
+    copy.start("--init").ready()
+    site.admin("put", f"{LOG}practice", "x", members=[copy])
+    drill.endure()
+    copy.wipe()
+
+
+def lose_everything(drill, site, report):
+    """Restores the latest point. Only writes after the reported one may be lost."""
+    for member in site.members:
+        member.wipe()
+    drill.load.stop()
+    site.bootstrap(site.restore(f"--archive-id={report['archive_id']}", "--to=latest"))
+    drill.load.acknowledged = {key: at for key, at in drill.load.acknowledged.items()
+                               if at <= report["newest_revision"]}
+
+
+@action
+def restore_after_total_loss(drill, site, report=None):
+    lose_everything(drill, site, report or site.restorable())
+    for user in USERS:
+        shutil.rmtree(site.root / user)
+    site.issue_certificates()
+    drill.load.start()
+
+
+@action
+def keep_certificates_after_total_loss(drill, site):
+    lose_everything(drill, site, site.restorable())
+    wait_until("the old certificate works", lambda: site.run(
+        drill.load.files, "get", LOG, members=site.members)[0] == 0, limit=10)
+    move_to_new_addresses(drill, site)
+
+
+@action
+def restore_twice(drill, site):
+    report = site.restorable()
+    restore_after_total_loss(drill, site, report)
+    drill.endure()
+    seen = site.revision()
+    restore_after_total_loss(drill, site, report)
+    assert site.revision() > seen, "revisions are used again"
+
+
+@action
+def restore_after_a_practice(drill, site):
+    restore_beside_production(drill, site)
+    acknowledged = dict(drill.load.acknowledged)
+    site.restorable()
+    expect_state(site.restored_keys(LOG, "--to=latest"), drill.load, acknowledged)
+
+
+@action
+def restore_a_time_after_a_wrong_clock(drill, site):
+    wrong_clock(drill, site, 1800)
+    wait_until("a write is acknowledged", drill.load.write)
+    acknowledged = dict(drill.load.acknowledged)
+    time.sleep(1)  # the point is given in whole seconds
+    point = datetime.datetime.now(datetime.timezone.utc).strftime("%FT%TZ")
+    wait_until("a write is acknowledged", drill.load.write)
+    archive = f"--archive-id={site.restorable()['archive_id']}"
+    expect_state(site.restored_keys(LOG, archive, f"--to={point}"), drill.load, acknowledged)
+
+
+@action
+def replace_the_backup_key(drill, site):
+    key = site.key.read_text()
+    site.key.write_text(secrets.token_hex(32))
+    drill.endure()
+    site.key.write_text(key)
+
+
+@action
+def cut_off_a_script_that_holds_a_lock(drill, site):
+    journal = site.root / "script-holders"
+    journal.write_text("")
+    words = ["lock", "--ttl=3", "/drill/script", "--", "sh", "-c",
+             '(while :; do echo "$ETCD_LOCK_REV" >>"$0"; sleep 0.1; done); true', journal]
+    host = site.new_host()
+    site.callback(drill.load.spawn("first-script", words, host.wrap).end)
+    wait_until("the script runs", journal.read_text)
+    with host.cut_off():
+        second = drill.load.spawn("second-script", words)
+        site.callback(second.end)
+        wait_until("the lock has moved", lambda: len(set(journal.read_text().split())) == 2)
+        drill.endure()
+        second.end()
+    expect_one_holder(journal)

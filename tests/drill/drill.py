@@ -1,0 +1,170 @@
+"""Runs real processes with all features on, through a seeded series of faults and operators'
+actions, and checks the outcomes. Needs root. docs/testing/drill.md has the details."""
+
+import argparse
+import itertools
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+from actions import ACTIONS, KNOWN_FAILURES
+from checks import CHECKS
+from hosts import make_network
+from site_under_test import Site
+from workload import Workload
+
+SKIPPED = 77
+ISOLATED = ["unshare", "--net", "--mount-proc", "--pid", "--kill-child"]
+FAILURES = (AssertionError, OSError, ValueError, subprocess.SubprocessError)
+
+
+class Drill:
+    def __init__(self, options, root):
+        self.options, self.root = options, root
+        self.checks = dict(CHECKS)
+        self.history, self.failures = [], []
+        self.site = self.load = self.way_back = self.random = None
+
+    def open_site(self):
+        self.site = Site(pathlib.Path(tempfile.mkdtemp(dir=self.root)), self.options.server)
+        self.way_back = self.options.previous
+        self.site.open(self.way_back or self.options.server)
+        self.load = Workload(self.site)
+        self.site.callback(self.load.stop)
+        self.load.start()
+        if self.way_back:
+            self.roll(self.options.server)
+        self.site.await_health()
+        # What fails without any fault would hide everything else.
+        for name, error in self.failed_checks().items():
+            self.fail("start", f"{name}: {error}")
+            del self.checks[name]
+
+    def close_site(self):
+        if self.site:
+            self.site.close()
+        self.site = None
+
+    def any_member(self, *roles):
+        """By role, so that a seed hits the leader again, whichever member that is."""
+        return self.site.with_role(self.random.choice(roles or ["leader", "follower", "spare"]))[0]
+
+    def clock(self, offset_s):
+        return {"LD_PRELOAD": str(self.options.clock_library), "CLOCK_OFFSET_S": str(offset_s)}
+
+    def roll(self, *binaries):
+        for binary, member in itertools.product(binaries, self.site.members):
+            member.stop()
+            member.binary = binary
+            member.start().ready()
+
+    def finalize(self):
+        if self.way_back:
+            self.site.admin("cluster", "finalize")
+        self.way_back = None
+
+    def failed_checks(self):
+        errors = {}
+        for name, check in self.checks.items():
+            try:
+                check(self.site, self.load)
+            except FAILURES as error:
+                errors[name] = error
+        return errors
+
+    def endure(self):
+        time.sleep(self.random.uniform(2, 6))  # the length of the fault
+        if self.site.is_healthy() and (errors := self.failed_checks()):
+            assert not self.site.is_healthy(), f"status says healthy, but {errors}"
+
+    def fail(self, name, text):
+        print(f"FAILED {name}: {text}\n  seed {self.options.seed}, actions "
+              f"{','.join(self.history)}; logs in {self.site.root}")
+        self.failures.append(name)
+
+    def perform(self, name):
+        began = time.monotonic()
+        self.random = random.Random(f"{self.options.seed} {len(self.history)}")
+        self.history.append(name)
+        try:
+            if self.site is None:
+                self.open_site()
+            ACTIONS[name](self, self.site)
+            self.site.await_health()
+            errors = self.failed_checks()
+            assert not errors, f"status says healthy, but {errors}"
+            print(f"ok {name}: {time.monotonic() - began:.0f} s, "
+                  f"{len(self.load.acknowledged)} writes checked")
+        except FAILURES as error:
+            if name in KNOWN_FAILURES and KNOWN_FAILURES[name] in str(error):
+                print(f"known failure {name}: {KNOWN_FAILURES[name]}")
+            else:
+                self.fail(name, error)
+            self.close_site()
+
+
+def draw(options):
+    """Every action once in a random order, and then again."""
+    names = [name for name in ACTIONS if not (options.skip_known and name in KNOWN_FAILURES)]
+    order = random.Random(options.seed)
+    while True:
+        yield from order.sample(names, len(names))
+
+
+def parse_options():
+    def path(text):
+        return pathlib.Path(text).resolve(strict=True)
+
+    parser = argparse.ArgumentParser(prog="./dev drill", description=__doc__,
+                                     epilog="actions: " + ", ".join(ACTIONS))
+    add = parser.add_argument
+    add("--seed", type=int, default=random.randrange(1_000_000))
+    add("--minutes", type=float, default=10, help="start no action after this time (10)")
+    add("--count", type=int, help="end after so many actions")
+    add("--actions", type=lambda text: text.split(","), help="these, separated by commas")
+    add("--skip-known", action="store_true", help="leave out the known failures")
+    add("--keep-going", action="store_true", help="continue with a new cluster after a failure")
+    add("--server", type=path, required=True, help="the steled to test, with stele beside it")
+    add("--previous", type=path, help="the steled of the previous release, to upgrade from")
+    add("--clock-library", type=path, required=True, help=argparse.SUPPRESS)
+    try:
+        options = parser.parse_args()
+    except OSError as error:
+        parser.error(str(error))
+    if unknown := set(options.actions or []) - ACTIONS.keys():
+        parser.error(f"there is no action {', '.join(unknown)}; --help lists them")
+    return options
+
+
+def main():
+    options = parse_options()
+    if "STELE_DRILL_IS_ISOLATED" not in os.environ:
+        if subprocess.run([*ISOLATED, "true"], check=False).returncode:
+            print("skipped: the drill needs root for its namespaces")
+            return SKIPPED
+        environment = {name: value for name, value in os.environ.items()
+                       if not name.lower().endswith("_proxy")}
+        os.execvpe("unshare", [*ISOLATED, sys.executable, "-uB", *sys.argv],
+                   {**environment, "STELE_DRILL_IS_ISOLATED": "1"})
+    make_network()
+    print(f"seed {options.seed}")
+    drill = Drill(options, tempfile.mkdtemp(prefix="stele-drill-"))
+    deadline = time.monotonic() + 60 * options.minutes
+    for name in itertools.islice(options.actions or draw(options), options.count):
+        drill.perform(name)
+        if time.monotonic() > deadline or (drill.failures and not options.keep_going):
+            break
+    drill.close_site()
+    print(f"{len(drill.history)} actions, {len(drill.failures)} failures")
+    if not drill.failures:
+        shutil.rmtree(drill.root)
+    return min(len(drill.failures), 1)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
