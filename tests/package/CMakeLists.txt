@@ -16,3 +16,5 @@ foreach(name IN ITEMS tarball image helm)
   stele_add_test(stele_${name}_test TIMEOUT 900 LONG WEIGHT 2
     COMMAND ${python} ${here}/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
+stele_add_test(stele_chart_values_test TIMEOUT 300 LONG
+  COMMAND ${python} ${here}/chart_values_test.py ${CMAKE_SOURCE_DIR}/build/long/helm/bin/helm)

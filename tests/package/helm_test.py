@@ -141,6 +141,9 @@ class HelmTest(unittest.TestCase):
         self.check_nobody_serves()
         logs = subprocess.run(["podman", "logs", self.pods.pod(0)], capture_output=True, check=True)
         self.assertIn(b"forceNewClusterOnPod", logs.stderr)
+        # A rollback that keeps the size does not need the cluster.
+        self.helm("upgrade", "store", CHART, "--reuse-values", "--set=logLevel=warn")
+        self.helm("rollback", "store")
         # The way out in docs/helm.md, while the cluster is down.
         self.helm("upgrade", "store", CHART, "--reuse-values", "--set=forceNewClusterOnPod=2")
         with self.pods.lock:
@@ -253,7 +256,7 @@ class HelmTest(unittest.TestCase):
             "service.loadBalancerSourceRanges={192.0.2.0/24}", "service.nodePorts.client=32379"]))
         self.assertNotIn("password", text)
         for part in ("port: 4001", '"mirror.test/stele:', 'name: "pull"', "192.0.2.0/24",
-                     'storageClassName: "fast"', "ignores the value networkPolicy", "32379"):
+                     'storageClassName: "fast"', "kind: NetworkPolicy", "32379"):
             self.assertIn(part, text)
 
     def test_bad_values(self):

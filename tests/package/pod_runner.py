@@ -159,13 +159,15 @@ class PodRunner(threading.Thread):
         variables = {each["name"]: self.value_of(each, self.pod(ordinal))
                      for each in container.get("env", [])}
         volumes = {each["name"]: self.secret_volume(each["secret"])
-                   for each in pod.get("volumes", [])}
+                   for each in pod.get("volumes", []) if "secret" in each}
+        empty = {each["name"] for each in pod.get("volumes", []) if "emptyDir" in each}
         user = "{runAsUser}:{runAsGroup}".format(**container["securityContext"])
         return [
             "podman", "run", *self.network_flags(ordinal), f"--user={user}", "--cap-drop=ALL",
             "--detach" if is_member else "--rm", "--read-only", "--read-only-tmpfs=false",
             *(f"--env={name}={value}" for name, value in variables.items()),
-            *(f"--volume={volumes.get(each['name']) or self.volume(ordinal)}:{each['mountPath']}"
+            *(f"--tmpfs={each['mountPath']}" if each["name"] in empty else
+              f"--volume={volumes.get(each['name']) or self.volume(ordinal)}:{each['mountPath']}"
               for each in container.get("volumeMounts", [])), container["image"],
             *(re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], word)
               for word in container["command"])]

@@ -1,9 +1,17 @@
 # The names and defaults are those of Bitnami's etcd chart, where it has the value. See docs/helm.md.
+# A switch whose default is "" takes true or false. The chart can then tell that you have set it.
+
+# The chart refuses values that would have no effect. true accepts them all, and a list those named.
+allowIgnoredValues: false
 
 global:
   imageRegistry: ""
   imagePullSecrets: []
   defaultStorageClass: ""
+  compatibility:
+    openshift:
+      # Whether to let OpenShift choose the user and the group: auto, force or disabled.
+      adaptSecurityContext: auto
 
 image:
   registry: ""
@@ -27,6 +35,13 @@ replicaCount: 1
 # `stele cluster resize` yourself.
 resizeJob:
   enabled: true
+
+# The pods of the hooks also get commonLabels, podLabels and podAnnotations, which these override.
+hooks:
+  podLabels: {}
+  podAnnotations: {}
+  # Empty: requests of 10m and 32Mi, and limits of 500m and 256Mi.
+  resources: {}
 
 # After a majority has lost its data: the ordinal of the pod whose data is to be kept.
 forceNewClusterOnPod: ""
@@ -53,8 +68,8 @@ restore:
 
 auth:
   rbac:
-    # Add the user root and enable authentication before the first client is served.
-    create: true
+    # Add the user root and enable authentication before the first client is served. Empty: true.
+    create: ""
     # Empty: generated once, and kept in the Secret.
     rootPassword: ""
     existingSecret: ""
@@ -111,8 +126,28 @@ service:
   loadBalancerSourceRanges: []
   annotations: {}
 
+# With a policy, only members reach the peer port.
+networkPolicy:
+  # Empty: true if one of the values below restricts traffic or adds a rule.
+  enabled: ""
+  # false: only the pods that the next four values select reach the client port.
+  allowExternal: true
+  # Pods of this namespace with the label RELEASE-etcd-client=true.
+  addExternalClientAccess: true
+  ingressPodMatchLabels: {}
+  # Namespaces, and optionally the pods in them.
+  ingressNSMatchLabels: {}
+  ingressNSPodMatchLabels: {}
+  extraIngress: []
+  # false: members reach only each other, DNS and extraEgress, which must include a backup's server.
+  allowExternalEgress: true
+  extraEgress: []
+
 pdb:
   create: true
+  # Set at most one. Empty: one pod may be evicted, but none of two.
+  minAvailable: ""
+  maxUnavailable: ""
 
 podLabels: {}
 podAnnotations: {}
@@ -120,8 +155,26 @@ priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []
-# Empty: prefer different nodes.
 affinity: {}
+# soft prefers different nodes, and hard requires them. Empty: soft, unless affinity is set.
+podAntiAffinityPreset: ""
+# Prefers (soft) or requires (hard) nodes whose label `key` has one of the values.
+nodeAffinityPreset:
+  type: ""
+  key: ""
+  values: []
+schedulerName: ""
+runtimeClassName: ""
+terminationGracePeriodSeconds: ""
+updateStrategy: {}
+serviceAccount:
+  # Of an account that exists.
+  name: ""
+
+# Each takes `enabled`, and Kubernetes' fields for timing, such as periodSeconds.
+startupProbe: {}
+livenessProbe: {}
+readinessProbe: {}
 
 podSecurityContext:
   enabled: true
@@ -137,12 +190,20 @@ containerSecurityContext:
   capabilities: {drop: [ALL]}
   seccompProfile: {type: RuntimeDefault}
 
-# Both need the Prometheus Operator.
 metrics:
+  # Port 2381 always serves metrics. This, or a monitor, opens it in the network policy.
+  enabled: false
+  # These three need the Prometheus Operator. Empty: false.
   serviceMonitor:
-    enabled: false
+    enabled: ""
     interval: 30s
+    scrapeTimeout: ""
+    labels: {}
+  podMonitor:
+    enabled: ""
+    interval: 30s
+    scrapeTimeout: ""
     labels: {}
   prometheusRule:
-    enabled: false
+    enabled: ""
     labels: {}

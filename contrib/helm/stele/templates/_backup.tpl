@@ -19,6 +19,9 @@
 {{/* What both a member and a restore mount. */}}
 {{- define "stele.dataMounts" -}}
 - {name: data, mountPath: /bitnami/etcd}
+{{- if not (regexMatch "(?m)mountPath: /tmp/?$" (toYaml .Values.extraVolumeMounts)) }}
+- {name: stele-tmp, mountPath: /tmp}
+{{- end }}
 {{- if .Values.backup.existingSecret }}
 - {name: backup-files, mountPath: /etc/stele/backup, readOnly: true}
 {{- end }}

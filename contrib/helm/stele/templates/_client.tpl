@@ -6,11 +6,15 @@
 {{- with $root }}
 {{- $fullname := include "stele.fullname" . }}
 {{- $client := .Values.auth.client }}
+{{- $hooks := default dict .Values.hooks }}
+{{- /* The component keeps the pod out of the members' Services. */}}
+{{- $labels := dict "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" $name }}
 {{- $tlsSecret := include "stele.tlsSecret" $client -}}
 metadata:
-  labels:
-    app.kubernetes.io/instance: {{ .Release.Name | quote }}
-    app.kubernetes.io/component: {{ $name }}
+  labels: {{- merge $labels (default dict $hooks.podLabels) (default dict .Values.podLabels) (default dict .Values.commonLabels) | toYaml | nindent 4 }}
+  {{- with merge dict (default dict $hooks.podAnnotations) (default dict .Values.podAnnotations) }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   {{- include "stele.podSettings" . | nindent 2 }}
   restartPolicy: Never
@@ -30,6 +34,9 @@ spec:
         {{- if $tlsSecret }}
         {{- if or $client.caFilename $client.enableAuthentication }}
         - --cacert=/etc/stele/client/{{ default "ca.crt" $client.caFilename }}
+        {{- else }}
+        {{- /* The Secret may have no CA, so the job trusts the members' own certificate. */}}
+        - --cacert=/etc/stele/client/{{ $client.certFilename }}
         {{- end }}
         {{- if $client.enableAuthentication }}
         - --cert=/etc/stele/client/{{ $client.certFilename }}
@@ -38,8 +45,12 @@ spec:
         {{- else if $client.secureTransport }}
         - --insecure-skip-tls-verify
         {{- end }}
-      {{- if include "stele.hasAuth" . }}
       env:
+        {{- /* The size before the upgrade or rollback. If it stays, the cluster may be down. */}}
+        - name: CURRENT_REPLICAS
+          valueFrom:
+            configMapKeyRef: {name: {{ $fullname }}-size, key: replicas, optional: true}
+      {{- if include "stele.hasAuth" . }}
         - {name: STELE_USER, value: root}
         - name: STELE_PASSWORD
           valueFrom:
@@ -48,7 +59,12 @@ spec:
               key: {{ include "stele.passwordKey" . | quote }}
       {{- end }}
       resources:
+        {{- with $hooks.resources }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         requests: {cpu: 10m, memory: 32Mi}
+        limits: {cpu: 500m, memory: 256Mi}
+        {{- end }}
       {{- if $tlsSecret }}
       volumeMounts:
         - {name: client-tls, mountPath: /etc/stele/client, readOnly: true}

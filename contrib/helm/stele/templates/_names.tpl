@@ -63,7 +63,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* Older versions of Bitnami's chart call it `enabled`, and parent charts still set that. */}}
 {{- define "stele.hasAuth" -}}
 {{- $rbac := .Values.auth.rbac -}}
-{{- if kindIs "bool" $rbac.enabled | ternary $rbac.enabled $rbac.create }}true{{ end -}}
+{{- if kindIs "bool" $rbac.enabled | ternary $rbac.enabled (or $rbac.create (eq (toString $rbac.create) "")) }}true{{ end -}}
 {{- end -}}
 
 {{- define "stele.clientPort" -}}
@@ -76,4 +76,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{- define "stele.passwordKey" -}}
 {{- default "etcd-root-password" .Values.auth.rbac.existingSecretPasswordKey -}}
+{{- end -}}
+
+{{/* A selector for these labels, whose values --set may have made booleans or numbers. */}}
+{{- define "stele.matchLabels" -}}
+{matchLabels: { {{- range $key, $value := . }}{{ quote $key }}: {{ quote $value }}, {{ end -}} }}
 {{- end -}}

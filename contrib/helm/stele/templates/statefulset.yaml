@@ -2,11 +2,6 @@
 {{- $host := printf "$(POD_NAME).%s.%s" (include "stele.headless" .) (include "stele.domain" .) }}
 {{- $client := include "stele.scheme" .Values.auth.client }}
 {{- $peer := include "stele.scheme" .Values.auth.peer }}
-{{- range $name, $instead := dict "disasterRecovery" "backup.url" "startFromSnapshot" "restore.from" }}
-{{- if (default dict (get $.Values $name)).enabled }}
-{{- fail (printf "%s is not supported, so set %s instead: see docs/helm.md" $name $instead) }}
-{{- end }}
-{{- end }}
 # The size is not in the pod template, where changing it would restart every member.
 apiVersion: v1
 kind: ConfigMap
@@ -26,6 +21,9 @@ spec:
   replicas: {{ include "stele.replicas" . }}
   # One member alone has no quorum, so it would never become ready.
   podManagementPolicy: Parallel
+  {{- with .Values.updateStrategy }}
+  updateStrategy: {{- toYaml . | nindent 4 }}
+  {{- end }}
   selector:
     matchLabels: {{- include "stele.selector" . | nindent 6 }}
   template:
@@ -43,18 +41,10 @@ spec:
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints: {{- toYaml . | nindent 8 }}
       {{- end }}
-      affinity:
-        {{- if .Values.affinity }}
-        {{- toYaml .Values.affinity | nindent 8 }}
-        {{- else }}
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{- include "stele.selector" . | nindent 20 }}
-        {{- end }}
+      affinity: {{- include "stele.affinity" . | nindent 8 }}
+      {{- with include "stele.given" .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ . }}
+      {{- end }}
       {{- with .Values.restore.from }}
       {{- $live := lookup "apps/v1" "StatefulSet" $.Release.Namespace $fullname }}
       {{- if and $live (not (dig "spec" "template" "spec" "initContainers" list $live)) }}
@@ -143,18 +133,9 @@ spec:
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
           # An import or a repair may take long, and begins again if it is interrupted.
-          startupProbe:
-            httpGet: {path: /livez, port: metrics}
-            periodSeconds: 5
-            failureThreshold: 720
-          livenessProbe:
-            httpGet: {path: /livez, port: metrics}
-            timeoutSeconds: 15
-            failureThreshold: 8
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 5
-            timeoutSeconds: 15
+          {{- include "stele.probe" (list . "startupProbe" "/livez" (dict "periodSeconds" 5 "failureThreshold" 720)) | nindent 10 }}
+          {{- include "stele.probe" (list . "livenessProbe" "/livez" (dict "timeoutSeconds" 15 "failureThreshold" 8)) | nindent 10 }}
+          {{- include "stele.probe" (list . "readinessProbe" "/readyz" (dict "periodSeconds" 5 "timeoutSeconds" 15)) | nindent 10 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             {{- include "stele.dataMounts" . | nindent 12 }}
@@ -167,6 +148,7 @@ spec:
             {{- end }}
             {{- end }}
       volumes:
+        - {name: stele-tmp, emptyDir: {}}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}
@@ -222,7 +204,12 @@ metadata:
   name: {{ $fullname }}
   labels: {{- include "stele.labels" . | nindent 4 }}
 spec:
-  maxUnavailable: 1
+  {{- with include "stele.given" .Values.pdb.minAvailable }}
+  minAvailable: {{ . }}
+  {{- else }}
+  {{- /* Two members need each other for a quorum. */}}
+  maxUnavailable: {{ include "stele.given" .Values.pdb.maxUnavailable | default (eq (include "stele.replicas" .) "2" | ternary 0 1) }}
+  {{- end }}
   selector:
     matchLabels: {{- include "stele.selector" . | nindent 6 }}
 {{- end }}
