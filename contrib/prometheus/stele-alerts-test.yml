@@ -401,6 +401,29 @@ tests:
   - eval_time: 80m
     alertname: SteleClientCertificateEnds
     exp_alerts: []
+- name: SteleUnprotected, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_protection_missing{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleUnprotected
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        severity: critical
+      exp_annotations:
+        summary: 'stele: authentication is off by accident, or the adoption of managed TLS is unfinished'
+- name: SteleUnprotected, without
+  interval: 1m
+  input_series:
+  - series: stele_protection_missing{instance="a:2379",job="stele"}
+    values: 0x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleUnprotected
+    exp_alerts: []
 - name: SteleNoSpare, with its cause
   interval: 1m
   input_series:

@@ -121,6 +121,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $value }} client certificates have expired or will soon"
 
+      - alert: SteleUnprotected
+        expr: max by (job) (stele_protection_missing) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }}: authentication is off by accident, or the adoption of managed TLS is unfinished"
+
       - alert: SteleNoSpare
         expr: max by (job) (stele_spare_missing) > 0
         for: 10m

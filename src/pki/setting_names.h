@@ -18,6 +18,9 @@ inline constexpr char kPlacementsPrefix[] = "cluster/members/";
 // The next two have no value. A member with this mark may return as a new member.
 inline constexpr char kReplacedPrefix[] = "cluster/replaced/";
 inline constexpr char kAuthInitializedSetting[] = "cluster/auth-initialized";
+// No value. This member has run without a flag that asks for authentication, while that was off.
+inline constexpr char kRanOpenPrefix[] = "cluster/ran-open/";
+inline constexpr char kAdoptionSetting[] = "cluster/adoption";
 
 inline std::string MemberSetting(const char* prefix, std::uint64_t member_id) {
   return absl::StrCat(prefix, absl::Hex(member_id));

@@ -38,7 +38,7 @@ stele_test(stele_server_disk_test
 stele_unity_group(maintenance/scrub_test.cc)
 # Spares, and the cluster's own certificates.
 stele_test(stele_joining_test
-  SOURCES enrolment/pki_test.cc membership/spares_test.cc
+  SOURCES enrolment/pki_test.cc enrolment/start_plan_test.cc membership/spares_test.cc
   LIBS stele_enrolment stele_membership)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -96,7 +96,7 @@ absl::Status AuthoritySync::FollowMembers(const storage::ReadView& view) {
   }
   // After a restore, or a start with another --advertise.
   const std::string url = member_.address().PeerUrl();
-  if (!status.ok() || HasPeerUrls(*own, {url})) return status;
+  if (!status.ok() || IsAdopting(state) || HasPeerUrls(*own, {url})) return status;
   stelepb::Command change;
   change.mutable_member_update()->set_member_id(self);
   change.mutable_member_update()->add_peer_urls(url);

@@ -7,6 +7,21 @@
 #include "src/text/text_file.h"
 
 namespace stele::server {
+namespace {
+
+// A user that was added without a password cannot get one, and has to be added again.
+stelepb::Command ReplacePassword(const authpb::User& user, const std::string& password_hash) {
+  stelepb::Command command;
+  if (user.options().no_password()) {
+    command.mutable_auth()->mutable_user_delete()->set_name(user.name());
+  } else {
+    command.mutable_auth()->mutable_password_change()->set_user(user.name());
+    command.mutable_auth()->mutable_password_change()->set_password_hash(password_hash);
+  }
+  return command;
+}
+
+}  // namespace
 
 absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& user,
                              const std::string& password_hash, const std::string& role) {
@@ -27,10 +42,9 @@ absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& 
   return replica.Propose(command);
 }
 
-absl::Status InitializeAuth(const BlockingReplica& replica, const std::string& password_hash) {
+absl::Status EnableAuth(const BlockingReplica& replica, const std::string& password_hash) {
   const absl::StatusOr<Reader::View> view = replica.Read();
   if (!view.ok()) return view.status();
-  if (FindSetting(**view, pki::kAuthInitializedSetting)) return absl::OkStatus();
   if (!(*view)->auth().enabled()) {
     const std::string root(storage::kRootName);
     stelepb::Command role;
@@ -39,10 +53,15 @@ absl::Status InitializeAuth(const BlockingReplica& replica, const std::string& p
     enable.mutable_auth()->mutable_enable();
     absl::Status status;
     if ((*view)->auth().FindRole(root) == nullptr) status = replica.Propose(role);
+    const authpb::User* const known = (*view)->auth().FindUser(root);
+    if (status.ok() && known != nullptr && !password_hash.empty()) {
+      status = replica.Propose(ReplacePassword(*known, password_hash));
+    }
     if (status.ok()) status = AddUserWithRole(replica, root, password_hash, root);
     if (status.ok()) status = replica.Propose(enable);
     if (!status.ok()) return status;
   }
+  if (FindSetting(**view, pki::kAuthInitializedSetting)) return absl::OkStatus();
   return replica.Put(pki::kAuthInitializedSetting, "");
 }
 

@@ -13,9 +13,9 @@ namespace stele::server {
 absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& user,
                              const std::string& password_hash, const std::string& role);
 
-// Adds root and enables authentication, once in the life of a cluster: if the operator disables it
-// later, it stays off.
-absl::Status InitializeAuth(const BlockingReplica& replica, const std::string& password_hash);
+// Unless authentication is on, adds root, gives it the password if there is one, and enables it.
+// Notes that it was on, so that it stays off if an operator disables it.
+absl::Status EnableAuth(const BlockingReplica& replica, const std::string& password_hash);
 
 // The hash of the password in the file, without its line end.
 absl::StatusOr<std::string> HashPasswordFile(const std::string& path, int bcrypt_cost);

@@ -97,6 +97,8 @@ absl::Status MemberPki::WriteFiles() const {
   hosts.insert(hosts.end(), {address_.host, "localhost", "127.0.0.1", pki::kMemberHostName});
   std::ranges::sort(hosts);
   hosts.erase(std::unique(hosts.begin(), hosts.end()), hosts.end());
+  std::vector<std::string> peer_hosts = {address_.host};
+  if (authorities.is_adopted()) peer_hosts.emplace_back(pki::kMemberHostName);
   std::vector<std::string> endpoints = {address_.ClientUrl()};
   endpoints.insert(endpoints.end(), state_.client_urls().begin(), state_.client_urls().end());
 
@@ -106,7 +108,7 @@ absl::Status MemberPki::WriteFiles() const {
   status.Update(pki::WritePrivateFile(root.ca(), pki::ClientBundle(authorities)));
   if (!status.ok()) return status;
   const stelepb::Authority& signer = pki::SignerOfMembers(authorities);
-  status.Update(Renew("peer", signer, {"stele peer", "", pki::Usage::kPeer, {address_.host}}));
+  status.Update(Renew("peer", signer, {"stele peer", "", pki::Usage::kPeer, peer_hosts}));
   status.Update(Renew("server", signer, {"stele member", "", pki::Usage::kServer, hosts}));
   status.Update(Renew("root/client", pki::SignerOfClients(authorities), {"root", ""}));
   status.Update(root.WriteEndpoints(endpoints));

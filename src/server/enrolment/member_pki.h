@@ -28,6 +28,11 @@ inline std::string PkiDirectory(const std::string& data_dir) { return data_dir +
 // NotFound: the member has none.
 absl::StatusOr<stelepb::Enrolment> ReadEnrolment(const std::string& directory);
 
+// Whether the member has yet to see the end of its cluster's adoption of managed TLS.
+inline bool IsAdopting(const stelepb::Enrolment& state) {
+  return state.authorities().is_adopted() && !state.has_adopted();
+}
+
 // Null if the member lacks them.
 const stelepb::AuthorityKeys* KeysOf(const stelepb::Enrolment& state,
                                      const stelepb::Authority& authority);

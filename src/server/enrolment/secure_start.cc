@@ -12,27 +12,17 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
-#include "src/member/boot_record.h"
-#include "src/member/data_dir.h"
 #include "src/pki/authorities.h"
-#include "src/pki/join_client.h"
-#include "src/pki/private_file.h"
-#include "src/server/enrolment/join_service.h"
+#include "src/server/enrolment/former_flags.h"
+#include "src/server/enrolment/obtain_authorities.h"
+#include "src/server/enrolment/used_directory.h"
 #include "src/server/flags/tls_options.h"
-#include "src/server/peer/call_once.h"
-#include "src/server/peer/peer_dialer.h"
-#include "src/server/tls/tls_layer.h"
-#include "src/storage/posix_file_system.h"
 
 namespace stele::server {
 namespace {
-
-constexpr absl::Duration kJoinCallTimeout = absl::Seconds(8);
-constexpr char kUsedTokenName[] = "/used-token";  // has its digest
 
 absl::Status BadStart(const std::string& message) { return absl::FailedPreconditionError(message); }
 
@@ -63,13 +53,11 @@ const char* OwnClusterFlag(const Options& options) {
 }
 
 absl::Status CheckSecureFlags(const Options& options) {
-  if (options.init && !options.join.empty()) {
-    return BadStart("--init: cannot be given together with --join; only the first member has it");
-  }
   for (const char* flag : {OwnTlsFlag(options), OwnClusterFlag(options)}) {
     if (flag == nullptr) continue;
     return BadStart(fmt::format(
-        "--{}: cannot be given to a member that is started with --init or --join; remove it",
+        "--{}: cannot be given to a member that is started with --init or --join; remove it. "
+        "--advertise and --join give the addresses, and --adopt converts an existing cluster",
         flag));
   }
   for (const std::string& member : options.join) {
@@ -85,13 +73,25 @@ absl::Status CheckSecureFlags(const Options& options) {
   return Prefix("--cert-lifetime: ", pki::CheckLifetime(options.cert_lifetime));
 }
 
-// The address from which this host reaches `other`; empty if it has no route. Sends nothing.
-std::string SourceAddressFor(const pki::Address& other) {
+struct Route {
+  std::string source;  // empty: there is none
+  bool is_local = false;
+};
+
+std::string NumericHost(const sockaddr* address, socklen_t size) {
+  std::array<char, NI_MAXHOST> host{};
+  const int error =
+      getnameinfo(address, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
+  return error == 0 ? host.data() : "";
+}
+
+// How this host reaches `other`. Sends nothing.
+Route RouteTo(const pki::Address& other) {
   addrinfo hints = {};
   hints.ai_socktype = SOCK_DGRAM;
   addrinfo* found = nullptr;
   if (getaddrinfo(other.host.c_str(), std::to_string(other.port).c_str(), &hints, &found) != 0) {
-    return "";
+    return {};
   }
   const int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   const absl::Cleanup cleanup = [fd, found] {
@@ -101,17 +101,38 @@ std::string SourceAddressFor(const pki::Address& other) {
   sockaddr_storage own = {};
   socklen_t size = sizeof(own);
   auto* const address = reinterpret_cast<sockaddr*>(&own);
-  std::array<char, NI_MAXHOST> host{};
-  const bool is_known =
-      connect(fd, found->ai_addr, found->ai_addrlen) == 0 && getsockname(fd, address, &size) == 0 &&
-      getnameinfo(address, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST) == 0;
-  return is_known ? host.data() : "";
+  if (connect(fd, found->ai_addr, found->ai_addrlen) != 0 || getsockname(fd, address, &size) != 0) {
+    return {};
+  }
+  const std::string source = NumericHost(address, size);
+  return {source, source == NumericHost(found->ai_addr, found->ai_addrlen) ||
+                      pki::Address{source}.IsLoopback()};
+}
+
+// The addresses of --join that are this host's. That of the last start is preferred.
+std::set<std::string> ListedOwnAddresses(const Options& options, const std::string& last) {
+  std::set<std::string> own;
+  for (const std::string& member : options.join) {
+    const pki::Address address = *pki::ParseAddress(member);
+    if (RouteTo(address).is_local) own.insert(address.Text());
+  }
+  return own.contains(last) ? std::set{last} : own;
 }
 
 absl::StatusOr<pki::Address> OwnAddress(const Options& options, const stelepb::Enrolment& state) {
-  std::string text = options.advertise.empty() ? state.address() : options.advertise;
+  std::string text = options.advertise;
+  if (text.empty() && options.init) {
+    const std::set<std::string> own = ListedOwnAddresses(options, state.address());
+    if (own.size() > 1) {
+      return BadStart(fmt::format(
+          "--advertise: is needed, because this host has several addresses of --join: {}",
+          fmt::join(own, ", ")));
+    }
+    if (!own.empty()) text = *own.begin();
+  }
+  if (text.empty()) text = state.address();
   for (const std::string& member : options.join) {
-    if (text.empty()) text = SourceAddressFor(*pki::ParseAddress(member));
+    if (text.empty()) text = RouteTo(*pki::ParseAddress(member)).source;
   }
   if (text.empty()) {
     return BadStart("--advertise: give the address at which clients and members reach this host");
@@ -165,110 +186,43 @@ void SetTlsFiles(const std::string& directory, Options* options) {
   options->peer_skip_client_san_verification = true;
 }
 
-// Empty if there is none, or if it is damaged.
-stelepb::BootRecord BootRecordIn(const std::string& data_dir) {
-  storage::PosixFileSystem fs;
-  return ReadBootRecord(&fs, data_dir + "/member")
-      .value_or(std::nullopt)
-      .value_or(stelepb::BootRecord());
+// Sets the member's name and address in `state`, and its URLs in `options`. `given` has the flags
+// before DropFormerFlags. Adds further names for its certificate to `hosts`.
+absl::Status PlaceMember(const Options& given, Options* options, stelepb::Enrolment* state,
+                         std::vector<std::string>* hosts) {
+  const bool adopts = given.adopt && (!state->has_authorities() || IsAdopting(*state));
+  const auto member = adopts ? FindAdoptingMember(given) : stelepb::MemberRecord();
+  if (!member.ok()) return member.status();
+  const auto address = adopts ? AddressForAdoption(given, *member) : OwnAddress(*options, *state);
+  if (!address.ok()) return address.status();
+  state->set_address(address->Text());
+  if (options->Given("name") || adopts) state->set_name(options->name);
+  if (state->name().empty()) state->set_name(DefaultName(*address));
+  options->name = state->name();
+  for (std::string& host : SetUrls(*address, options)) hosts->push_back(std::move(host));
+  if (adopts) KeepFormerPeerPort(given, *member, options);
+  for (const std::string& each : options->join) {
+    const std::string url = pki::ParseAddress(each)->PeerUrl();
+    if (url != address->PeerUrl()) options->join_peer_urls.push_back(url);
+  }
+  return absl::OkStatus();
 }
 
-absl::Status FoundAuthorities(const Options& options, stelepb::Enrolment* state) {
-  if (const int members = BootRecordIn(options.data_dir).members_size(); members > 1) {
-    return BadStart(fmt::format(
-        "--init: {} has the data of a cluster of {} members, which new CAs would split. Remove the "
-        "flag, or restore a backup as a single member and invite the others",
-        options.data_dir, members));
+void SetCluster(const stelepb::Enrolment& state, Options* options) {
+  options->manages_certificates = true;
+  if (state.authorities().is_adopted()) options->peer_server_name = pki::kMemberHostName;
+  if (!IsAdopting(state)) options->former = nullptr;
+  if (IsAdopting(state) && !options->adopt && !LacksMemberData(options->data_dir)) {
+    spdlog::warn(
+        "until all members have adopted managed TLS, this one needs --adopt and its former flags "
+        "to reach the others");
   }
-  state->set_is_founding(LacksMemberData(options.data_dir));
-  state->mutable_authorities()->set_lifetime_s(absl::ToInt64Seconds(options.cert_lifetime));
-  return pki::NewAuthority(absl::Now(), state->mutable_authorities()->mutable_current(),
-                           state->add_keys());
-}
-
-absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
-                                                  const std::string& ca_file,
-                                                  const stelepb::JoinRequest& request) {
-  const TlsPolicy policy = {.name = "join",
-                            .authorities = {"--join", ca_file},
-                            .trusts_anybody = ca_file.empty(),
-                            .server_name = pki::kMemberHostName};
-  const auto tls = TlsLayer::Open(policy, TlsRole::kDialer);
-  if (!tls.ok()) return tls.status();
-  const auto bytes = CallOnce(PeerDialer(*tls, std::size_t{1} << 20U).To(url), kJoinPath,
-                              request.SerializeAsString(), kJoinCallTimeout);
-  if (!bytes.ok()) return bytes.status();
-  stelepb::JoinResponse response;
-  if (!response.ParseFromString(*bytes)) return absl::UnavailableError("malformed response");
-  return response;
-}
-
-// One attempt.
-absl::Status EnrolWith(const pki::Token& token, const Options& options, stelepb::Enrolment* state) {
-  const std::string directory = PkiDirectory(options.data_dir);
-  // The key is on the disk before the token is tied to it.
-  const auto signing_request = pki::SigningRequestOfKeyFile(directory + "/peer.key");
-  if (!signing_request.ok()) return signing_request.status();
-  stelepb::JoinRequest request;
-  request.set_kind(stelepb::JoinRequest::ENROL_MEMBER);
-  request.set_signing_request(*signing_request);
-  const std::uint64_t own_cluster = BootRecordIn(options.data_dir).cluster_id();
-  std::uint64_t greeted_cluster = 0;
-  const auto transport = [&](const std::string& url, const std::string& ca_file,
-                             const stelepb::JoinRequest& sent) {
-    if (!ca_file.empty() && own_cluster != 0 && own_cluster != greeted_cluster) {
-      return absl::StatusOr<stelepb::JoinResponse>(BadStart(
-          fmt::format("{} has the data of cluster {:x}, but the token is for cluster {:x}. Give "
-                      "another --data-dir, or move this one away; the token is still unused",
-                      options.data_dir, own_cluster, greeted_cluster)));
-    }
-    absl::StatusOr<stelepb::JoinResponse> response = AskJoinPort(url, ca_file, sent);
-    if (response.ok()) greeted_cluster = response->authorities().cluster_id();
-    return response;
-  };
-  const auto response = pki::Enrol(transport, options.join, token, request, directory);
-  if (!response.ok()) return response.status();
-  *state->mutable_authorities() = response->authorities();
-  *state->mutable_keys() = response->keys();
-  *state->mutable_peer_urls() = response->peer_urls();
-  state->set_is_founding(false);
-  return pki::WritePrivateFile(directory + kUsedTokenName, pki::DigestOf(token.Text()));
-}
-
-absl::Status EnrolFirstTime(const Options& options, const SecureStart& start,
-                            stelepb::Enrolment* state) {
-  if (options.join_token_file.empty()) {
-    return BadStart("--join: needs --join-token-file; `stele member invite` prints both");
-  }
-  const absl::StatusOr<pki::Token> token = pki::ReadTokenFile(options.join_token_file);
-  if (!token.ok()) return Prefix("--join-token-file: ", token.status());
-  absl::Status logged;
-  while (!start.give_up()) {
-    const absl::Status status = EnrolWith(*token, options, state);
-    if (!absl::IsUnavailable(status)) return Prefix("--join: ", status);
-    if (std::exchange(logged, status) != status) {
-      spdlog::warn("--join: {}; retrying. That member must run, and have --init or --join",
-                   std::string(status.message()));
-    }
-    absl::SleepFor(absl::Milliseconds(250));
-  }
-  return absl::CancelledError("asked to stop");
-}
-
-// A member that was removed and has missed a rotation gets back in with a new token.
-void EnrolAgainIfTokenIsNewer(const Options& options, stelepb::Enrolment* state) {
-  if (options.join.empty() || options.join_token_file.empty() || options.join_token_file == "-") {
-    return;
-  }
-  const absl::StatusOr<pki::Token> token = pki::ReadTokenFile(options.join_token_file);
-  if (!token.ok() || token->authority_id == pki::IdOf(state->authorities().current())) return;
-  // A start must not wait for other members because of a token that has done its work.
-  const auto used = pki::ReadPrivateFile(PkiDirectory(options.data_dir) + kUsedTokenName);
-  if (used.value_or("") == pki::DigestOf(token->Text())) return;
-  const absl::Status status = EnrolWith(*token, options, state);
-  if (!status.ok()) {
-    spdlog::info("--join-token-file is not used: {}", std::string(status.message()));
-  }
+  std::vector<std::string> peer_urls;
+  if (!state.is_founding()) peer_urls = options->join_peer_urls;
+  peer_urls.insert(peer_urls.end(), state.peer_urls().begin(), state.peer_urls().end());
+  ListKnownMembers(peer_urls, options);
+  options->initial_cluster_state = state.is_founding() ? "new" : "existing";
+  options->initial_cluster_token = pki::IdOf(state.authorities().current());
 }
 
 }  // namespace
@@ -276,60 +230,40 @@ void EnrolAgainIfTokenIsNewer(const Options& options, stelepb::Enrolment* state)
 absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
                                                          const SecureStart& start) {
   const std::string directory = PkiDirectory(options->data_dir);
+  const bool has_own_tls = OwnTlsFlag(*options) != nullptr && !options->adopt;
   if (!options->init && options->join.empty() &&
-      (access((directory + "/state").c_str(), F_OK) != 0 || OwnTlsFlag(*options) != nullptr)) {
-    const char* const useless = FirstSet({{"advertise", !options->advertise.empty()},
+      (access((directory + "/state").c_str(), F_OK) != 0 || has_own_tls)) {
+    const char* const useless = FirstSet({{"adopt", options->adopt},
+                                          {"advertise", !options->advertise.empty()},
                                           {"join-token-file", !options->join_token_file.empty()}});
     if (useless == nullptr) return nullptr;
     return BadStart(fmt::format("--{}: needs --init or --join", useless));
   }
-  if (absl::Status status = CheckSecureFlags(*options); !status.ok()) return status;
-  storage::PosixFileSystem fs;
-  const auto locked = DataDir::Open(&fs, options->data_dir);
-  if (!locked.ok()) return locked.status();
+  const Options given = *options;
+  std::vector<std::string> more_hosts;
+  if (options->adopt) more_hosts = DropFormerFlags(options);
+  UsedDirectory data_dir(options->data_dir);
+  absl::Status status = CheckSecureFlags(*options);
+  if (status.ok()) status = data_dir.Lock();
+  if (!status.ok()) return status;
   const absl::StatusOr<stelepb::Enrolment> stored = ReadEnrolment(directory);
   if (!stored.ok() && !absl::IsNotFound(stored.status())) return stored.status();
   stelepb::Enrolment state = stored.value_or(stelepb::Enrolment());
-  const absl::StatusOr<pki::Address> address = OwnAddress(*options, state);
-  if (!address.ok()) return address.status();
-  state.set_address(address->Text());
-  if (options->Given("name")) state.set_name(options->name);
-  if (state.name().empty()) state.set_name(DefaultName(*address));
-  options->name = state.name();
-  std::vector<std::string> more_hosts = SetUrls(*address, options);
-
-  absl::Status status = start.check_addresses(*options);
+  status = PlaceMember(given, options, &state, &more_hosts);
+  if (!status.ok()) return status;
+  status = start.check_addresses(*options);
   if (!status.ok()) {
     return BadStart(fmt::format("{}; see --advertise", std::string(status.message())));
   }
-  if (stored.ok()) {
-    EnrolAgainIfTokenIsNewer(*options, &state);
-  } else {
-    status = options->init ? FoundAuthorities(*options, &state)
-                           : EnrolFirstTime(*options, start, &state);
-  }
+  status = ObtainAuthorities(*options, start, &data_dir, &state);
   if (!status.ok()) return status;
   SetTlsFiles(directory, options);
-  std::vector<std::string> peer_urls(state.peer_urls().begin(), state.peer_urls().end());
-  if (!state.is_founding()) {
-    for (const std::string& each : options->join) {
-      peer_urls.push_back(pki::ParseAddress(each)->PeerUrl());
-    }
-  }
-  ListKnownMembers(peer_urls, options);
-  options->initial_cluster_state = state.is_founding() ? "new" : "existing";
-  options->initial_cluster_token = pki::IdOf(state.authorities().current());
+  SetCluster(state, options);
   return MemberPki::Open(directory, std::move(state), std::move(more_hosts));
 }
 
 std::string JoinListenAddress(const pki::Address& address) {
   return ParseUrl(ListenAddressOf(address).JoinUrl())->HostPort();
-}
-
-bool LacksMemberData(const std::string& data_dir) {
-  storage::PosixFileSystem fs;
-  return !HasEntries(&fs, data_dir + "/member/wal") && !fs.Exists(data_dir + "/member/store") &&
-         !BootRecordIn(data_dir).has_repair();
 }
 
 void ListKnownMembers(const std::vector<std::string>& peer_urls, Options* options) {

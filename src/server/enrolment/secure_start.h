@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/flags/options.h"
+#include "src/server/front/http_routes.h"
 
 namespace stele::server {
 
@@ -16,6 +17,8 @@ struct SecureStart {
   std::function<absl::Status(const Options&)> check_addresses;
   // Asked while waiting for the cluster; Cancelled when it says so.
   std::function<bool()> give_up;
+  // For the join port of a host that waits.
+  HttpRoutes* no_routes;
 };
 
 // Null for a member that does not manage its certificates. Otherwise `options` gets the URLs, the
@@ -25,9 +28,6 @@ absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
 
 // HOST:PORT of the join port.
 std::string JoinListenAddress(const pki::Address& address);
-
-// Whether a start would have to found or join a cluster.
-bool LacksMemberData(const std::string& data_dir);
 
 // Sets initial_members to this member and one unnamed member for each of `peer_urls`.
 void ListKnownMembers(const std::vector<std::string>& peer_urls, Options* options);

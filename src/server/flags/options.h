@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,7 @@ struct Options {
   std::string discovery_srv;  // a domain (srv_discovery.h)
   std::string discovery_srv_name;
   bool init = false;
+  bool adopt = false;
   std::vector<std::string> join;  // addresses of members
   std::string join_token_file;
   std::string advertise;
@@ -153,6 +155,12 @@ struct Options {
   bool initial_cluster_given = false;
   std::vector<InitialMember> initial_members;  // sorted by name
   AutoCompactionPolicy auto_compaction;
+
+  // Derived by StartSecurely.
+  bool manages_certificates = false;
+  std::vector<std::string> join_peer_urls;  // of the other addresses of --join
+  std::string peer_server_name;             // if set, all links use TLS and verify this name
+  std::shared_ptr<const Options> former;    // during an adoption: the flags as they were given
 };
 
 // `message` with where the value came from in place of the "--flag" it begins with.

@@ -7,12 +7,17 @@ FlagGroup JoinFlags() {
   FlagGroup group = {
       "Joining (in the environment only as STELE_*)",
       {
-          Works("init", FlagKind::kBool, "false", &Options::init,
-                "Start a cluster with new CAs, mutual TLS and authentication. Used only at the "
-                "first start."),
-          Works("join", FlagKind::kTexts, "", &Options::join,
-                "Join the cluster of the members at these addresses, HOST[:PORT]. Used only at the "
-                "first start."),
+          Works(
+              "init", FlagKind::kBool, "false", &Options::init,
+              "Start a cluster with new CAs, mutual TLS and authentication. With --join, only the "
+              "first host of that list does so, once all others answer that they have no data."),
+          Works(
+              "join", FlagKind::kTexts, "", &Options::join,
+              "Join the cluster of the members at these addresses, HOST[:PORT]. A member that has "
+              "moved also looks for the others there."),
+          Works("adopt", FlagKind::kBool, "false", &Options::adopt,
+                "With --init or --join, and the member's former flags: move an existing cluster to "
+                "managed TLS, one member at a time."),
           Works("join-token-file", FlagKind::kText, "", &Options::join_token_file,
                 "A file with the token that `stele member invite` printed."),
           Works("advertise", FlagKind::kText, "", &Options::advertise,

@@ -212,6 +212,7 @@ TlsPolicy PeerLinkPolicy(const Options& options) {
   // Without a private CA, whoever can forge an SRV record could name a host that they have a
   // certificate for. So, as in etcd, the certificate must be valid for the discovery domain.
   if (options.peer_trusted_ca_file.empty()) policy.server_name = options.discovery_srv;
+  if (!options.peer_server_name.empty()) policy.server_name = options.peer_server_name;
   if (options.peer_client_cert_file.empty()) return policy;
   policy.certificate = {"--peer-client-cert-file", options.peer_client_cert_file};
   policy.key = {"--peer-client-key-file", options.peer_client_key_file};

@@ -35,6 +35,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_client_certificate_end_ms(unix_ms(values.client_certificate_end));
   report->set_peer_certificate_end_ms(unix_ms(values.peer_certificate_end));
   report->set_renews_certificates(values.renews_certificates);
+  report->set_is_open_by_accident(values.lacks_protection);
   report->set_rotates_authorities(values.rotates_authorities);
   report->set_expiring_client_certificates(values.expiring_client_certificates);
   if (values.spares != nullptr) *report->mutable_spares() = *values.spares;

@@ -323,6 +323,9 @@ void AddOwn(const MetricValues& values, Families* families) {
   families->Counter("stele_member_replacements_total",
                     "Silent voters that this member, as the leader, replaced with a spare.",
                     values.replacements);
+  families->Gauge("stele_protection_missing",
+                  "1 if authentication is off by accident, or --adopt is unfinished.",
+                  values.lacks_protection ? 1 : 0);
   families->Gauge("stele_client_certificates_expiring",
                   "Certificates issued to clients that are expired or in their last tenth.",
                   static_cast<double>(values.expiring_client_certificates));

@@ -90,6 +90,7 @@ struct MetricValues {
   std::int64_t expiring_client_certificates = 0;
   std::shared_ptr<const stelepb::SpareReport> spares;  // may be null
   bool lacks_spare = false;
+  bool lacks_protection = false;
   std::uint64_t replacements = 0;
   std::uint64_t answer_bytes = 0;
   const LimitHits* limit_hits = nullptr;

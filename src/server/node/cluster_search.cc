@@ -10,6 +10,7 @@
 #include "src/base/prefix.h"
 #include "src/pki/address.h"
 #include "src/server/enrolment/secure_start.h"
+#include "src/server/enrolment/used_directory.h"
 #include "src/server/node/listeners.h"
 #include "src/server/node/security.h"
 #include "src/server/peer/grpc_peer_network.h"

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/base/prefix.h"
+#include "src/server/enrolment/join_calls.h"
 #include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/node/listeners.h"
@@ -21,15 +22,8 @@ absl::Status JoinPort::Bind(const Options& options) {
                              .endpoint = "join"},
                             TlsRole::kListener);
   if (!tls.ok()) return tls.status();
-  FrontOptions front;
-  front.tls_listen_addresses = {JoinListenAddress(member_.address())};
-  front.tls = *std::move(tls);
-  front.max_connections = 64;
-  front.max_concurrent_streams = 4;
-  front.max_running_calls = 32;
-  front.max_receive_message_bytes = std::size_t{16} << 10U;
-  front.http2_idle_timeout = absl::Seconds(10);
-  front_ = std::make_unique<Front>(std::move(front));
+  front_ = std::make_unique<Front>(
+      JoinFrontOptions(JoinListenAddress(member_.address()), *std::move(tls)));
   return Prefix("--advertise: the join port: ", front_->Bind(service_.methods(), NoHttpRoutes()));
 }
 

@@ -38,7 +38,7 @@ const MethodTable& NoMethods() {
 }
 
 // Where to listen, with TLS where the URLs say so.
-void ListenOn(const std::vector<std::string>& urls, std::shared_ptr<TlsLayer> tls,
+void ListenOn(const std::vector<std::string>& urls, std::shared_ptr<StreamLayer> tls,
               FrontOptions* front) {
   std::set<std::string> plain;
   std::set<std::string> secure;
@@ -114,7 +114,7 @@ HttpRoutes* NoHttpRoutes() {
   return &no_routes;
 }
 
-FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<TlsLayer> tls) {
+FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<StreamLayer> tls) {
   FrontOptions peer;
   peer.max_connections = ShareConnections(options.max_connections, OpenFileLimit()).others;
   ListenOn(options.listen_peer_urls, std::move(tls), &peer);
@@ -139,7 +139,7 @@ void Listeners::ServeHttp(FrontOptions* front) const {
 
 absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   const ConnectionShares shares = ShareConnections(options_.max_connections, OpenFileLimit());
-  peer_front_ = std::make_unique<Front>(PeerFrontOptions(options_, security_.peer_tls()));
+  peer_front_ = std::make_unique<Front>(PeerFrontOptions(options_, security_.peer_port()));
   FrontOptions client =
       ClientFrontOptions(options_, options_.listen_client_urls, security_.client_tls());
   if (options_.listen_client_http_urls.empty()) ServeHttp(&client);

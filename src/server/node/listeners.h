@@ -18,7 +18,7 @@ absl::Status CheckAddresses(const Options& options);
 // Answers every request with status 404.
 HttpRoutes* NoHttpRoutes();
 
-FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<TlsLayer> tls);
+FrontOptions PeerFrontOptions(const Options& options, std::shared_ptr<StreamLayer> tls);
 
 class Listeners {
  public:

@@ -48,6 +48,10 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
       &member_->peers().membership(), &member_->leadership(), &member_->maintenance(),
       [this] { return Metrics(); }, &backup_->reader()});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
+  const stelepb::BootRecord& boot = member_->boot().record();
+  protection_ = std::make_unique<Protection>(Protection::Surroundings{
+      Blocking(), pki_, root_password_hash_, boot.newly_restored() && !boot.forced(), boot.forced(),
+      [this] { security_.CloseFormerTransport(); }});
   if (pki_ != nullptr) {
     AddFetchKeysMethod(pki_, member_->peers().mutable_methods());
     join_port_ = std::make_unique<JoinPort>(pki_, Blocking(), network_.get());
@@ -89,13 +93,17 @@ absl::Status Node::Open() {
 absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
   absl::Status status = member_->AwaitReady(give_up);
   if (!status.ok()) return status;
-  for (absl::Status logged; !(status = PrepareCluster()).ok(); logged = status) {
+  for (absl::Status logged;; logged = status) {
+    if (absl::Status unusable = protection_->CheckNewAuthorities(); !unusable.ok()) return unusable;
+    status = PrepareCluster();
+    if (status.ok()) break;
     if (status != logged) {
       spdlog::warn("cannot set up the cluster: {}; retrying", std::string(status.message()));
     }
     if (give_up()) return absl::CancelledError("asked to stop");
     host_.Sleep(absl::Milliseconds(200));
   }
+  protection_->Watch();
   if (join_port_ != nullptr) status = join_port_->Serve();
   return status.ok() ? listeners_->ServeClients() : status;
 }
@@ -107,13 +115,10 @@ BlockingReplica Node::Blocking() const {
 
 // What must be in the store before the first client is served.
 absl::Status Node::PrepareCluster() {
-  const bool is_founding = pki_ != nullptr && pki_->state().is_founding();
-  absl::Status status;
-  if (is_founding || !root_password_hash_.empty()) {
-    status = InitializeAuth(Blocking(), root_password_hash_);
-  }
+  absl::Status status = protection_->Prepare();
   if (!status.ok() || pki_ == nullptr) return status;
   status = join_port_->Prepare(member_->replica().cluster_id());
+  if (status.ok()) status = protection_->FollowAdoption();
   if (status.ok()) {
     spdlog::info("to use stele or etcdctl as root on this host, run: . {}",
                  pki::ShellWord(pki::ClientFiles{pki_->directory() + "/root"}.environment()));
@@ -125,6 +130,7 @@ void Node::Stop() {
   if (stopped_ || listeners_ == nullptr) return;
   stopped_ = true;
   backup_->Stop();
+  protection_.reset();
   join_port_.reset();
   member_->Stop([this] { listeners_->CloseClientPorts(kDrainPatience); },
                 [this] { listeners_->CloseOtherPorts(); });
@@ -208,6 +214,7 @@ void Node::AddClusterValues(const storage::ReadView& view, MetricValues* values)
     values->lacks_spare = spares->replace_after_ms() > 0 && spares->healthy_spares().empty();
   }
   values->replacements = member_->replacer().replacements();
+  values->lacks_protection = LacksProtection(view, pki_ != nullptr);
   if (pki_ == nullptr) return;
   const pki::Registry registry = pki::Registry::Of(view.Settings("pki/"));
   values->renews_certificates = true;

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "src/server/enrolment/protection.h"
 #include "src/server/node/client_services.h"
 #include "src/server/node/cluster_member.h"
 #include "src/server/node/common.h"
@@ -78,6 +79,7 @@ class Node {
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;
   std::unique_ptr<JoinPort> join_port_;  // null without `pki_`
+  std::unique_ptr<Protection> protection_;
   bool stopped_ = false;
 };
 

@@ -40,6 +40,23 @@ absl::Status OpenLayer(TlsPolicy policy, TlsRole role, std::shared_ptr<TlsLayer>
   return absl::OkStatus();
 }
 
+absl::Status OpenPeerLayers(const Options& options, std::shared_ptr<TlsLayer>* port_tls,
+                            std::shared_ptr<TlsLayer>* link_tls) {
+  TlsPolicy peers = PeerPortPolicy(options);
+  TlsPolicy links = PeerLinkPolicy(options);
+  absl::Status status;
+  if (SignsForPeers(options)) {
+    status =
+        SignForItself(options, options.data_dir + "/fixtures/peer", PeerHosts(options), &peers);
+    if (links.certificate.path.empty()) {
+      links.certificate.path = peers.certificate.path;
+      links.key.path = peers.key.path;
+    }
+  }
+  if (status.ok()) status = OpenLayer(std::move(peers), TlsRole::kListener, port_tls);
+  return status.ok() ? OpenLayer(std::move(links), TlsRole::kDialer, link_tls) : status;
+}
+
 // Protection that a URL does without.
 void WarnOfPlainUrls(const char* flag, const std::vector<std::string>& urls, bool has_tls) {
   for (const std::string& url : urls) {
@@ -83,32 +100,38 @@ absl::Status OpenClientLayer(const Options& options, TlsPolicy policy,
 
 absl::Status Security::OpenTls() {
   TlsPolicy clients = ClientPortPolicy(options_);
-  TlsPolicy peers = PeerPortPolicy(options_);
-  TlsPolicy links = PeerLinkPolicy(options_);
   absl::Status status;
   if (SignsForClients(options_)) {
     status = SignForItself(options_, options_.data_dir + "/fixtures/client", ClientHosts(options_),
                            &clients);
   }
-  if (status.ok() && SignsForPeers(options_)) {
-    status =
-        SignForItself(options_, options_.data_dir + "/fixtures/peer", PeerHosts(options_), &peers);
-    if (links.certificate.path.empty()) {
-      links.certificate.path = peers.certificate.path;
-      links.key.path = peers.key.path;
-    }
-  }
   if (status.ok()) status = OpenClientLayer(options_, std::move(clients), &client_tls_);
-  if (status.ok()) status = OpenLayer(std::move(peers), TlsRole::kListener, &peer_tls_);
   std::shared_ptr<TlsLayer> link_tls;
-  if (status.ok()) status = OpenLayer(std::move(links), TlsRole::kDialer, &link_tls);
+  if (status.ok()) status = OpenPeerLayers(options_, &peer_tls_, &link_tls);
+  peer_port_ = peer_tls_;
+  // For a moment after an adoption, the member table still has http URLs.
+  dialer_ = std::make_unique<PeerDialer>(link_tls, MaxPeerMessageBytes(options_),
+                                         options_.peer_server_name.empty() ? nullptr : link_tls);
+  if (status.ok() && options_.former != nullptr) status = AddFormerTransport(link_tls);
   if (!status.ok()) return status;
-  dialer_ = std::make_unique<PeerDialer>(std::move(link_tls), MaxPeerMessageBytes(options_));
   WarnOfBrokenSuites(options_);
   WarnOfSharedAuthority(options_);
   WarnOfPlainUrls("--listen-client-urls", options_.listen_client_urls, client_tls_ != nullptr);
   WarnOfPlainUrls("--listen-peer-urls", options_.listen_peer_urls, peer_tls_ != nullptr);
   return absl::OkStatus();
+}
+
+absl::Status Security::AddFormerTransport(const std::shared_ptr<TlsLayer>& link_tls) {
+  std::shared_ptr<TlsLayer> former_port;
+  std::shared_ptr<TlsLayer> former_links;
+  absl::Status status = OpenPeerLayers(*options_.former, &former_port, &former_links);
+  if (!status.ok()) return status;
+  if (!HasTlsUrl(options_.former->listen_peer_urls)) former_port = nullptr;
+  peer_port_ = former_transport_.ForPort({peer_tls_, former_port}, options_.peer_server_name);
+  dialer_ = std::make_unique<PeerDialer>(former_transport_.ForLinks({link_tls, former_links}),
+                                         MaxPeerMessageBytes(options_),
+                                         former_transport_.ForLinks({link_tls, nullptr}));
+  return status;
 }
 
 absl::Status Security::LoadTokenSigner() {

@@ -11,6 +11,7 @@
 #include "src/server/auth/token_table.h"
 #include "src/server/node/common.h"
 #include "src/server/node/replica.h"
+#include "src/server/peer/former_transport.h"
 #include "src/server/peer/peer_dialer.h"
 #include "src/server/runtime/thread_runner.h"
 #include "src/server/tls/tls_layer.h"
@@ -36,17 +37,24 @@ class Security {
   const std::shared_ptr<TlsLayer>& client_tls() const { return client_tls_; }
   // Null: the peer port cannot.
   const std::shared_ptr<TlsLayer>& peer_tls() const { return peer_tls_; }
+  // The same, but during an adoption it also accepts the former transport.
+  const std::shared_ptr<StreamLayer>& peer_port() const { return peer_port_; }
+  void CloseFormerTransport() { former_transport_.Close(); }
   const PeerDialer* dialer() const { return dialer_.get(); }
   AuditLog* audit_log() const { return audit_log_.get(); }           // none without the flag
   TokenSigner* token_signer() const { return token_signer_.get(); }  // none: tokens are simple
   AuthGate* gate_keeper() const { return gate_keeper_.get(); }
 
  private:
+  absl::Status AddFormerTransport(const std::shared_ptr<TlsLayer>& link_tls);
+
   const Common& common_;
   const Options& options_;
   Replica* replica_ = nullptr;
   std::shared_ptr<TlsLayer> client_tls_;
   std::shared_ptr<TlsLayer> peer_tls_;
+  std::shared_ptr<StreamLayer> peer_port_;
+  FormerTransport former_transport_;
   std::unique_ptr<PeerDialer> dialer_;
   std::unique_ptr<AuditLog> audit_log_;
   std::unique_ptr<ThreadRunner> audit_thread_;

@@ -10,7 +10,7 @@ GrpcClientOptions PeerDialer::To(const std::string& url) const {
   STELE_CHECK(parsed.ok());
   GrpcClientOptions options;
   options.address = parsed->HostPort();
-  if (parsed->tls) options.tls = tls_;
+  options.tls = parsed->tls ? tls_ : http_layer_;
   options.max_receive_message_bytes = message_bytes_max_;
   options.max_queued_bytes = message_bytes_max_;
   return options;

@@ -44,6 +44,14 @@ std::vector<PeerAddress> OthersByFlags(const Options& options,
   std::vector<PeerAddress> others;
   if (EntryIfMoved(options, members, self) == nullptr) return others;
   for (const stelepb::MemberRecord& member : members) {
+    // --join does not say who is where. A member refuses a link that is meant for another one, but
+    // learns the caller's address from it.
+    if (std::vector<std::string> urls = options.join_peer_urls; !urls.empty()) {
+      std::ranges::stable_partition(urls,
+                                    [&](const auto& url) { return HasPeerUrls(member, {url}); });
+      others.push_back({{member.id()}, std::move(urls)});
+      continue;
+    }
     const auto listed =
         std::ranges::find(options.initial_members, member.name(), &InitialMember::name);
     if (listed == options.initial_members.end() || member.name().empty()) continue;
@@ -82,6 +90,12 @@ void WarnIfMoved(const Options& options, const std::vector<stelepb::MemberRecord
                  raft::NodeId self) {
   const stelepb::MemberRecord* const own = EntryIfMoved(options, members, self);
   if (own == nullptr) return;
+  if (options.manages_certificates) {
+    return spdlog::info(
+        "this member has moved from {} to {}. If the others have moved too, give their new "
+        "addresses with --join",
+        fmt::join(own->peer_urls(), ","), fmt::join(options.initial_advertise_peer_urls, ","));
+  }
   spdlog::warn(
       "--initial-advertise-peer-urls is {0}, but the cluster lists this member at {1}. Both are "
       "used. If it has moved, run `stele member update {2:x} --peer-urls={0}`",

@@ -18,7 +18,7 @@ std::vector<std::string> OwnPeerUrls(const Options& options,
                                      const std::vector<stelepb::MemberRecord>& members,
                                      raft::NodeId self);
 
-// If the member has moved, the others may have too: their URLs by --initial-cluster.
+// If the member has moved, the others may have too: their URLs by --initial-cluster or --join.
 std::vector<PeerAddress> OthersByFlags(const Options& options,
                                        const std::vector<stelepb::MemberRecord>& members,
                                        raft::NodeId self);

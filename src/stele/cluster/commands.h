@@ -13,5 +13,6 @@ std::vector<cli::Command> RotateCommands();  // cert rotate-ca
 std::vector<cli::Command> PolicyCommands();  // cluster ...
 
 std::vector<cli::Command> FinalizeCommands();  // cluster finalize
+std::vector<cli::Command> ClusterAuthCommands();
 
 }  // namespace stele::cluster

@@ -27,7 +27,7 @@ absl::Status PrepareAgentRole(const client::Caller& caller) {
   if (!auth.ok()) return auth.status();
   if (!auth->enabled()) {
     return absl::FailedPreconditionError(
-        "authentication is off, so an agent could do anything; run `stele auth enable` first");
+        "authentication is off, so an agent could do anything; run `stele cluster auth on` first");
   }
   const auto role = client.RoleGet(pki::kAgentRole, caller.options);
   if (role.ok() && !role->perm().empty()) return absl::OkStatus();
@@ -94,25 +94,28 @@ class InviteCommand {
       status = PutSetting(caller, pki::InviteSetting(token.secret), invite.SerializeAsString());
     }
     if (status.ok() && !out_.empty()) status = pki::WritePrivateFile(out_, token.Text() + "\n");
-    if (status.ok()) Print(session, token, *addresses, expires);
+    const bool adopts = !for_agent_ && absl::IsFailedPrecondition(CheckNotAdopting(caller));
+    if (status.ok()) Print(session, token, *addresses, expires, adopts);
     return status;
   }
 
  private:
   void Print(const cli::Session& session, const pki::Token& token, const std::string& addresses,
-             absl::Time expires) const {
+             absl::Time expires, bool adopts) const {
     if (session.format() == cli::Format::kJson) {
       text::Json json = {{"join", addresses}, {"expires_ms", absl::ToUnixMillis(expires)}};
       if (out_.empty()) json["token"] = token.Text();
       return cli::Session::Write(text::JsonText(json) + "\n");
     }
-    std::cerr << "The token works once, until " << cli::OutputTime(expires) << ". On the new host"
+    std::cerr << "The token works once, until " << cli::OutputTime(expires)
+              << (adopts ? ". Stop the next member. With its former flags" : ". On the new host")
               << (out_.empty() ? "" : ", with a copy of the file") << ", run:\n";
     // `echo` is built into shells, so the token is in no process's arguments.
     cli::Session::Write(absl::StrCat(
         out_.empty() ? absl::StrCat("(umask 077; echo ", token.Text(), " > token) && ") : "",
-        for_agent_ ? "stele-agent" : "steled", " --join ", pki::ShellWord(addresses),
-        " --join-token-file ", out_.empty() ? "token" : pki::ShellWord(out_), "\n"));
+        for_agent_ ? "stele-agent" : "steled", adopts ? " --adopt" : "", " --join ",
+        pki::ShellWord(addresses), " --join-token-file ",
+        out_.empty() ? "token" : pki::ShellWord(out_), "\n"));
   }
 
   bool for_agent_ = false;

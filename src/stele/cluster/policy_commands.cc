@@ -1,5 +1,6 @@
 // stele cluster set, show, hold and resize.
 #include <algorithm>
+#include <cstdlib>
 #include <functional>
 #include <map>
 #include <utility>
@@ -201,6 +202,16 @@ class ResizeCommand {
     if (arguments.size() != 1 || !absl::SimpleAtoi(arguments[0], &size_) || size_ == 0) {
       return cli::Failure(cli::kExitBadArguments, "cluster resize needs the number of pods");
     }
+    // An upgrade that has stopped the cluster must not keep Helm from rolling it back.
+    const char* const current = std::getenv("CURRENT_REPLICAS");
+    if (current != nullptr && arguments[0] == current) {
+      const auto listed = caller.client->MemberList(/*linearizable=*/true, caller.options);
+      if (!listed.ok()) {
+        cli::Warn(
+            absl::StrCat(listed.status().message(), "; the size stays, so nothing is changed"));
+        return absl::OkStatus();
+      }
+    }
     const client::TimeLimit limit(wait_);
     absl::Status status;
     for (absl::Status logged; !(status = Attempt(caller)).ok() && !limit.IsOver();
@@ -273,7 +284,8 @@ std::vector<cli::Command> PolicyCommands() {
       {"cluster hold", "", "Suspends replacement during maintenance",
        "  stele cluster hold --for 2h\n", cli::Prepare<HoldCommand>},
       {"cluster resize", "<pods>", "Prepares a cluster for a new size of its StatefulSet",
-       "Removes the members of the pods that will go, highest first. The Helm chart runs this.\n",
+       "Removes the members of the pods that will go, highest first. The Helm chart runs this.\n"
+       "If the variable CURRENT_REPLICAS equals <pods>, a cluster that is down is no error.\n",
        cli::Prepare<ResizeCommand>},
   };
 }

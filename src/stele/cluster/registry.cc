@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/pki/setting_names.h"
 #include "src/text/printable.h"
 
 namespace stele::cluster {
@@ -32,6 +33,18 @@ absl::StatusOr<pki::Registry> ReadRegistry(const client::Caller& caller) {
         "`stele member add` and your own certificates");
   }
   return registry;
+}
+
+absl::Status CheckNotAdopting(const client::Caller& caller) {
+  const auto listed = client::ListSettings(caller, pki::kAdoptionSetting);
+  if (!listed.ok()) return ExplainSettingsError(listed.status());
+  stelepb::Adoption adoption;
+  if (listed->settings().empty() ||
+      (adoption.ParseFromString(listed->settings(0).value()) && adoption.is_finished())) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      "finish the adoption of managed TLS first; `stele status` names the members that are left");
 }
 
 absl::Status PutSetting(const client::Caller& caller, const std::string& name,

@@ -27,4 +27,7 @@ absl::Status RemoveSetting(const client::Caller& caller, const std::string& name
 absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,
                                              const pki::Registry& registry);
 
+// Fails while some members have yet to adopt managed TLS.
+absl::Status CheckNotAdopting(const client::Caller& caller);
+
 }  // namespace stele::cluster

@@ -24,6 +24,7 @@ class RotateCommand {
     if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "cert rotate-ca takes no arguments");
     }
+    if (absl::Status adopting = CheckNotAdopting(caller); !adopting.ok()) return adopting;
     absl::StatusOr<std::string> old_id = Request(caller);
     while (absl::IsAborted(old_id.status())) old_id = Request(caller);
     if (!old_id.ok()) return old_id.status();

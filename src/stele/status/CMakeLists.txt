@@ -1,6 +1,6 @@
 # The commands that show the state of a cluster, and what they share with the console.
 stele_library(stele_status
-  SOURCES activity.cc backup_text.cc list_commands.cc queues.cc quota_use.cc status_command.cc status_text.cc survey.cc
+  SOURCES activity.cc backup_text.cc list_commands.cc protection_findings.cc queues.cc quota_use.cc status_command.cc status_text.cc survey.cc
           top_command.cc verdict.cc
           spare_findings.cc
   LIBS stele_history_commands)

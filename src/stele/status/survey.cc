@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/command/session.h"
+#include "src/stele/status/protection_findings.h"
 #include "src/text/printable.h"
 
 namespace stele::status {
@@ -183,6 +184,7 @@ Survey Surveyor::Run() {
   informed = BestInformed(survey.members);
   if (informed == nullptr) return survey;
   survey.has_quorum = informed->report->leader() != 0 && HasQuorum(CallerOf(*informed));
+  AddAdoption(CallerOf(*informed), &survey);
   AddAlarms(CallerOf(*informed), *informed, &survey);
   return survey;
 }

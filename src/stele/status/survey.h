@@ -48,6 +48,8 @@ struct Survey {
   bool has_quorum = false;  // a linearizable read succeeded
   std::string error;        // why there are no members
   Refusal refusal = Refusal::kNone;
+  // The names of the members that have yet to adopt managed TLS, if known.
+  std::optional<std::vector<std::string>> unadopted = std::nullopt;
 };
 
 // Keeps its connections from one survey to the next. One thread at a time.

@@ -10,6 +10,7 @@
 #include "src/base/finalization.h"
 #include "src/command/go_text.h"
 #include "src/stele/status/backup_text.h"
+#include "src/stele/status/protection_findings.h"
 #include "src/stele/status/spare_findings.h"
 #include "src/text/printable.h"
 
@@ -57,6 +58,7 @@ class Findings {
   Findings(const Survey& survey, absl::Time now) : survey_(survey), now_(now) {}
 
   std::vector<Finding> Collect() {
+    findings_ = ProtectionFindings(survey_);
     for (const etcdserverpb::AlarmMember& alarm : survey_.alarms) CheckAlarm(alarm);
     for (Finding& finding : SpareFindings(survey_)) findings_.push_back(std::move(finding));
     for (Finding& each : IssuedCertificateFindings(survey_)) findings_.push_back(std::move(each));

@@ -9,4 +9,6 @@ stele_python_test(stele_tls_cross_test tls_test.py TIMEOUT 600 WEIGHT 2
              TlsTest.test_start_errors_are_one_line)
 stele_python_test(stele_tls_rotation_test tls_rotation_test.py TIMEOUT 600 WEIGHT 2 SHORT_SCALE 0.25)
 stele_python_test(stele_join_test join_test.py TIMEOUT 900 SHARDS 3 SHORT_SCALE 0.25)
+stele_python_test(stele_secure_start_test secure_start_test.py TIMEOUT 600 SHARDS 2)
+stele_python_test(stele_adoption_test adoption_test.py TIMEOUT 600 SHARDS 2)
 stele_python_test(stele_renewal_test renewal_test.py TIMEOUT 300 SHARDS 2 SHORT_SCALE 0.25)

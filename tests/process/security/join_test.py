@@ -64,7 +64,7 @@ class TokenTest(SecureTest):
         on_taken_port = self.joiner(token)
         on_taken_port.address = self.first.address
         self.assertIn("see --advertise", self.refusal(on_taken_port))
-        for flags, message in [(["--init"], "cannot be given together with --join"),
+        for flags, message in [(["--adopt"], "has no member's data"),
                                (["--auto-tls"], "--auto-tls: cannot be given"),
                                (["--listen-peer-urls=http://127.0.0.1:1"], "must be https")]:
             self.assertIn(message, self.refusal(self.joiner(token, *flags)))

@@ -1,0 +1,143 @@
+#include "src/server/enrolment/protection.h"
+
+#include <cstdio>
+
+#include "spdlog/spdlog.h"
+#include "src/base/finalization.h"
+#include "src/base/monotonic_time.h"
+#include "src/pki/authorities.h"
+#include "src/pki/setting_names.h"
+#include "src/server/enrolment/adoption.h"
+#include "src/server/enrolment/initial_auth.h"
+#include "src/storage/state_machine/apply_rules.h"
+
+namespace stele::server {
+namespace {
+
+bool IsAuthDecided(const storage::ReadView& view) {
+  return FindSetting(view, pki::kAuthInitializedSetting).has_value();
+}
+
+// Those that a restored backup has brought along do not count.
+bool HasOtherAuthorities(const storage::ReadView& view, const Protection::Surroundings& around) {
+  const auto known = pki::Registry::Of(view.Settings(pki::kAuthoritiesSetting)).authorities;
+  return known.cluster_id() == around.replica.facts->cluster_id() &&
+         KeysOf(around.pki->state(), known.current()) == nullptr;
+}
+
+}  // namespace
+
+bool LacksProtection(const storage::ReadView& view, bool manages_certificates) {
+  return IsAdoptionUnfinished(view) ||
+         (manages_certificates && !view.auth().enabled() && !IsAuthDecided(view));
+}
+
+// They get the cluster's ID when they are published, which is after Prepare.
+bool Protection::HasNewAuthorities() const {
+  return around_.pki != nullptr && around_.pki->state().authorities().cluster_id() == 0;
+}
+
+absl::Status Protection::CheckNewAuthorities() const {
+  if (!HasNewAuthorities()) return absl::OkStatus();
+  const Reader::View view = around_.replica.reader->Serializable();
+  absl::Status status;
+  if (IsAdopting(around_.pki->state()) && !storage::IsFinalized(*view)) {
+    status = NotFinalizedError("--adopt");
+  } else if (view->Members().size() > 1 && HasOtherAuthorities(*view, around_)) {
+    status = absl::FailedPreconditionError(
+        "--init: the cluster has CAs already; replace the flag with --join and a token from "
+        "`stele member invite`");
+  }
+  // Nothing depends on these CAs, and the next start must not take them for the cluster's.
+  if (!status.ok()) std::remove((around_.pki->directory() + "/state").c_str());
+  return status;
+}
+
+absl::Status Protection::Prepare() const {
+  const BlockingReplica& replica = around_.replica;
+  const Reader::View view = replica.reader->Serializable();
+  absl::Status status = around_.pki == nullptr ? LeaveAdoption(replica) : absl::OkStatus();
+  if (HasNewAuthorities()) {
+    const bool has_others = HasOtherAuthorities(*view, around_);
+    if (has_others && view->Members().size() > 1) return absl::AbortedError("it has CAs already");
+    // The only member has lost its pki directory.
+    if (has_others) status = replica.Remove(pki::kAuthoritiesSetting);
+    if (FindSetting(*view, pki::kAdoptionSetting))
+      status.Update(replica.Remove(pki::kAdoptionSetting));
+  }
+  return status.ok() ? PrepareAuth(*view) : status;
+}
+
+absl::Status Protection::PrepareAuth(const storage::ReadView& view) const {
+  const BlockingReplica& replica = around_.replica;
+  const std::string mark = pki::MemberSetting(pki::kRanOpenPrefix, replica.facts->member_id());
+  const bool ran_open = FindSetting(view, mark).has_value();
+  const bool has_password = !around_.root_password_hash.empty();
+  if (around_.pki == nullptr && !has_password) {
+    // If the flag returns, it is newer than the decision to turn authentication off. A member
+    // that cannot write must still start.
+    if (!view.auth().enabled() && IsAuthDecided(view) && !ran_open) {
+      replica.Put(mark, "").IgnoreError();
+    }
+    return absl::OkStatus();
+  }
+  // During an adoption, members without the CAs still serve the former clients.
+  const bool is_postponed = !has_password && IsAdopting(around_.pki->state());
+  const bool has_copied_pki =
+      around_.pki != nullptr && !around_.is_forced &&
+      around_.pki->state().authorities().cluster_id() != replica.facts->cluster_id();
+  const bool is_newly_asked = HasNewAuthorities() || around_.is_newly_restored || ran_open ||
+                              ((has_password || has_copied_pki) && !IsAuthDecided(view));
+  absl::Status status;
+  if (is_newly_asked && !is_postponed) status = EnableAuth(replica, around_.root_password_hash);
+  return status.ok() && ran_open ? replica.Remove(mark) : status;
+}
+
+absl::Status Protection::FollowAdoption() const {
+  if (around_.pki == nullptr || !IsAdopting(around_.pki->state())) return absl::OkStatus();
+  const absl::StatusOr<bool> is_finished = AdvanceAdoption(around_.replica);
+  if (!is_finished.value_or(false)) return is_finished.status();
+  around_.close_former_transport();
+  spdlog::info("all members have adopted managed TLS: this one now accepts nothing else");
+  return around_.pki->Update([](stelepb::Enrolment* state) { state->set_has_adopted(true); });
+}
+
+void Protection::Watch() {
+  Warn(*around_.replica.reader->Serializable());
+  if (around_.pki == nullptr) return;
+  watch_ = std::make_unique<RepeatingTask>("cannot follow the cluster's protection",
+                                           absl::Milliseconds(500), [this] { return RunOnce(); });
+}
+
+absl::Status Protection::RunOnce() {
+  absl::Status status = FollowAdoption();
+  const Reader::View view = around_.replica.reader->Serializable();
+  if (MonotonicNow() >= next_warning_ && LacksProtection(*view, true)) Warn(*view);
+  // An operator has enabled it, so disabling it later is a decision too.
+  if (view->auth().enabled() && !IsAuthDecided(*view)) {
+    status.Update(around_.replica.Put(pki::kAuthInitializedSetting, ""));
+  }
+  if (!around_.pki->state().belongs_with_others() && view->Members().size() > 1) {
+    status.Update(around_.pki->Update([](auto* state) { state->set_belongs_with_others(true); }));
+  }
+  return status;
+}
+
+void Protection::Warn(const storage::ReadView& view) {
+  next_warning_ = MonotonicNow() + absl::Hours(1);
+  const bool is_managed = around_.pki != nullptr;
+  if (IsAdoptionUnfinished(view)) {
+    spdlog::warn(
+        "the cluster is not protected by managed TLS until all members have been restarted with "
+        "--adopt; `stele status` names those that are left");
+  } else if (LacksProtection(view, is_managed)) {
+    spdlog::warn(
+        "authentication is off although the cluster was started with --init, so every client "
+        "certificate can do anything; run `stele cluster auth on`, or `stele cluster auth off` to "
+        "confirm it");
+  } else if (!view.auth().enabled() && (is_managed || !around_.root_password_hash.empty())) {
+    spdlog::info("authentication stays off, because an operator has turned it off");
+  }
+}
+
+}  // namespace stele::server

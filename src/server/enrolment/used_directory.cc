@@ -1,0 +1,71 @@
+#include "src/server/enrolment/used_directory.h"
+
+#include <filesystem>
+#include <utility>
+
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/member/boot_record.h"
+#include "src/member/offline_backup.h"
+#include "src/member/set_aside.h"
+#include "src/server/enrolment/member_pki.h"
+
+namespace stele::server {
+
+stelepb::BootRecord BootRecordIn(const std::string& data_dir) {
+  storage::PosixFileSystem fs;
+  return ReadBootRecord(&fs, data_dir + "/member")
+      .value_or(std::nullopt)
+      .value_or(stelepb::BootRecord());
+}
+
+bool LacksMemberData(const std::string& data_dir) {
+  storage::PosixFileSystem fs;
+  return !HasEntries(&fs, data_dir + "/member/wal") && !fs.Exists(data_dir + "/member/store") &&
+         !BootRecordIn(data_dir).has_repair();
+}
+
+absl::Status UsedDirectory::Lock() {
+  locked_.reset();
+  absl::StatusOr<std::unique_ptr<DataDir>> locked = DataDir::Open(&fs_, path_);
+  if (!locked.ok()) return locked.status();
+  locked_ = *std::move(locked);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> UsedDirectory::HasData() {
+  if (LacksMemberData(path_)) return false;
+  if (BootRecordIn(path_).members_size() != 1) return true;
+  if (has_data_) return *has_data_;
+  // Keys may be only in the WAL, which an offline backup replays. It takes the lock itself.
+  const std::string work = path_ + "/inspecting";
+  if (fs_.Exists(work)) fs_.RemoveTree(work).IgnoreError();
+  if (absl::Status made = fs_.CreateDir(work); !made.ok()) return made;
+  locked_.reset();
+  bool has_data = true;
+  if (const auto backup = OpenOfflineBackup(&fs_, path_, work); backup.ok()) {
+    has_data = backup->source->header().revision() > 1;
+  }
+  fs_.RemoveTree(work).IgnoreError();
+  if (absl::Status locked = Lock(); !locked.ok()) return locked;
+  has_data_ = has_data;
+  return has_data;
+}
+
+absl::Status UsedDirectory::SetAsideAsUnused() {
+  std::error_code error;
+  if (locked_->is_member_apart() || std::filesystem::is_symlink(locked_->wal(), error)) {
+    return absl::FailedPreconditionError(fmt::format(
+        "{} has the empty store of another cluster, partly on another volume. Move it away, with "
+        "the contents of --wal-dir; the token is still unused",
+        path_));
+  }
+  // The CAs go first, so that a crash leaves a directory that is set aside again.
+  absl::Status status = SetAside(&fs_, PkiDirectory(path_), PkiDirectory(locked_->member()));
+  if (status.ok()) status = SetAside(&fs_, locked_->member(), path_ + "/unused");
+  if (!status.ok()) return status;
+  spdlog::warn("--join: moved this host's own cluster, which never had a key, to {}/unused", path_);
+  return Lock();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,60 @@
+// stele cluster auth.
+#include "absl/strings/match.h"
+#include "src/pki/setting_names.h"
+#include "src/stele/cluster/commands.h"
+#include "src/stele/cluster/registry.h"
+
+namespace stele::cluster {
+namespace {
+
+class ClusterAuthCommand {
+ public:
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                          const cli::Arguments& arguments) {
+    if (arguments.size() != 1 || (arguments[0] != "on" && arguments[0] != "off")) {
+      return cli::Failure(cli::kExitBadArguments, "cluster auth needs the word on or off");
+    }
+    // Without the cluster's own CAs, a root that has no password could never log in.
+    absl::Status status = ReadRegistry(caller).status();
+    if (status.ok()) status = CheckNotAdopting(caller);
+    if (!status.ok()) return status;
+    const bool is_on = arguments[0] == "on";
+    status = is_on ? TurnOn(caller) : TurnOff(caller);
+    if (!status.ok()) return status;
+    cli::Session::Write(is_on
+                            ? "Authentication is on. Each client is limited to its user's roles.\n"
+                            : "Authentication is off on purpose. Every client can do anything.\n");
+    return status;
+  }
+
+ private:
+  static absl::Status TurnOn(const client::Caller& caller) {
+    client::Client& client = *caller.client;
+    for (const absl::Status& added :
+         {client.RoleAdd("root", caller.options).status(),
+          client.UserAdd("root", std::nullopt, caller.options).status()}) {
+      if (!added.ok() && !absl::StrContains(added.message(), "already exists")) return added;
+    }
+    const absl::Status granted = client.UserGrantRole("root", "root", caller.options).status();
+    return granted.ok() ? client.AuthEnable(caller.options).status() : granted;
+  }
+
+  static absl::Status TurnOff(const client::Caller& caller) {
+    const absl::Status noted = PutSetting(caller, pki::kAuthInitializedSetting, "");
+    return noted.ok() ? caller.client->AuthDisable(caller.options).status() : noted;
+  }
+};
+
+}  // namespace
+
+std::vector<cli::Command> ClusterAuthCommands() {
+  return {{"cluster auth", "<on|off>",
+           "Turns authentication on, or states that it is off on purpose",
+           "For a cluster that was started with `steled --init`. `on` adds the user root if\n"
+           "necessary, whose certificate is in <data-dir>/pki/root.\n",
+           cli::Prepare<ClusterAuthCommand>}};
+}
+
+}  // namespace stele::cluster
