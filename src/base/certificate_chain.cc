@@ -44,18 +44,19 @@ bool VerifyChain(X509_STORE_CTX* context, CertificateUse use, Strictness strictn
   SignatureChecksOfThisChain() = 0;
   X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(context), X509_PURPOSE_ANY);
   if (X509_verify_cert(context) != 1) return false;
-  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(context);
+  const int error = CheckUsages(X509_STORE_CTX_get0_chain(context), use, strictness);
+  if (error != X509_V_OK) X509_STORE_CTX_set_error(context, error);
+  return error == X509_V_OK;
+}
+
+int CheckUsages(const STACK_OF(X509) * chain, CertificateUse use, Strictness strictness) {
   for (int i = 0; i < sk_X509_num(chain); ++i) {
-    if (!AllowsUse(sk_X509_value(chain, i), use, strictness)) {
-      X509_STORE_CTX_set_error(context, X509_V_ERR_INVALID_PURPOSE);
-      return false;
-    }
+    if (!AllowsUse(sk_X509_value(chain, i), use, strictness)) return X509_V_ERR_INVALID_PURPOSE;
     if (i > 0 && strictness == Strictness::kAsGo && !MayIssue(sk_X509_value(chain, i))) {
-      X509_STORE_CTX_set_error(context, X509_V_ERR_INVALID_CA);
-      return false;
+      return X509_V_ERR_INVALID_CA;
     }
   }
-  return true;
+  return X509_V_OK;
 }
 
 }  // namespace stele::server

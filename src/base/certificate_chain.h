@@ -24,4 +24,7 @@ void TryAllIssuers(X509_STORE* store);
 // or anyExtendedKeyUsage. On failure `context` holds the error.
 bool VerifyChain(X509_STORE_CTX* context, CertificateUse use, Strictness strictness);
 
+// The part of VerifyChain that `strictness` affects. Returns X509_V_OK or the error.
+int CheckUsages(const STACK_OF(X509) * chain, CertificateUse use, Strictness strictness);
+
 }  // namespace stele::server

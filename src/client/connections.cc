@@ -1,7 +1,6 @@
 #include "src/client/connections.h"
 
 #include <algorithm>
-#include <numeric>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -110,16 +109,8 @@ Connections::Connections(ClientOptions options, std::vector<Endpoint> endpoints,
     : options_(std::move(options)),
       endpoints_(std::move(endpoints)),
       tls_(tls),
-      credentials_(options_.user, options_.password, options_.auth_token),
-      notice_tags_(endpoints_.size()),
-      notice_pending_(endpoints_.size(), false) {
-  std::iota(notice_tags_.begin(), notice_tags_.end(), size_t{0});
-  channels_.reserve(endpoints_.size());
-  for (const Endpoint& endpoint : endpoints_) {
-    // A channel connects when it is first asked to.
-    identities_.push_back(UsesTls(options_.tls, endpoint) ? tls_->CurrentIdentity() : nullptr);
-    channels_.push_back(MakeChannel(options_, endpoint, tls_, identities_.back()));
-  }
+      credentials_(options_.user, options_.password, options_.auth_token) {
+  for (const Endpoint& endpoint : endpoints_) routes_.push_back(MakeRoute(endpoint));
 }
 
 Connections::~Connections() {
@@ -131,17 +122,18 @@ Connections::~Connections() {
 }
 
 absl::StatusOr<Connection> Connections::Pick(const TimeLimit& limit) {
-  size_t first = 0;
-  std::shared_ptr<grpc::Channel> channel;
+  std::optional<Connection> connection = TryPick(limit);
+  if (!connection) return ConnectFailure();
+  return *std::move(connection);
+}
+
+std::optional<Connection> Connections::TryPick(const TimeLimit& limit) {
+  Connection first;
   {
     absl::MutexLock lock(&mutex_);
-    first = preferred_;
-    channel = channels_[first];
+    first = {preferred_, routes_[preferred_].endpoint.text, routes_[preferred_].channel};
   }
-  const auto at = [&](size_t position) {
-    return Connection{position, endpoints_[position].text, std::move(channel)};
-  };
-  if (channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return at(first);
+  if (first.channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return first;
 
   const TimeLimit dial_limit(options_.dial_timeout > absl::ZeroDuration()
                                  ? std::min(limit.Left(), options_.dial_timeout)
@@ -149,39 +141,97 @@ absl::StatusOr<Connection> Connections::Pick(const TimeLimit& limit) {
   std::unique_lock dial_lock(dial_mutex_, absl::ToChronoNanoseconds(dial_limit.Left()));
   while (dial_lock.owns_lock()) {
     RenewChannels();
-    for (size_t i = 0; i < endpoints_.size(); ++i) {
-      const size_t position = (first + i) % endpoints_.size();
-      channel = ChannelAt(position);
-      const auto state = channel->GetState(/*try_to_connect=*/true);
+    const std::vector<Route> routes = Routes();
+    for (size_t i = 0; i < routes.size(); ++i) {
+      const size_t position = (first.position + i) % routes.size();
+      const Route& route = routes[position];
+      const auto state = route.channel->GetState(/*try_to_connect=*/true);
       if (state == GRPC_CHANNEL_READY) {
         absl::MutexLock lock(&mutex_);
         preferred_ = position;
-        return at(position);
+        return Connection{position, route.endpoint.text, route.channel};
       }
       Await(position, state);
     }
     if (!WaitForChange(dial_limit)) break;
   }
-  return ConnectFailure();
+  return std::nullopt;
+}
+
+bool Connections::IsManaged() const {
+  return tls_ != nullptr && tls_->CurrentAuthorities()->has_managed;
+}
+
+void Connections::SetLearned(const std::vector<std::string>& urls) {
+  const std::lock_guard dial_lock(dial_mutex_);
+  const std::vector<Route> old = Routes();
+  std::vector<Route> routes = old;
+  routes.resize(endpoints_.size());
+  const auto address_of = [](const Route& route) { return route.endpoint.authority; };
+  for (const std::string& url : urls) {
+    const absl::StatusOr<Endpoint> endpoint = ParseEndpoint(url);
+    if (!endpoint.ok() || !url.starts_with("https://") ||
+        std::ranges::count(routes, endpoint->authority, address_of) > 0) {
+      continue;
+    }
+    const auto known = std::ranges::find(old, endpoint->authority, address_of);
+    routes.push_back(known == old.end() ? MakeRoute(*endpoint) : *known);
+  }
+  const absl::MutexLock lock(&mutex_);
+  const auto preferred = std::ranges::find(routes, old[preferred_].channel, &Route::channel);
+  preferred_ = preferred == routes.end() ? 0 : static_cast<size_t>(preferred - routes.begin());
+  routes_.swap(routes);
+}
+
+std::vector<std::string> Connections::learned() const {
+  const absl::MutexLock lock(&mutex_);
+  std::vector<std::string> urls;
+  for (size_t i = endpoints_.size(); i < routes_.size(); ++i)
+    urls.push_back(routes_[i].endpoint.text);
+  return urls;
+}
+
+size_t Connections::endpoint_count() const {
+  const absl::MutexLock lock(&mutex_);
+  return routes_.size();
+}
+
+// A channel connects when it is first asked to.
+Connections::Route Connections::MakeRoute(const Endpoint& endpoint) const {
+  Route route;
+  route.endpoint = endpoint;
+  if (UsesTls(options_.tls, endpoint)) {
+    route.identity = tls_->CurrentIdentity();
+    route.authorities = tls_->CurrentAuthorities();
+  }
+  route.channel = MakeChannel(options_, endpoint, tls_, route.identity);
+  return route;
+}
+
+std::vector<Connections::Route> Connections::Routes() const {
+  const absl::MutexLock lock(&mutex_);
+  return routes_;
 }
 
 std::shared_ptr<grpc::Channel> Connections::ChannelAt(size_t position) const {
   const absl::MutexLock lock(&mutex_);
-  return channels_[position];
+  return routes_[position].channel;
 }
 
 void Connections::RenewChannels() {
   if (tls_ == nullptr) return;
   const std::shared_ptr<const TlsIdentity> current = tls_->CurrentIdentity();
-  for (size_t i = 0; i < endpoints_.size(); ++i) {
-    if (identities_[i] == nullptr || identities_[i] == current ||
-        ChannelAt(i)->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
+  const std::shared_ptr<const TlsAuthorities> authorities = tls_->CurrentAuthorities();
+  const std::vector<Route> routes = Routes();
+  for (size_t i = 0; i < routes.size(); ++i) {
+    const Route& old = routes[i];
+    if (old.identity == nullptr || (old.identity == current && old.authorities == authorities) ||
+        old.channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
       continue;
     }
-    identities_[i] = current;
-    std::shared_ptr<grpc::Channel> channel = MakeChannel(options_, endpoints_[i], tls_, current);
+    Route route = MakeRoute(old.endpoint);
     const absl::MutexLock lock(&mutex_);
-    channels_[i].swap(channel);
+    routes_[i] = std::move(route);
   }
 }
 
@@ -209,10 +259,11 @@ absl::Status Connections::ConnectFailure() const {
 }
 
 void Connections::Await(size_t position, grpc_connectivity_state state) {
+  if (position >= notice_pending_.size()) notice_pending_.resize(position + 1);
   if (notice_pending_[position]) return;
   notice_pending_[position] = true;
   ChannelAt(position)->NotifyOnStateChange(state, ToDeadline(TimeLimit(kNoticeTimeout)), &changes_,
-                                           &notice_tags_[position]);
+                                           &notice_pending_[position]);
 }
 
 bool Connections::WaitForChange(const TimeLimit& limit) {
@@ -220,7 +271,7 @@ bool Connections::WaitForChange(const TimeLimit& limit) {
   bool changed = false;
   const auto next = changes_.AsyncNext(&tag, &changed, ToDeadline(limit));
   if (next != grpc::CompletionQueue::GOT_EVENT) return false;
-  notice_pending_[*static_cast<size_t*>(tag)] = false;
+  *static_cast<bool*>(tag) = false;
   return true;
 }
 
@@ -228,7 +279,7 @@ void Connections::MarkFailed(const Connection& connection, const absl::Status& s
   const bool gone = status.ok() || MayReopenStream(status) || absl::IsDeadlineExceeded(status);
   if (!gone && !IsRefusedByLearner(status)) return;
   absl::MutexLock lock(&mutex_);
-  if (preferred_ == connection.position) preferred_ = (preferred_ + 1) % channels_.size();
+  if (preferred_ == connection.position) preferred_ = (preferred_ + 1) % routes_.size();
 }
 
 absl::Status ToStatus(const grpc::Status& status) {

@@ -6,8 +6,10 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <deque>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +26,7 @@
 namespace stele::client {
 
 class TlsFiles;
+struct TlsAuthorities;
 struct TlsIdentity;
 
 // A channel that was connected when it was picked.
@@ -46,6 +49,17 @@ class Connections {
   // Waits up to the dial timeout and never past `limit`; Unavailable, naming every endpoint that
   // was tried and why it failed, when none answers, so nothing has been sent.
   absl::StatusOr<Connection> Pick(const TimeLimit& limit);
+  // The same, without the time that it takes to find the cause of a failure.
+  std::optional<Connection> TryPick(const TimeLimit& limit);
+
+  // Whether servers are verified against a CA of `steled --init`.
+  bool IsManaged() const;
+  // Replaces the endpoints that Pick tries besides the given ones. Only https URLs count. Open
+  // streams continue. REQUIRES: IsManaged()
+  void SetLearned(const std::vector<std::string>& urls);
+  std::vector<std::string> learned() const;
+  // Given and learned.
+  size_t endpoint_count() const;
 
   // What became of a call or stream on `connection`: the next Pick starts behind an endpoint that
   // is gone, silent or shutting down (a stream's end without an error), or a learner. Other errors
@@ -58,14 +72,23 @@ class Connections {
   const std::vector<Endpoint>& endpoints() const { return endpoints_; }
 
  private:
+  struct Route {
+    Endpoint endpoint;
+    // What the channel presents and trusts; null without TLS.
+    std::shared_ptr<const TlsIdentity> identity;
+    std::shared_ptr<const TlsAuthorities> authorities;
+    std::shared_ptr<grpc::Channel> channel;
+  };
+
   // `tls` is for the endpoints that want it.
   Connections(ClientOptions options, std::vector<Endpoint> endpoints,
               const std::shared_ptr<const TlsFiles>& tls);
 
+  Route MakeRoute(const Endpoint& endpoint) const;
+  std::vector<Route> Routes() const;
   std::shared_ptr<grpc::Channel> ChannelAt(size_t position) const;
 
-  // Replaces the channels that are not connected and would present a certificate that has been
-  // renewed since.
+  // Replaces the channels that are not connected and whose certificate or CAs have changed since.
   // REQUIRES: dial_mutex_ is held
   void RenewChannels();
 
@@ -84,17 +107,15 @@ class Connections {
   const std::vector<Endpoint> endpoints_;
   const std::shared_ptr<const TlsFiles> tls_;  // null if no endpoint uses TLS
   Credentials credentials_;
-  std::vector<size_t> notice_tags_;  // position i at i: the addresses are the queue's tags
   // Held while looking for a connected channel; before mutex_. Nobody waits for it past his limit:
   // whoever keeps a lease alive has to know in time that it is lost.
   std::timed_mutex dial_mutex_;
-  grpc::CompletionQueue changes_;     // guarded by dial_mutex_
-  std::vector<bool> notice_pending_;  // guarded by dial_mutex_
-  // What each channel presents; null without TLS. Guarded by dial_mutex_.
-  std::vector<std::shared_ptr<const TlsIdentity>> identities_;
+  grpc::CompletionQueue changes_;  // guarded by dial_mutex_
+  // By position; the addresses are the queue's tags, so it never shrinks. Guarded by dial_mutex_.
+  std::deque<bool> notice_pending_;
   mutable absl::Mutex mutex_;
-  // Parallel to endpoints_.
-  std::vector<std::shared_ptr<grpc::Channel>> channels_ ABSL_GUARDED_BY(mutex_);
+  // endpoints_, then the learned ones. A change also needs dial_mutex_.
+  std::vector<Route> routes_ ABSL_GUARDED_BY(mutex_);
   size_t preferred_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

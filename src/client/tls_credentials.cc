@@ -53,7 +53,8 @@ std::shared_ptr<grpc::ChannelCredentials> MakeTlsCredentials(
     std::shared_ptr<const TlsFiles> files, std::shared_ptr<const TlsIdentity> identity,
     const Endpoint& endpoint) {
   grpc_tls::TlsChannelCredentialsOptions options;
-  const std::string roots = files->CurrentAuthorities()->pem;
+  const std::shared_ptr<const TlsAuthorities> authorities = files->CurrentAuthorities();
+  const std::string& roots = authorities->pem;
   std::vector<grpc_tls::IdentityKeyCertPair> pairs;
   if (!identity->certificate.empty()) pairs.push_back({identity->key, identity->certificate});
   if (!roots.empty() || !pairs.empty()) {
@@ -63,7 +64,9 @@ std::shared_ptr<grpc::ChannelCredentials> MakeTlsCredentials(
   // Without roots of ours, gRPC would load its own, although it verifies nothing with them.
   if (!roots.empty()) options.watch_root_certs();
   if (!pairs.empty()) options.watch_identity_key_cert_pairs();
-  options.set_verify_server_certs(false);
+  // Only gRPC's own check runs before the client's certificate is sent. The certificates of a
+  // managed cluster are known to pass it.
+  options.set_verify_server_certs(authorities->is_all_managed);
   options.set_check_call_host(false);
   options.set_certificate_verifier(grpc_tls::ExternalCertificateVerifier::Create<ServerVerifier>(
       std::move(files), std::move(identity), endpoint.Host()));

@@ -4,6 +4,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstddef>
 #include <filesystem>
@@ -14,6 +15,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/certificate_chain.h"
+#include "src/base/managed_authority.h"
 #include "src/base/pem_text.h"
 #include "src/client/tls_host_name.h"
 #include "src/client/tls_system_authorities.h"
@@ -70,6 +72,11 @@ std::shared_ptr<const TlsAuthorities> MakeAuthorities(
   for (const server::CertificatePtr& certificate : certificates) {
     X509_STORE_add_cert(store, certificate.get());
   }
+  const auto is_managed = [](const auto& each) {
+    return server::IsFromClientAuthority(each.get());
+  };
+  authorities->has_managed = std::ranges::any_of(certificates, is_managed);
+  authorities->is_all_managed = std::ranges::all_of(certificates, is_managed);
   return authorities;
 }
 
@@ -98,7 +105,13 @@ absl::StatusOr<std::shared_ptr<const TlsFiles>> TlsFiles::Read(const TlsOptions&
   }
   std::shared_ptr<TlsFiles> files(new TlsFiles(options));
   absl::Status status = files->ReadAuthorities();
-  if (status.ok()) status = files->ReadIdentity();
+  if (!status.ok()) return status;
+  status = files->ReadIdentity();
+  // A renewal may have come between reading the certificate and reading its key.
+  if (!status.ok() && CanBeReadAgain(options.certificate_file) &&
+      CanBeReadAgain(options.key_file)) {
+    status = files->ReadIdentity();
+  }
   if (!status.ok()) return status;
   return files;
 }

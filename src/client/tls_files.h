@@ -26,6 +26,8 @@ struct TlsIdentity {
 struct TlsAuthorities {
   std::string pem;  // empty if servers are not verified
   std::unique_ptr<X509_STORE, server::OpensslFree<X509_STORE_free>> store;
+  bool has_managed = false;  // one of them was made by `steled --init`
+  bool is_all_managed = false;
 };
 
 // Each method reads the files that it needs again. While they are unusable, as between the renewal

@@ -64,7 +64,7 @@ absl::StatusOr<Response> Call(Connections& connections, CallKind kind,
       status = At(status, connection->endpoint);
     }
     connections.MarkFailed(*connection, status);
-    if (IsRefusedByLearner(status) && std::cmp_less(attempt, connections.endpoints().size())) {
+    if (IsRefusedByLearner(status) && std::cmp_less(attempt, connections.endpoint_count())) {
       continue;
     }
     if (!MayRetry(sent ? kind : CallKind::kRead, status) || limit.IsOver()) return status;

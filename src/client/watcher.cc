@@ -217,7 +217,7 @@ class Watcher::Stream {
     if (cancelled_) {
       failure_ = absl::CancelledError("the watch was cancelled");
     } else if (std::exchange(renewing_, false) || status.ok() || MayReopenStream(status) ||
-               (IsRefusedByLearner(status) && connections_->endpoints().size() > 1)) {
+               (IsRefusedByLearner(status) && connections_->endpoint_count() > 1)) {
       // A member that shuts down in good order ends its streams without an error.
       ++reopened_count_;
       StartPause();

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "src/base/dns_srv.h"
+#include "src/client/member_follower.h"
 #include "src/command/exit_status.h"
 #include "src/command/password_prompt.h"
 
@@ -180,11 +181,18 @@ client::ClientOptions Session::Options(std::vector<std::string> endpoints) const
   return options;
 }
 
-absl::StatusOr<client::Client*> Session::client() {
+absl::StatusOr<client::Client*> Session::client() { return client({}); }
+
+std::vector<std::string> Session::LearnedEndpoints() const {
+  return follower_ == nullptr ? std::vector<std::string>() : follower_->learned();
+}
+
+absl::StatusOr<client::Client*> Session::client(const client::MemberMemory& memory) {
   if (client_ == nullptr) {
     auto made = client::Client::Create(Options(flags_.endpoints));
     if (!made.ok()) return Failure(kExitBadArguments, std::string(made.status().message()));
     client_ = *std::move(made);
+    follower_ = std::make_shared<client::MemberFollower>(client_->connections(), memory);
   }
   return client_.get();
 }

@@ -14,6 +14,11 @@
 #include "src/command/flags.h"
 #include "src/command/printer.h"
 
+namespace stele::client {
+class MemberFollower;
+struct MemberMemory;
+}  // namespace stele::client
+
 namespace stele::cli {
 
 struct GlobalFlags {
@@ -74,8 +79,13 @@ class Session {
   // Refuses the formats that a command cannot be printed in.
   absl::Status Refuse(Format format) const;
 
-  // A client of the given endpoints, made on first use.
+  // A client of the given endpoints, made on first use. It follows the members of a cluster that
+  // was started with --init.
   absl::StatusOr<client::Client*> client();
+  // The same; `memory` counts only on first use.
+  absl::StatusOr<client::Client*> client(const client::MemberMemory& memory);
+  // The members that this client has found besides the given endpoints.
+  std::vector<std::string> LearnedEndpoints() const;
 
   // A client of one endpoint, to ask a certain member.
   absl::StatusOr<std::unique_ptr<client::Client>> ClientOf(const std::string& endpoint) const;
@@ -99,6 +109,7 @@ class Session {
   const std::string program_name_;
   Format format_;
   std::unique_ptr<client::Client> client_;
+  std::shared_ptr<client::MemberFollower> follower_;
 };
 
 // The endpoints to ask one by one: those given, or with `whole_cluster` those the members

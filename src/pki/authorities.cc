@@ -1,5 +1,9 @@
 #include "src/pki/authorities.h"
 
+#include <algorithm>
+#include <cstring>
+
+#include "src/base/managed_authority.h"
 #include "src/pki/certificate.h"
 #include "src/pki/setting_names.h"
 
@@ -12,7 +16,7 @@ absl::Status NewAuthority(absl::Time now, stelepb::Authority* authority,
   // Some TLS libraries try only the first CA that has the issuer's name.
   const std::string suffix = " " + RandomHex().substr(0, 8);
   const auto peer = NewSigner("Stele peer CA" + suffix, now, kAuthorityLifetime);
-  const auto client = NewSigner(kClientAuthorityName + suffix, now, kAuthorityLifetime);
+  const auto client = NewSigner(server::kClientAuthorityName + suffix, now, kAuthorityLifetime);
   if (!peer.ok()) return peer.status();
   if (!client.ok()) return client.status();
   authority->set_peer_certificate(peer->certificate);
@@ -55,11 +59,73 @@ void Registry::Add(const std::string& name, const std::string& value,
   } else if (name.starts_with(kConfirmationsPrefix)) {
     stelepb::AuthoritiesConfirmation confirmation;
     if (confirmation.ParseFromString(value)) confirmations[name] = confirmation.version();
+    root_certificate_ids[name] = confirmation.root_certificate_id();
   } else if (name.starts_with(kClientsPrefix)) {
     if (!clients[name].ParseFromString(value)) clients.erase(name);
   } else if (name.starts_with(kInvitesPrefix)) {
     if (!invites[name].ParseFromString(value)) invites.erase(name);
+  } else if (name.starts_with(kRevokedIdsPrefix)) {
+    revoked.ids.insert(name.substr(std::strlen(kRevokedIdsPrefix)));
+    stelepb::Revocation& revocation = revocations[name];
+    // Release 0.3.0 of `stele cert issue` would register that key under an ID of its own.
+    if (revocation.ParseFromString(value) && !revocation.key_id().empty()) {
+      revoked.ids.insert(revocation.key_id());
+    }
+  } else if (name.starts_with(kRevokedUsersPrefix) && revocations[name].ParseFromString(value)) {
+    const std::string user = name.substr(std::strlen(kRevokedUsersPrefix));
+    generation_versions[user] = setting_version;
+    revoked.generations[user] = revocations[name].generation();
   }
+}
+
+std::string IdOfClientSetting(const std::string& name) {
+  return name.substr(std::strlen(kClientsPrefix));
+}
+
+bool IsOwnCertificate(const Authorities& authorities, const std::string& certificate) {
+  return IsSignedBy(certificate, authorities.current().client_certificate()) ||
+         IsSignedBy(certificate, authorities.next().client_certificate());
+}
+
+absl::Status RevokedError() {
+  return absl::PermissionDeniedError(
+      "this certificate was revoked; get a new one with `stele cert issue`, or a token for an "
+      "agent with `stele member invite --agent`");
+}
+
+absl::StatusOr<std::string> FindClient(const Registry& registry, const std::string& key_id,
+                                       const std::string& certificate) {
+  const absl::StatusOr<CertificateFacts> facts = Describe(certificate);
+  const bool is_of_key = facts.ok() && facts->key_id == key_id;
+  if (registry.revoked.ids.contains(key_id) ||
+      (is_of_key && registry.revoked.Covers(facts->client))) {
+    return RevokedError();
+  }
+  if (is_of_key && registry.clients.contains(kClientsPrefix + facts->client.id) &&
+      IsOwnCertificate(registry.authorities, certificate)) {
+    return facts->client.id;
+  }
+  for (const auto& [name, record] : registry.clients) {
+    std::string id = IdOfClientSetting(name);
+    if ((record.key_id().empty() ? id : record.key_id()) != key_id) continue;
+    if (registry.revoked.ids.contains(id)) return RevokedError();
+    return id;
+  }
+  return absl::NotFoundError(
+      "the cluster does not know this key; get a certificate with `stele cert issue`, or a "
+      "token for an agent with `stele member invite --agent`");
+}
+
+absl::Duration PauseBeforeNextStep(const Registry& registry) {
+  // A client that has just read its files needs this long to connect with them.
+  constexpr absl::Duration kStepPause = absl::Seconds(2);
+  const Authorities& authorities = registry.authorities;
+  if (authorities.step() != Authorities::CLIENTS || authorities.skips_clients()) return kStepPause;
+  // The first copy of a directory confirms for all of them, so the others need time to ask.
+  const bool is_watched = std::ranges::any_of(
+      registry.clients, [](const auto& client) { return client.second.is_watched(); });
+  return std::max(is_watched ? 3 * kWatchInterval : kStepPause,
+                  absl::Seconds(authorities.grace_s()));
 }
 
 bool HasConfirmed(const Registry& registry, std::uint64_t member_id) {
@@ -89,6 +155,7 @@ Authorities NextStep(Authorities authorities) {
   authorities.clear_next();
   authorities.clear_step();
   authorities.clear_skips_clients();
+  authorities.clear_grace_s();
   return authorities;
 }
 

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/cluster.pb.h"
+#include "src/pki/revocations.h"
 
 namespace stele::pki {
 
@@ -18,6 +19,8 @@ inline constexpr char kMemberHostName[] = "member.stele.invalid";
 inline constexpr char kAgentRole[] = "fleet-agent";
 inline constexpr absl::Duration kLifetimeMin = absl::Seconds(10);
 inline constexpr absl::Duration kAuthorityLifetime = absl::Hours(10 * 365 * 24);
+// `stele cert renew --watch` asks at least this often.
+inline constexpr absl::Duration kWatchInterval = absl::Seconds(4);
 
 absl::Status NewAuthority(absl::Time now, stelepb::Authority* authority,
                           stelepb::AuthorityKeys* keys);
@@ -35,10 +38,14 @@ std::string PeerBundle(const stelepb::Authorities& authorities);
 // What the settings under pki/ say.
 struct Registry {
   stelepb::Authorities authorities;
-  std::uint64_t version = 0;                             // of `authorities`; 0: there are none
-  std::map<std::string, std::uint64_t> confirmations;    // by the name of the setting
-  std::map<std::string, stelepb::ClientRecord> clients;  // likewise
-  std::map<std::string, stelepb::Invite> invites;        // likewise
+  std::uint64_t version = 0;                                 // of `authorities`; 0: there are none
+  std::map<std::string, std::uint64_t> confirmations;        // by the name of the setting
+  std::map<std::string, stelepb::ClientRecord> clients;      // likewise
+  std::map<std::string, stelepb::Invite> invites;            // likewise
+  std::map<std::string, std::string> root_certificate_ids;   // by the name of the confirmation
+  std::map<std::string, stelepb::Revocation> revocations;    // by the name of the setting
+  std::map<std::string, std::uint64_t> generation_versions;  // of the settings, by user
+  Revocations revoked;
 
   // Ignores names and values that it does not know.
   void Add(const std::string& name, const std::string& value, std::uint64_t setting_version);
@@ -50,6 +57,21 @@ struct Registry {
     return registry;
   }
 };
+
+// `name` begins with kClientsPrefix.
+std::string IdOfClientSetting(const std::string& name);
+// Whether one of the client CAs has signed it. Ignores times.
+bool IsOwnCertificate(const stelepb::Authorities& authorities, const std::string& certificate);
+
+// The ID under which the holder of this key gets certificates. It must have a certificate from a
+// trusted CA, or else the newest key of the ID. NotFound: it has neither. PermissionDenied:
+// revoked.
+absl::StatusOr<std::string> FindClient(const Registry& registry, const std::string& key_id,
+                                       const std::string& certificate);
+absl::Status RevokedError();
+
+// How long a rotation stays at its step once it waits for nobody.
+absl::Duration PauseBeforeNextStep(const Registry& registry);
 
 bool HasConfirmed(const Registry& registry, std::uint64_t member_id);
 // Whether the present step of a rotation waits for this client to renew its certificate.

@@ -13,8 +13,11 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "src/base/openssl_types.h"
 
 namespace stele::pki {
@@ -27,6 +30,8 @@ using RequestPtr = std::unique_ptr<X509_REQ, server::OpensslFree<X509_REQ_free>>
 using Extensions = std::vector<std::pair<int, std::string>>;
 
 constexpr std::size_t kIdBytes = 16;
+// A subject alternative name of clients, followed by ID:GENERATION.
+constexpr char kIdentityUri[] = "urn:stele:certificate:";
 
 absl::Status Unusable(const char* what) {
   ERR_clear_error();
@@ -74,6 +79,18 @@ std::string KeyIdOf(const EVP_PKEY* key) {
   return DigestOf(ToPem([key](BIO* bio) { return PEM_write_bio_PUBKEY(bio, key); }).value_or(""));
 }
 
+std::string CommonNameIn(const X509_NAME* subject) {
+  std::array<char, 257> name{};  // 64 characters of UTF-8
+  X509_NAME_get_text_by_NID(subject, NID_commonName, name.data(), name.size());
+  return name.data();
+}
+
+bool SetCommonName(X509_NAME* subject, const std::string& name) {
+  return X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8,
+                                    reinterpret_cast<const unsigned char*>(name.data()),
+                                    static_cast<int>(name.size()), -1, 0) == 1;
+}
+
 bool IsIpAddress(const std::string& host) {
   ASN1_OCTET_STRING* const address = a2i_IPADDRESS(host.c_str());
   const bool is_address = address != nullptr;
@@ -105,9 +122,7 @@ absl::StatusOr<std::string> SignDraft(const Draft& draft, X509* issuer, EVP_PKEY
                           std::stoull(RandomHex().substr(0, 15), nullptr, 16) + 1);
   ASN1_TIME_set(X509_getm_notBefore(certificate), absl::ToTimeT(draft.now - kBackdating));
   ASN1_TIME_set(X509_getm_notAfter(certificate), absl::ToTimeT(draft.now + draft.lifetime));
-  if (X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_commonName, MBSTRING_UTF8,
-                                 reinterpret_cast<const unsigned char*>(draft.name.data()),
-                                 static_cast<int>(draft.name.size()), -1, 0) != 1) {
+  if (!SetCommonName(X509_get_subject_name(certificate), draft.name)) {
     return Unusable("the name in a certificate must have 1 to 64 characters of UTF-8");
   }
   X509_set_issuer_name(certificate, X509_get_subject_name(issuer));
@@ -147,10 +162,12 @@ absl::StatusOr<std::string> NewKey() {
   });
 }
 
-absl::StatusOr<std::string> MakeSigningRequest(const std::string& key) {
+absl::StatusOr<std::string> MakeSigningRequest(const std::string& key,
+                                               const std::string& successor) {
   const KeyPtr parsed = ReadKey(key);
   const RequestPtr request(X509_REQ_new());
   if (parsed == nullptr || X509_REQ_set_pubkey(request.get(), parsed.get()) != 1 ||
+      (!successor.empty() && !SetCommonName(X509_REQ_get_subject_name(request.get()), successor)) ||
       X509_REQ_sign(request.get(), parsed.get(), EVP_sha256()) == 0) {
     return Unusable("not an unencrypted private key in PEM");
   }
@@ -161,6 +178,18 @@ absl::StatusOr<std::string> KeyIdOfRequest(const std::string& signing_request) {
   const KeyPtr key = PublicKeyOf(signing_request);
   if (key == nullptr) return Unusable("the signing request is invalid");
   return KeyIdOf(key.get());
+}
+
+bool NamesSuccessor(const std::string& signing_request, const std::string& next_signing_request) {
+  const auto request = FromPem<RequestPtr>(signing_request, PEM_read_bio_X509_REQ);
+  const absl::StatusOr<std::string> next = KeyIdOfRequest(next_signing_request);
+  return request != nullptr && next.ok() &&
+         CommonNameIn(X509_REQ_get_subject_name(request.get())) == *next;
+}
+
+std::string IdOfKey(const std::string& key) {
+  const KeyPtr parsed = ReadKey(key);
+  return parsed == nullptr ? "" : KeyIdOf(parsed.get());
 }
 
 absl::StatusOr<Signer> NewSigner(const std::string& name, absl::Time now, absl::Duration lifetime) {
@@ -197,6 +226,10 @@ absl::StatusOr<std::string> Sign(const Signer& signer, const Subject& subject, a
       absl::StrAppend(out, IsIpAddress(host) ? "IP:" : "DNS:", host);
     };
     extensions.emplace_back(NID_subject_alt_name, absl::StrJoin(subject.hosts, ",", append));
+  } else if (subject.usage == Usage::kClient) {
+    const std::string id = subject.id.empty() ? KeyIdOf(key.get()) : subject.id;
+    extensions.emplace_back(NID_subject_alt_name,
+                            absl::StrCat("URI:", kIdentityUri, id, ":", subject.generation));
   }
   return SignDraft({subject.name, key.get(), now, lifetime, extensions}, issuer.get(),
                    issuer_key.get());
@@ -207,12 +240,37 @@ absl::StatusOr<CertificateFacts> Describe(const std::string& certificate) {
   if (parsed == nullptr || X509_get0_pubkey(parsed.get()) == nullptr) {
     return Unusable("not a certificate in PEM");
   }
-  std::array<char, 257> name{};  // 64 characters of UTF-8
-  X509_NAME_get_text_by_NID(X509_get_subject_name(parsed.get()), NID_commonName, name.data(),
-                            name.size());
-  return CertificateFacts{name.data(), KeyIdOf(X509_get0_pubkey(parsed.get())),
+  const ClientIdentity client = IdentityOf(parsed.get());
+  return CertificateFacts{client.user, KeyIdOf(X509_get0_pubkey(parsed.get())),
                           TimeOf(X509_get0_notBefore(parsed.get())) + kBackdating,
-                          TimeOf(X509_get0_notAfter(parsed.get()))};
+                          TimeOf(X509_get0_notAfter(parsed.get())), client};
+}
+
+ClientIdentity IdentityOf(const X509* certificate) {
+  ClientIdentity client;
+  client.user = CommonNameIn(X509_get_subject_name(certificate));
+  const std::unique_ptr<GENERAL_NAMES, server::OpensslFree<GENERAL_NAMES_free>> names(
+      static_cast<GENERAL_NAMES*>(
+          X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int type = 0;
+    const auto* value = static_cast<const ASN1_STRING*>(
+        GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type));
+    if (type != GEN_URI) continue;
+    absl::string_view uri(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+                          static_cast<std::size_t>(ASN1_STRING_length(value)));
+    if (!absl::ConsumePrefix(&uri, kIdentityUri)) continue;
+    const std::pair<std::string, std::string> parts = absl::StrSplit(uri, ':');
+    if (absl::SimpleAtoi(parts.second, &client.generation)) client.id = parts.first;
+  }
+  // Release 0.3.0 wrote no ID, and never changed a key.
+  if (client.id.empty()) client.id = KeyIdOf(X509_get0_pubkey(certificate));
+  return client;
+}
+
+bool IsForClientOnly(const std::string& certificate) {
+  const CertificatePtr parsed = ReadCertificate(certificate);
+  return parsed != nullptr && X509_get_extended_key_usage(parsed.get()) == XKU_SSL_CLIENT;
 }
 
 bool IsSignedBy(const std::string& certificate, const std::string& ca_certificate) {

@@ -1,5 +1,4 @@
-// A directory with all that a client needs. The key stays the same through renewals, so a program
-// that reads the files at any moment gets a matching pair.
+// A directory with all that a client needs.
 #pragma once
 
 #include <string>
@@ -15,6 +14,8 @@ struct ClientFiles {
   std::string ca() const { return directory + "/ca.crt"; }
   std::string certificate() const { return directory + "/client.crt"; }
   std::string key() const { return directory + "/client.key"; }
+  // For ReadKeyPair and WriteKeyPair.
+  std::string stem() const { return directory + "/client"; }
   // Shell commands that set the variables of stele and etcdctl.
   std::string environment() const { return directory + "/env"; }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +12,7 @@
 #include "src/base/prefix.h"
 #include "src/pki/address.h"
 #include "src/pki/authorities.h"
+#include "src/pki/key_pair.h"
 #include "src/pki/private_file.h"
 #include "src/text/time_text.h"
 
@@ -56,12 +59,39 @@ absl::Status CheckGreeting(const stelepb::JoinResponse& greeting, const Token& t
                      absl::Seconds(authorities.lifetime_s()));
 }
 
+// It exists from before a renewal until RenewalOptions::reload has succeeded.
+std::string ReloadMark(const ClientFiles& files) { return files.directory + "/reload-pending"; }
+
+absl::Status ReloadIfPending(const ClientFiles& files, const RenewalOptions& options) {
+  if (!options.reload || !ReadPrivateFile(ReloadMark(files)).ok()) return absl::OkStatus();
+  absl::Status status = options.reload();
+  if (status.ok()) std::remove(ReloadMark(files).c_str());
+  return status;
+}
+
+// An empty `next_key` asks for a certificate for the present key.
+absl::StatusOr<JoinRequest> RenewalRequest(const KeyPair& pair, const std::string& next_key) {
+  const auto signing_request = MakeSigningRequest(pair.key, IdOfKey(next_key));
+  if (!signing_request.ok()) return signing_request.status();
+  JoinRequest request;
+  request.set_kind(JoinRequest::RENEW);
+  request.set_signing_request(*signing_request);
+  request.set_next_signing_request(MakeSigningRequest(next_key).value_or(""));
+  request.set_certificate(pair.certificate);
+  return request;
+}
+
 // The CA file comes first, because the members take a certificate from the next CA as proof that
 // the client trusts that CA.
-absl::Status StoreRenewal(const stelepb::JoinResponse& response, const ClientFiles& files) {
+absl::Status StoreRenewal(const stelepb::JoinResponse& response, const ClientFiles& files,
+                          const std::string& next_key, KeyPair* pair) {
   absl::Status status = WritePrivateFile(files.ca(), ClientBundle(response.authorities()));
   if (status.ok() && !response.certificate().empty()) {
-    status = WritePrivateFile(files.certificate(), response.certificate());
+    const absl::StatusOr<CertificateFacts> facts = Describe(response.certificate());
+    if (!facts.ok()) return facts.status();
+    pair->certificate = response.certificate();
+    if (facts->key_id == IdOfKey(next_key)) pair->key = next_key;
+    status = WriteKeyPair(files.stem(), *pair);
   }
   if (!status.ok()) return status;
   return files.WriteEndpoints({response.client_urls().begin(), response.client_urls().end()});
@@ -89,31 +119,44 @@ Response Enrol(const JoinTransport& transport, const std::vector<std::string>& m
 
 absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
                                     std::vector<std::string> members, const ClientFiles& files,
-                                    bool always) {
+                                    const RenewalOptions& options) {
   for (std::string& known : files.ReadEndpoints()) {
     if (std::ranges::count(members, known) == 0) members.push_back(std::move(known));
   }
-  const absl::StatusOr<std::string> signing_request = SigningRequestOfKeyFile(files.key());
-  if (!signing_request.ok()) return signing_request.status();
-  JoinRequest request;
-  request.set_kind(JoinRequest::RENEW);
-  request.set_signing_request(*signing_request);
-  if (!always) request.set_certificate(ReadPrivateFile(files.certificate()).value_or(""));
-  bool is_new = false;
+  absl::StatusOr<KeyPair> pair = ReadKeyPair(files.stem());
+  if (!pair.ok()) return pair.status();
+  if (!options.registered_key.empty()) pair = KeyPair{"", options.registered_key};
+  std::error_code ignored;
+  const bool keeps_key = options.keeps_key || !options.registered_key.empty() ||
+                         std::filesystem::is_symlink(files.key(), ignored);
+  Renewal renewal;
+  renewal.reload = ReloadIfPending(files, options);
   // The request after a renewal reports the new certificate. A rotation may renew that again.
   constexpr int kRequestsMax = 3;
   for (int i = 0; i < kRequestsMax; ++i) {
+    // Members record nothing when they sign, so a next key that is lost does no harm.
+    const absl::StatusOr<std::string> next_key = keeps_key ? std::string() : NewKey();
+    if (!next_key.ok()) return next_key.status();
+    absl::StatusOr<JoinRequest> request = RenewalRequest(*pair, *next_key);
+    if (!request.ok()) return server::Prefix(files.key() + ": ", request.status());
+    request->set_is_unconfirmed(!renewal.reload.ok());
+    request->set_watches(options.watches);
     const Response response = AskInTurn(
-        members, [&](const std::string& url) { return transport(url, files.ca(), request); });
+        members, [&](const std::string& url) { return transport(url, files.ca(), *request); });
     if (!response.ok()) return response.status();
-    if (absl::Status stored = StoreRenewal(*response, files); !stored.ok()) return stored;
-    if (response->certificate().empty()) break;
-    request.set_certificate(response->certificate());
-    is_new = true;
+    const bool is_new = !response->certificate().empty();
+    absl::Status status;
+    if (is_new && options.reload) status = WritePrivateFile(ReloadMark(files), "");
+    if (status.ok()) status = StoreRenewal(*response, files, *next_key, &*pair);
+    if (!status.ok()) return status;
+    if (!is_new) break;
+    renewal.is_new = true;
+    renewal.reload = ReloadIfPending(files, options);
   }
-  const absl::StatusOr<CertificateFacts> facts = Describe(request.certificate());
+  const absl::StatusOr<CertificateFacts> facts = Describe(pair->certificate);
   if (!facts.ok()) return server::Prefix(files.certificate() + ": ", facts.status());
-  return Renewal{*facts, is_new};
+  renewal.certificate = *facts;
+  return renewal;
 }
 
 absl::Duration RenewalInterval(absl::Duration lifetime) {

@@ -29,13 +29,25 @@ absl::StatusOr<stelepb::JoinResponse> Enrol(const JoinTransport& transport,
 struct Renewal {
   CertificateFacts certificate;  // in use now
   bool is_new = false;
+  absl::Status reload = {};  // of RenewalOptions::reload
 };
 
-// Brings the CA file and the endpoints up to date, and the certificate if it is missing or due, or
-// if `always` is set. Asks `members` before the endpoints in the directory.
+struct RenewalOptions {
+  // If not empty, this key in PEM has just been registered. It gets a certificate in any case, and
+  // replaces the directory's key.
+  std::string registered_key = {};
+  bool keeps_key = false;
+  // The caller repeats the call at least every kWatchInterval.
+  bool watches = false;
+  // Runs after a renewal, and in later calls until it has succeeded. A rotation waits for that.
+  std::function<absl::Status()> reload = nullptr;
+};
+
+// Brings the CA file and the endpoints up to date, and replaces the key and the certificate if that
+// is missing or due. Asks `members` before the endpoints in the directory.
 absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
                                     std::vector<std::string> members, const ClientFiles& files,
-                                    bool always = false);
+                                    const RenewalOptions& options = {});
 
 // How long a client waits between two calls of RenewClient.
 absl::Duration RenewalInterval(absl::Duration lifetime);

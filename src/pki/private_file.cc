@@ -17,6 +17,22 @@
 namespace stele::pki {
 namespace {
 
+absl::Status MakePrivateDirectory(const std::string& path) {
+  if (access(path.c_str(), F_OK) == 0 || ParentOf(path) == path) return absl::OkStatus();
+  if (absl::Status above = MakePrivateDirectory(ParentOf(path)); !above.ok()) return above;
+  const bool exists = mkdir(path.c_str(), S_IRWXU) == 0 || errno == EEXIST;
+  return exists && SyncParent(path) ? absl::OkStatus() : FileError(path);
+}
+
+// A service must still be able to read a certificate that root has renewed for it.
+bool CopyOwnership(const std::string& path, int fd) {
+  struct stat facts {};
+  if (geteuid() != 0 || lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return true;
+  return fchown(fd, facts.st_uid, facts.st_gid) == 0 && fchmod(fd, facts.st_mode & 0660U) == 0;
+}
+
+}  // namespace
+
 absl::Status FileError(const std::string& path) {
   const int number = errno;
   return {number == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kFailedPrecondition,
@@ -35,22 +51,6 @@ bool SyncParent(const std::string& path) {
   const absl::Cleanup closer = [fd] { close(fd); };
   return fsync(fd) == 0 || errno == EINVAL;
 }
-
-absl::Status MakePrivateDirectory(const std::string& path) {
-  if (access(path.c_str(), F_OK) == 0 || ParentOf(path) == path) return absl::OkStatus();
-  if (absl::Status above = MakePrivateDirectory(ParentOf(path)); !above.ok()) return above;
-  const bool exists = mkdir(path.c_str(), S_IRWXU) == 0 || errno == EEXIST;
-  return exists && SyncParent(path) ? absl::OkStatus() : FileError(path);
-}
-
-// A service must still be able to read a certificate that root has renewed for it.
-bool CopyOwnership(const std::string& path, int fd) {
-  struct stat facts {};
-  if (geteuid() != 0 || lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return true;
-  return fchown(fd, facts.st_uid, facts.st_gid) == 0 && fchmod(fd, facts.st_mode & 0660U) == 0;
-}
-
-}  // namespace
 
 absl::StatusOr<std::string> ReadPrivateFile(const std::string& path) {
   constexpr std::size_t kFileBytesMax = std::size_t{64} << 10U;

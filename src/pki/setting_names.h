@@ -12,6 +12,9 @@ inline constexpr char kAuthoritiesSetting[] = "pki/authorities";
 inline constexpr char kConfirmationsPrefix[] = "pki/members/";
 inline constexpr char kInvitesPrefix[] = "pki/invites/";
 inline constexpr char kClientsPrefix[] = "pki/clients/";
+inline constexpr char kRevocationsPrefix[] = "pki/revoked/";
+inline constexpr char kRevokedIdsPrefix[] = "pki/revoked/id/";
+inline constexpr char kRevokedUsersPrefix[] = "pki/revoked/user/";
 
 inline constexpr char kPolicySetting[] = "cluster/policy";
 inline constexpr char kPlacementsPrefix[] = "cluster/members/";

@@ -7,12 +7,16 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "src/base/prefix.h"
 #include "src/command/interrupt.h"
 #include "src/command/join_calls.h"
 #include "src/fleet/daemon/log.h"
 #include "src/pki/address.h"
+#include "src/pki/authorities.h"
+#include "src/pki/key_pair.h"
 #include "src/pki/private_file.h"
 #include "src/text/time_text.h"
 
@@ -23,12 +27,19 @@ constexpr absl::Duration kJoinRetryInterval = absl::Seconds(1);
 
 std::string UsedTokenPath(const pki::ClientFiles& files) { return files.directory + "/used-token"; }
 
-// One attempt. It can be repeated with the same token.
-absl::Status EnrolAgent(const Words& members, const pki::Token& token, const std::string& host,
-                        const pki::ClientFiles& files) {
-  const absl::StatusOr<std::string> signing_request = pki::SigningRequestOfKeyFile(files.key());
+pki::ClientFiles FilesOf(const AgentSettings& settings) {
+  return {settings.state_directory + "/pki"};
+}
+
+// The key is on the disk before the token is tied to it.
+absl::Status EnrolKey(const Words& members, const pki::Token& token, const std::string& host,
+                      const pki::ClientFiles& files, const std::string& stem) {
+  const absl::StatusOr<std::string> signing_request = pki::SigningRequestOfKeyFile(stem + ".key");
   if (!signing_request.ok()) return signing_request.status();
+  const absl::StatusOr<pki::KeyPair> pair = pki::ReadKeyPair(stem);
+  if (!pair.ok()) return pair.status();
   stelepb::JoinRequest request;
+  request.set_certificate(pair->certificate);
   request.set_kind(stelepb::JoinRequest::ENROL_AGENT);
   request.set_signing_request(*signing_request);
   request.set_name(host);
@@ -37,10 +48,23 @@ absl::Status EnrolAgent(const Words& members, const pki::Token& token, const std
   absl::Status status =
       pki::WritePrivateFile(files.ca(), response->authorities().current().client_certificate());
   if (!status.ok()) return status;
-  const auto renewal = pki::RenewClient(client::AskJoinPort, members, files, /*always=*/true);
+  const auto renewal =
+      pki::RenewClient(client::AskJoinPort, members, files, {.registered_key = pair->key});
   if (!renewal.ok()) return renewal.status();
   LogInfo("joined as the user " + renewal->certificate.name);
   return pki::WritePrivateFile(UsedTokenPath(files), pki::DigestOf(token.Text()));
+}
+
+// One attempt. It can be repeated with the same token.
+absl::Status EnrolAgent(const Words& members, const pki::Token& token, const std::string& host,
+                        const pki::ClientFiles& files) {
+  const std::string replacement = files.directory + "/joining";
+  absl::Status status = EnrolKey(members, token, host, files, files.stem());
+  if (status.message() == pki::RevokedError().message()) {
+    status = EnrolKey(members, token, host, files, replacement);
+  }
+  if (status.ok() || absl::IsPermissionDenied(status)) unlink((replacement + ".key").c_str());
+  return status;
 }
 
 absl::Status EnrolIfNeeded(const AgentFlags& flags, const std::string& host,
@@ -102,7 +126,7 @@ absl::Status JoinFleet(const AgentFlags& flags, const AgentSettings& settings,
     const absl::Status status = pki::ParseAddress(member).status();
     if (!status.ok()) return server::Prefix("--join: ", status);
   }
-  const pki::ClientFiles files{settings.state_directory + "/pki"};
+  const pki::ClientFiles files = FilesOf(settings);
   absl::Status status = EnrolIfNeeded(flags, settings.agent.host.name, files);
   if (!status.ok()) return status;
   global.cacert = files.ca();
@@ -117,6 +141,23 @@ absl::Status JoinFleet(const AgentFlags& flags, const AgentSettings& settings,
   }
   std::thread(KeepRenewed, flags.join, files).detach();
   return absl::OkStatus();
+}
+
+client::MemberMemory RememberMembers(const AgentFlags& flags, const AgentSettings& settings,
+                                     const cli::GlobalFlags& global) {
+  const std::string path = settings.state_directory + "/members";
+  // The first line has the given endpoints. Other ones may be those of another cluster.
+  const std::string given = absl::StrJoin(global.endpoints, ",") + "\n";
+  client::MemberMemory memory;
+  if (const std::string saved = pki::ReadPrivateFile(path).value_or(""); saved.starts_with(given)) {
+    memory.urls = absl::StrSplit(saved.substr(given.size()), '\n', absl::SkipEmpty());
+  }
+  memory.save = [path, given, renews = !flags.join.empty(),
+                 files = FilesOf(settings)](const Words& urls) {
+    return pki::WritePrivateFile(path, given + absl::StrJoin(urls, "\n") + "\n").ok() &&
+           (!renews || files.WriteEndpoints(urls).ok());
+  };
+  return memory;
 }
 
 }  // namespace stele::fleet

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/client/member_follower.h"
 #include "src/command/session.h"
 #include "src/fleet/daemon/agent_flags.h"
 
@@ -14,5 +15,9 @@ namespace stele::fleet {
 // process ends. REQUIRES: flags.join is not empty, and cli::Interrupt::Block was called.
 absl::Status JoinFleet(const AgentFlags& flags, const AgentSettings& settings,
                        cli::GlobalFlags& global);
+
+// Keeps the members' addresses in the state directory, for the agent's next start.
+client::MemberMemory RememberMembers(const AgentFlags& flags, const AgentSettings& settings,
+                                     const cli::GlobalFlags& global);
 
 }  // namespace stele::fleet

@@ -190,7 +190,8 @@ int Main(const Words& words) {
     return Complain(status, absl::IsInvalidArgument(status) ? kUsageError : EXIT_FAILURE);
   }
   cli::Session session(global);
-  const absl::StatusOr<client::Client*> client = session.client();
+  const absl::StatusOr<client::Client*> client =
+      session.client(RememberMembers(own, *settings, global));
   if (!client.ok()) return Complain(client.status(), kUsageError);
   const auto connect = [&session](const std::string& url) { return session.ClientOf(url); };
   return Complain(Serve(own, *std::move(settings), **client, connect), EXIT_FAILURE);

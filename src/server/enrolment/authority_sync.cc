@@ -18,12 +18,12 @@ using stelepb::Authorities;
 
 constexpr char kFetchKeysPath[] = "/stelepb.PeerKeys/FetchKeys";
 constexpr absl::Duration kFetchKeysTimeout = absl::Seconds(1);
-// A client that has just read its files needs this long to connect with them.
-constexpr absl::Duration kStepPause = absl::Seconds(2);
 constexpr absl::Duration kCleanupInterval = absl::Hours(1);
 constexpr absl::Duration kKeepExpiredInvites = absl::Hours(24);
 constexpr absl::Duration kKeepExpiredClients = absl::Hours(365 * 24);
 constexpr double kRotateAtShare = 0.9;
+// Beyond this number, revocations of certificates from dropped CAs make room for other settings.
+constexpr std::size_t kKeptRevocations = 2000;
 
 bool Names(const Authorities& authorities, const std::string& authority_id) {
   return authority_id == pki::IdOf(authorities.current()) ||
@@ -52,6 +52,7 @@ bool AuthoritySync::IsLeader() const {
 
 absl::Status AuthoritySync::Run() {
   const Reader::View local = replica_.reader->Serializable();
+  if (absl::Status status = FollowRevocations(*local); !status.ok()) return status;
   if (absl::Status status = FollowMembers(*local); !status.ok()) return status;
   const pki::Registry known = pki::Registry::Of(local->Settings(pki::kAuthoritiesSetting));
   const bool leader_has_work =
@@ -103,6 +104,16 @@ absl::Status AuthoritySync::FollowMembers(const storage::ReadView& view) {
   return replica_.ChangeMembers(std::move(change));
 }
 
+absl::Status AuthoritySync::FollowRevocations(const storage::ReadView& view) {
+  pki::Revocations revoked = pki::Registry::Of(view.Settings(pki::kRevocationsPrefix)).revoked;
+  if (revoked == revoked_ && !root_certificate_id_.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> id = member_.FollowRevocations(revoked);
+  if (!id.ok()) return id.status();
+  revoked_ = std::move(revoked);
+  if (std::exchange(root_certificate_id_, *id) != *id) confirmed_version_ = 0;
+  return absl::OkStatus();
+}
+
 // The cluster is new, restored or forced. The CAs are those whose keys this member has.
 absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
   Authorities own = member_.state().authorities();
@@ -117,7 +128,12 @@ absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
     status = replica_.Put(pki::kAuthoritiesSetting, own.SerializeAsString(), registry.version);
   }
   if (!status.ok()) return status;
-  return member_.Update([&own](stelepb::Enrolment* state) { *state->mutable_authorities() = own; });
+  status =
+      member_.Update([&own](stelepb::Enrolment* state) { *state->mutable_authorities() = own; });
+  if (!status.ok()) return status;
+  // The confirmation has the ID of pki/root, which the first `stele cert status` should list.
+  const absl::StatusOr<Reader::View> view = replica_.Read();
+  return view.ok() ? Adopt(pki::Registry::Of((*view)->Settings("pki/"))) : view.status();
 }
 
 // NotFound: no member has given it the keys.
@@ -136,11 +152,13 @@ absl::Status AuthoritySync::Adopt(const pki::Registry& registry) {
     keys.erase(std::remove_if(keys.begin(), keys.end(), is_unused), keys.end());
   });
   const std::uint64_t self = replica_.facts->member_id();
-  if (status.ok() && !pki::HasConfirmed(registry, self)) {
+  const std::string name = pki::MemberSetting(pki::kConfirmationsPrefix, self);
+  if (status.ok() && (!pki::HasConfirmed(registry, self) ||
+                      registry.root_certificate_ids.at(name) != root_certificate_id_)) {
     stelepb::AuthoritiesConfirmation confirmation;
     confirmation.set_version(registry.version);
-    status = replica_.Put(pki::MemberSetting(pki::kConfirmationsPrefix, self),
-                          confirmation.SerializeAsString());
+    confirmation.set_root_certificate_id(root_certificate_id_);
+    status = replica_.Put(name, confirmation.SerializeAsString());
   }
   if (status.ok()) confirmed_version_ = registry.version;
   return status;
@@ -183,7 +201,9 @@ absl::Status AuthoritySync::Rotate(const pki::Registry& registry, const storage:
     return absl::OkStatus();
   }
   step_ready_since_ = std::min(step_ready_since_, MonotonicNow());
-  if (MonotonicNow() < step_ready_since_ + kStepPause) return absl::OkStatus();
+  if (MonotonicNow() < step_ready_since_ + pki::PauseBeforeNextStep(registry)) {
+    return absl::OkStatus();
+  }
   step_ready_since_ = absl::InfiniteFuture();
   const Authorities next = pki::NextStep(authorities);
   absl::Status status =
@@ -224,6 +244,15 @@ absl::Status AuthoritySync::RemoveStale(const pki::Registry& registry,
   for (const auto& [name, client] : registry.clients) {
     const absl::Time expires = absl::FromUnixMillis(client.expires_ms());
     if (client.expires_ms() != 0 && expires + kKeepExpiredClients < now) stale.insert(name);
+  }
+  for (const std::string& id : registry.revoked.ids) {
+    if (registry.clients.contains(pki::kClientsPrefix + id)) stale.insert(pki::kClientsPrefix + id);
+  }
+  for (const auto& [name, revocation] : registry.revocations) {
+    if (registry.revocations.size() > kKeptRevocations &&
+        !Names(registry.authorities, revocation.authority_id())) {
+      stale.insert(name);
+    }
   }
   for (const std::string& name : stale) {
     if (absl::Status status = replica_.Remove(name); !status.ok()) return status;

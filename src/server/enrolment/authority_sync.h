@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -29,6 +30,7 @@ class AuthoritySync {
 
  private:
   absl::Status FollowMembers(const storage::ReadView& view);
+  absl::Status FollowRevocations(const storage::ReadView& view);
   absl::Status Publish(const pki::Registry& registry);
   absl::Status Adopt(const pki::Registry& registry);
   bool FetchKeys(const stelepb::Authority& authority);
@@ -41,6 +43,8 @@ class AuthoritySync {
   const BlockingReplica replica_;
   PeerNetwork& network_;
   std::uint64_t confirmed_version_ = 0;
+  pki::Revocations revoked_;  // as `member_` knows them
+  std::string root_certificate_id_;
   absl::Time next_cleanup_ = absl::InfinitePast();  // monotonic
   absl::Time step_ready_since_ = absl::InfiniteFuture();
 };

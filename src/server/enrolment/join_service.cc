@@ -11,6 +11,7 @@
 #include "src/pki/setting_names.h"
 #include "src/pki/token.h"
 #include "src/server/enrolment/initial_auth.h"
+#include "src/storage/state_machine/apply_rules.h"
 #include "src/text/time_text.h"
 
 namespace stele::server {
@@ -108,7 +109,7 @@ absl::StatusOr<stelepb::JoinResponse> JoinService::Answer(const JoinRequest& req
   const MemberUrls urls = UrlsOfMembers((*view)->Members());
   absl::Status status = absl::InvalidArgumentError("unknown kind of request");
   if (request.kind() == JoinRequest::ENROL_MEMBER) {
-    status = UseToken(caller);
+    status = UseToken(caller, caller.key_id);
     *response.add_keys() = *keys;
     response.mutable_peer_urls()->Assign(urls.peers.begin(), urls.peers.end());
   } else if (request.kind() == JoinRequest::ENROL_AGENT) {
@@ -124,40 +125,66 @@ absl::StatusOr<stelepb::JoinResponse> JoinService::Answer(const JoinRequest& req
   return response;
 }
 
-absl::Status JoinService::UseToken(const Caller& caller) const {
+absl::Status JoinService::UseToken(const Caller& caller, const std::string& id) const {
   const auto setting = FindSetting(*caller.view, pki::InviteSetting(caller.request.secret()));
   stelepb::Invite invite;
   if (!setting || !invite.ParseFromString(setting->value())) {
     return TokenRefused("the cluster does not know the token, which is mistyped or long expired");
   }
   absl::Status status =
-      CheckInvite(invite, caller.authorities, caller.request.kind() == JoinRequest::ENROL_AGENT,
-                  caller.key_id, absl::Now());
+      CheckInvite(invite, caller.authorities, caller.request.kind() == JoinRequest::ENROL_AGENT, id,
+                  absl::Now());
   if (!status.ok() || !invite.used_by().empty()) return status;
-  invite.set_used_by(caller.key_id);
+  invite.set_used_by(id);
   return Transient(replica_.Put(setting->name(), invite.SerializeAsString(), setting->version()));
 }
 
 absl::Status JoinService::EnrolAgent(const Caller& caller) const {
-  if (absl::Status status = UseToken(caller); !status.ok()) return status;
+  const pki::Registry registry = pki::Registry::Of(caller.view->Settings("pki/"));
+  const auto id = pki::FindClient(registry, caller.key_id, caller.request.certificate());
+  if (absl::IsPermissionDenied(id.status())) return id.status();
+  // An agent that joins again keeps its ID and its user, whichever key it has by now.
+  const std::string own_id = id.value_or(caller.key_id);
+  if (absl::Status status = UseToken(caller, own_id); !status.ok()) return status;
   stelepb::ClientRecord record;
-  record.set_user(AgentUser(caller.request.name(), caller.key_id));
+  if (own_id != caller.key_id) record.set_key_id(caller.key_id);
+  record.set_user(AgentUser(caller.request.name(), own_id));
   record.set_lifetime_s(caller.authorities.lifetime_s());
   absl::Status status = AddUserWithRole(replica_, record.user(), "", pki::kAgentRole);
   if (status.ok()) {
-    status = replica_.Put(pki::kClientsPrefix + caller.key_id, record.SerializeAsString());
+    status = replica_.Put(pki::kClientsPrefix + own_id, record.SerializeAsString());
   }
   return Transient(status);
 }
 
-absl::StatusOr<std::string> JoinService::Renew(const Caller& caller) const {
-  const auto setting = FindSetting(*caller.view, pki::kClientsPrefix + caller.key_id);
+absl::Status JoinService::NoteInUse(const Caller& caller, const std::string& id,
+                                    const pki::CertificateFacts& facts) const {
+  const auto setting = FindSetting(*caller.view, pki::kClientsPrefix + id);
   stelepb::ClientRecord record;
-  if (!setting || !record.ParseFromString(setting->value())) {
-    return absl::PermissionDeniedError(
-        "the cluster does not know this key; get a certificate with `stele cert issue`, or a "
-        "token for an agent with `stele member invite --agent`");
+  if (caller.request.is_unconfirmed() || !setting || !record.ParseFromString(setting->value())) {
+    return absl::OkStatus();
   }
+  const std::string authority_id = pki::IdOf(pki::SignerOfClients(caller.authorities));
+  const absl::Time noted = absl::FromUnixMillis(record.expires_ms());
+  const bool is_from_wrong_clock =
+      noted > absl::Now() + absl::Seconds(record.lifetime_s()) + pki::kBackdating;
+  // Copies of a directory report different certificates, of which the newest counts.
+  if (record.authority_id() != authority_id || facts.expires > noted || is_from_wrong_clock) {
+    record.set_authority_id(authority_id);
+    record.set_expires_ms(absl::ToUnixMillis(facts.expires));
+    record.set_key_id(facts.key_id == id ? "" : facts.key_id);
+  }
+  if (caller.request.watches()) record.set_is_watched(true);
+  const std::string value = record.SerializeAsString();
+  if (value == setting->value()) return absl::OkStatus();
+  return Transient(replica_.Put(setting->name(), value, setting->version()));
+}
+
+absl::StatusOr<std::string> JoinService::Renew(const Caller& caller) const {
+  const pki::Registry registry = pki::Registry::Of(caller.view->Settings("pki/"));
+  const auto id = pki::FindClient(registry, caller.key_id, caller.request.certificate());
+  if (!id.ok()) return absl::PermissionDeniedError(id.status().message());
+  const stelepb::ClientRecord& record = registry.clients.at(pki::kClientsPrefix + *id);
   const stelepb::Authority& signer = pki::SignerOfClients(caller.authorities);
   const std::string& in_use = caller.request.certificate();
   const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(in_use);
@@ -165,18 +192,25 @@ absl::StatusOr<std::string> JoinService::Renew(const Caller& caller) const {
   if (facts.ok() && facts->key_id == caller.key_id && facts->name == record.user() &&
       pki::IsSignedBy(in_use, signer.client_certificate()) &&
       !pki::IsDue(*facts, now, kClientRenewalShare)) {
-    record.set_authority_id(pki::IdOf(signer));
-    record.set_expires_ms(absl::ToUnixMillis(facts->expires));
-    const std::string value = record.SerializeAsString();
-    if (value == setting->value()) return "";
-    const absl::Status noted = replica_.Put(setting->name(), value, setting->version());
-    return noted.ok() ? absl::StatusOr<std::string>("") : Transient(noted);
+    const absl::Status noted = NoteInUse(caller, *id, *facts);
+    return noted.ok() ? absl::StatusOr<std::string>("") : noted;
   }
   const stelepb::Enrolment state = member_.state();
   const stelepb::AuthorityKeys* const keys = KeysOf(state, signer);
   if (keys == nullptr) return absl::UnavailableError("this member lacks the CA's keys");
-  return pki::Sign({signer.client_certificate(), keys->client_key()},
-                   {record.user(), caller.request.signing_request()}, now,
+  pki::Subject subject = {.name = record.user(),
+                          .signing_request = caller.request.signing_request(),
+                          .id = *id,
+                          .generation = registry.revoked.GenerationOf(record.user())};
+  // Members of release 0.3.0 know a client only by its first key.
+  const std::string& next = caller.request.next_signing_request();
+  if (!next.empty() && storage::IsFinalized(*caller.view)) {
+    if (!pki::NamesSuccessor(subject.signing_request, next)) {
+      return absl::InvalidArgumentError("the present key has not signed for the next one");
+    }
+    subject.signing_request = next;
+  }
+  return pki::Sign({signer.client_certificate(), keys->client_key()}, subject, now,
                    absl::Seconds(record.lifetime_s()));
 }
 

@@ -32,8 +32,12 @@ class JoinService {
   struct Caller;
 
   absl::StatusOr<stelepb::JoinResponse> Answer(const stelepb::JoinRequest& request) const;
-  absl::Status UseToken(const Caller& caller) const;
+  // Ties the token to `id`: that of a member's key, or of an agent's certificate.
+  absl::Status UseToken(const Caller& caller, const std::string& id) const;
   absl::Status EnrolAgent(const Caller& caller) const;
+  // Records the certificate that the caller uses.
+  absl::Status NoteInUse(const Caller& caller, const std::string& id,
+                         const pki::CertificateFacts& facts) const;
   // Empty if the caller's certificate needs no renewal.
   absl::StatusOr<std::string> Renew(const Caller& caller) const;
 

@@ -10,6 +10,7 @@
 #include "src/pki/authorities.h"
 #include "src/pki/client_files.h"
 #include "src/pki/join_client.h"
+#include "src/pki/key_pair.h"
 #include "src/pki/private_file.h"
 #include "src/text/time_text.h"
 
@@ -90,6 +91,16 @@ absl::Status MemberPki::Update(absl::FunctionRef<void(stelepb::Enrolment*)> chan
   return WriteFiles();
 }
 
+absl::StatusOr<std::string> MemberPki::FollowRevocations(pki::Revocations revoked) {
+  const std::lock_guard lock(mutex_);
+  revoked_ = std::move(revoked);
+  if (absl::Status status = WriteFiles(); !status.ok()) return status;
+  const pki::ClientFiles root{directory_ + "/root"};
+  const auto facts = pki::Describe(pki::ReadPrivateFile(root.certificate()).value_or(""));
+  if (!facts.ok()) return Prefix(root.certificate() + ": ", facts.status());
+  return facts->client.id;
+}
+
 absl::Status MemberPki::WriteFiles() const {
   const stelepb::Authorities& authorities = state_.authorities();
   const pki::ClientFiles root{directory_ + "/root"};
@@ -118,29 +129,37 @@ absl::Status MemberPki::WriteFiles() const {
 absl::Status MemberPki::Renew(const std::string& stem, const stelepb::Authority& authority,
                               pki::Subject subject) const {
   const std::string path = fmt::format("{}/{}.crt", directory_, stem);
-  const auto request = pki::SigningRequestOfKeyFile(fmt::format("{}/{}.key", directory_, stem));
-  if (!request.ok()) return request.status();
+  const absl::StatusOr<pki::KeyPair> pair = pki::ReadKeyPair(directory_ + "/" + stem);
+  if (!pair.ok()) return pair.status();
   const stelepb::AuthorityKeys* const keys = KeysOf(state_, authority);
   if (keys == nullptr) return absl::FailedPreconditionError(path + ": the CA's key is missing");
   const pki::Signer signer = subject.usage == pki::Usage::kPeer
                                  ? pki::Signer{authority.peer_certificate(), keys->peer_key()}
                                  : pki::Signer{authority.client_certificate(), keys->client_key()};
-  const std::string old = pki::ReadPrivateFile(path).value_or("");
+  const std::string& old = pair->certificate;
   const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(old);
   const absl::Time now = absl::Now();
   const auto is_covered = [&old](const std::string& host) {
     return pki::IsValidForHost(old, host);
   };
-  if (facts.ok() && !pki::IsDue(*facts, now, RenewalShareOf(old)) &&
-      facts->key_id == pki::KeyIdOfRequest(*request).value_or("") &&
-      pki::IsSignedBy(old, signer.certificate) && std::ranges::all_of(subject.hosts, is_covered)) {
+  const bool is_in_force =
+      facts.ok() && (subject.usage != pki::Usage::kClient || !revoked_.Covers(facts->client));
+  if (is_in_force && !pki::IsDue(*facts, now, RenewalShareOf(old)) &&
+      facts->key_id == pki::IdOfKey(pair->key) && pki::IsSignedBy(old, signer.certificate) &&
+      std::ranges::all_of(subject.hosts, is_covered)) {
     return absl::OkStatus();
   }
+  const absl::StatusOr<std::string> key = pki::NewKey();
+  const absl::StatusOr<std::string> request = key.ok() ? pki::MakeSigningRequest(*key) : key;
+  if (!request.ok()) return request.status();
   subject.signing_request = *request;
+  // Revoking root's ID must also shut out earlier copies of the directory.
+  if (is_in_force) subject.id = facts->client.id;
+  subject.generation = is_in_force ? facts->client.generation : revoked_.GenerationOf(subject.name);
   const absl::Duration lifetime = absl::Seconds(state_.authorities().lifetime_s());
   const absl::StatusOr<std::string> certificate = pki::Sign(signer, subject, now, lifetime);
   if (!certificate.ok()) return Prefix(path + ": ", certificate.status());
-  absl::Status status = pki::WritePrivateFile(path, *certificate);
+  absl::Status status = pki::WriteKeyPair(directory_ + "/" + stem, {*certificate, *key});
   if (status.ok() && facts.ok()) {
     spdlog::info("renewed {} until {}", path, text::TimeText(now + lifetime));
   }

@@ -52,6 +52,9 @@ class MemberPki {
   // The files reflect the change when this returns OK.
   absl::Status Update(absl::FunctionRef<void(stelepb::Enrolment*)> change);
 
+  // Replaces root's certificate with one of a new ID if it is revoked. Returns the ID in use.
+  absl::StatusOr<std::string> FollowRevocations(pki::Revocations revoked);
+
  private:
   MemberPki(std::string directory, pki::Address address, std::vector<std::string> more_hosts);
   // REQUIRES: mutex_ is held
@@ -64,6 +67,7 @@ class MemberPki {
   const std::vector<std::string> more_hosts_;
   mutable std::mutex mutex_;
   stelepb::Enrolment state_;  // guarded by mutex_
+  pki::Revocations revoked_;  // guarded by mutex_
   std::unique_ptr<RepeatingTask> renewal_;
 };
 

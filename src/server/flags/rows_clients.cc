@@ -13,7 +13,7 @@ FlagGroup ClientLimitFlags() {
                 "idle connections are closed first."),
           Works("stele-max-header-bytes", FlagKind::kUint32, "32768", &Options::max_header_bytes,
                 "Maximum size of a request's headers, at least 4096."),
-          Works("stele-handshake-timeout", FlagKind::kDuration, "5s", &Options::handshake_timeout,
+          Works("stele-handshake-timeout", FlagKind::kDuration, "30s", &Options::handshake_timeout,
                 "Timeout for a client's TLS handshake."),
           Works("stele-header-timeout", FlagKind::kDuration, "10s", &Options::header_timeout,
                 "Timeout for receiving the headers of a request."),

@@ -78,6 +78,10 @@ FlagGroup SecurityFlags() {
                 "Generate a self-signed certificate for peer URLs if --peer-cert-file is not set. "
                 "This encrypts peer traffic but does not authenticate peers.")
               .Former("peer-transport-security.auto-tls"),
+          Works("peer-strict-certificates", FlagKind::kBool, "false",
+                &Options::peer_strict_certificates,
+                "Refuse peers with a partial wildcard, the usage msSGC or an issuer without "
+                "basicConstraints, as etcd does. Without it they cause a warning."),
           Works("peer-skip-client-san-verification", FlagKind::kBool, "false",
                 &Options::peer_skip_client_san_verification,
                 "Do not compare the IP addresses in a peer's certificate with its source address.")

@@ -160,7 +160,8 @@ TlsPolicy PolicyOf(const Options& options, const Side& side, const char* name) {
           .checks_address = false,
           .min_version = VersionOf(options.tls_min_version),
           .max_version = VersionOf(options.tls_max_version),
-          .cipher_suites = options.cipher_suites};
+          .cipher_suites = options.cipher_suites,
+          .is_strict_with_peers = options.peer_strict_certificates};
 }
 
 }  // namespace

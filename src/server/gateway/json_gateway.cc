@@ -32,6 +32,12 @@ std::optional<std::string_view> BelowPrefix(std::string_view path) {
   return std::nullopt;
 }
 
+// A browser presents its certificate for whichever page makes the request. It adds these headers to
+// a POST, and a page cannot remove them.
+bool IsFromBrowser(const RequestHead& head) {
+  return FindField(head.fields, "origin") || FindField(head.fields, "sec-fetch-site");
+}
+
 HttpResponse Refusal(const absl::Status& error) {
   HttpResponse response;
   response.status = HttpStatusOf(error.code());
@@ -95,7 +101,8 @@ std::shared_ptr<HttpExchange> JsonGateway::Open(const RequestHead& head,
                                                 const std::shared_ptr<const PeerFacts>& peer,
                                                 EventLoop* loop, HttpResponder* responder,
                                                 HttpResponse* refusal) {
-  if (!peer->certificate_name.empty() && options_.refuses_certificate_names()) {
+  if (!options_.identifies_by_certificate && !peer->certificate_name.empty() &&
+      options_.refuses_certificate_names()) {
     *refusal = Refusal(absl::InvalidArgumentError(
         "CommonName of client sending a request against gateway will be ignored and not used as "
         "expected"));
@@ -132,9 +139,11 @@ std::shared_ptr<HttpExchange> JsonGateway::Open(const RequestHead& head,
   settings.to_json = [this, route](std::string_view message) {
     return transcoder_.ToJson(*route.descriptor->output_type(), message);
   };
-  auto anonymous = std::make_shared<const PeerFacts>(PeerFacts{peer->address, {}, peer->secure});
+  auto caller = options_.identifies_by_certificate && !IsFromBrowser(head)
+                    ? peer
+                    : std::make_shared<const PeerFacts>(PeerFacts{peer->address, {}, peer->secure});
   return std::make_shared<JsonCall>(std::move(settings), loop, responder,
-                                    GatewayMetadata(head.fields), timeout, std::move(anonymous));
+                                    GatewayMetadata(head.fields), timeout, std::move(caller));
 }
 
 }  // namespace stele::server

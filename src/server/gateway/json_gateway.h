@@ -26,6 +26,9 @@ class JsonGateway final : public HttpService {
     // client that shows one shall not believe otherwise.
     std::function<bool()> refuses_certificate_names = [] { return false; };
     OrderedConversion::Background in_background;
+    // Overrides `refuses_certificate_names`: as over gRPC, a request without a token is that of the
+    // certificate's user, unless it comes from a browser.
+    bool identifies_by_certificate = false;
   };
 
   // `methods` is complete and outlives the gateway; the gateway outlives tasks in the background.

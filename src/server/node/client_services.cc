@@ -129,6 +129,7 @@ void ClientServices::MakeGateway(const Surroundings& around) {
   gateway.refuses_certificate_names = [options, gate_keeper = around.security->gate_keeper()] {
     return options->client_cert_auth && !gate_keeper->open();
   };
+  gateway.identifies_by_certificate = around.manages_certificates;
   gateway.in_background = [json = &around.threads->json()](auto task) {
     json->Post(std::move(task));
   };

@@ -33,6 +33,7 @@ class ClientServices {
     Maintenance* maintenance;
     std::function<MetricValues()> metrics;
     ArchivePort* archive;
+    bool manages_certificates;
   };
 
   explicit ClientServices(const Surroundings& around);

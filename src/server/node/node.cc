@@ -46,7 +46,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
       &common_, &member_->threads(), &member_->replica(), &security_,
       &member_->peers().membership(), &member_->leadership(), &member_->maintenance(),
-      [this] { return Metrics(); }, &backup_->reader()});
+      [this] { return Metrics(); }, &backup_->reader(), pki_ != nullptr});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
   const stelepb::BootRecord& boot = member_->boot().record();
   protection_ = std::make_unique<Protection>(Protection::Surroundings{

@@ -8,6 +8,8 @@
 
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/pki/authorities.h"
+#include "src/pki/setting_names.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/recovery/node_parts.h"
@@ -100,6 +102,7 @@ absl::Status OpenClientLayer(const Options& options, TlsPolicy policy,
 
 absl::Status Security::OpenTls() {
   TlsPolicy clients = ClientPortPolicy(options_);
+  clients.revocation_gate = revocation_gate_;
   absl::Status status;
   if (SignsForClients(options_)) {
     status = SignForItself(options_, options_.data_dir + "/fixtures/client", ClientHosts(options_),
@@ -158,6 +161,7 @@ absl::Status Security::OpenAudit() {
 
 void Security::MakeAuth(Replica* replica) {
   replica_ = replica;
+  LoadRevocations();
   tokens_ = std::make_unique<TokenTable>(&common_.clock, absl::Seconds(options_.auth_token_ttl_s),
                                          replica_->at_start().last.index);
   AuthGate::Options options;
@@ -167,7 +171,13 @@ void Security::MakeAuth(Replica* replica) {
   gate_keeper_->OnAuthState(replica_->View()->auth());
 }
 
+void Security::LoadRevocations() {
+  revocation_gate_->Update(
+      pki::Registry::Of(replica_->View()->Settings(pki::kRevocationsPrefix)).revoked);
+}
+
 void Security::OnAuthOutput(const storage::ApplyOutput& output) {
+  if (output.settings_changed) LoadRevocations();
   if (!output.token_changes.empty()) tokens_->Apply(output.token_changes);
   if (!output.auth_changed) return;
   const bool was_open = gate_keeper_->open();
@@ -179,6 +189,7 @@ void Security::OnAuthOutput(const storage::ApplyOutput& output) {
 }
 
 void Security::OnStoreReplaced() {
+  LoadRevocations();
   tokens_->Clear();
   gate_keeper_->OnAuthState(replica_->View()->auth());
   replica_->watch_hub().OnAuthChanged();

@@ -14,6 +14,7 @@
 #include "src/server/peer/former_transport.h"
 #include "src/server/peer/peer_dialer.h"
 #include "src/server/runtime/thread_runner.h"
+#include "src/server/tls/revocation_gate.h"
 #include "src/server/tls/tls_layer.h"
 
 namespace stele::server {
@@ -46,11 +47,13 @@ class Security {
   AuthGate* gate_keeper() const { return gate_keeper_.get(); }
 
  private:
+  void LoadRevocations();
   absl::Status AddFormerTransport(const std::shared_ptr<TlsLayer>& link_tls);
 
   const Common& common_;
   const Options& options_;
   Replica* replica_ = nullptr;
+  const std::shared_ptr<RevocationGate> revocation_gate_ = std::make_shared<RevocationGate>();
   std::shared_ptr<TlsLayer> client_tls_;
   std::shared_ptr<TlsLayer> peer_tls_;
   std::shared_ptr<StreamLayer> peer_port_;

@@ -121,8 +121,10 @@ absl::Status FillRules(const TlsPolicy& policy, TlsRole role, const TlsFileBytes
   rules->common_names = policy.common_names;
   rules->host_names = policy.host_names;
   rules->checks_address = policy.checks_address;
-  const bool is_for_peers = role == TlsRole::kDialer || policy.endpoint == "peer";
-  rules->strictness = is_for_peers ? Strictness::kLenient : Strictness::kAsGo;
+  rules->revocation_gate = policy.revocation_gate;
+  rules->is_for_peers = role == TlsRole::kDialer || policy.endpoint == "peer";
+  rules->strictness = rules->is_for_peers && !policy.is_strict_with_peers ? Strictness::kLenient
+                                                                          : Strictness::kAsGo;
   if (!files.revocations) return absl::OkStatus();
   auto lists = Parsed(policy.revocations, *files.revocations, ParseRevocationLists);
   if (!lists.ok()) return lists.status();

@@ -73,7 +73,10 @@ std::shared_ptr<const TlsContext> TlsLayer::Current() {
   const std::lock_guard lock(mutex_);
   if (current_ == nullptr) STELE_CHECK(Load().ok());
   if (!files_.Look()) return current_;
-  if (absl::Status status = Load(); status.ok()) {
+  absl::Status status = Load();
+  // A renewal may have come between reading the certificate and reading its key.
+  if (!status.ok() && files_.Look()) status = Load();
+  if (status.ok()) {
     spdlog::info("TLS of the {}: reloaded the changed files for new connections", policy_.name);
   } else {
     spdlog::error("TLS of the {}: cannot use the changed files, keeping the previous ones: {}",

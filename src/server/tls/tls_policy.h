@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace stele::server {
+
+class RevocationGate;
 
 enum class TlsVersion : std::uint8_t { kAny, k12, k13 };
 
@@ -46,6 +49,10 @@ struct TlsPolicy {
   std::string endpoint = "client";
   // If not empty, a dialer verifies certificates against this name instead of the address.
   std::string server_name = {};
+  // For certificates from the cluster's own client CAs; may be null.
+  std::shared_ptr<RevocationGate> revocation_gate = nullptr;
+  // Peers must meet the same rules as clients; see Strictness.
+  bool is_strict_with_peers = false;
 };
 
 }  // namespace stele::server

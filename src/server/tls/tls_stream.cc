@@ -102,7 +102,7 @@ TlsStream::TlsStream(TlsRole role, std::shared_ptr<const TlsContext> context,
       lower_(std::move(lower)),
       failed_(std::move(failed)),
       bio_state_{.stream = lower_.get()},
-      question_{.address = other, .complaint = {}} {}
+      question_{.address = other, .complaint = {}, .fd = lower_->fd()} {}
 
 TlsStream::~TlsStream() = default;
 
@@ -132,7 +132,10 @@ bool TlsStream::Prepare(const std::string& other) {
   X509_VERIFY_PARAM* wanted = SSL_get0_param(ssl);
   if (X509_VERIFY_PARAM_set1_ip_asc(wanted, host.c_str()) == 1) return true;
   ERR_clear_error();
-  X509_VERIFY_PARAM_set_hostflags(wanted, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  unsigned int flags = X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+  if (context_->rules.strictness == Strictness::kAsGo)
+    flags |= X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+  X509_VERIFY_PARAM_set_hostflags(wanted, flags);
   return X509_VERIFY_PARAM_set1_host(wanted, host.data(), host.size()) == 1 &&
          SSL_set_tlsext_host_name(ssl, host.c_str()) == 1;
 }
@@ -236,6 +239,8 @@ void TlsStream::GiveUp(std::string_view cause) {
 
 ByteStream::Transfer TlsStream::Read(std::span<char> buffer) {
   if (phase_ == Phase::kFailed) return Discard(buffer);
+  // Requests may still wait in the buffers of a socket that was shut down.
+  if (question_.entry != nullptr && question_.entry->is_revoked()) return {Outcome::kError, 0};
   if (next_read_) return {*std::exchange(next_read_, std::nullopt), 0};
   if (const Outcome stopped = Handshake(); stopped != Outcome::kDone) return {stopped, 0};
   // Only within this call: the caller may know of an end of the stream behind a short read.

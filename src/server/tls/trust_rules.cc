@@ -3,11 +3,12 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 
 #include "fmt/format.h"
+#include "spdlog/spdlog.h"
 #include "src/base/certificate_chain.h"
+#include "src/base/managed_authority.h"
 #include "src/pki/certificate.h"
 #include "src/server/tls/pem_files.h"
 
@@ -85,27 +86,54 @@ std::string Complain(const TrustRules& rules, const TrustQuestion& question,
   return "";
 }
 
-// By the name that `steled --init` gives that CA. This only chooses a message.
-bool IsFromClientAuthority(const X509* certificate) {
-  std::array<char, 64> issuer{};
-  X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_commonName, issuer.data(),
-                            issuer.size());
-  return std::string_view(issuer.data()).starts_with(pki::kClientAuthorityName);
+// Why Go would refuse a peer that the lenient rules have accepted; empty if it would not.
+std::string LeniencyUsed(const TrustRules& rules, X509_STORE_CTX* store, CertificateUse use) {
+  const int error = CheckUsages(X509_STORE_CTX_get0_chain(store), use, Strictness::kAsGo);
+  if (error == X509_V_ERR_INVALID_CA) return "an issuer without basicConstraints";
+  if (error != X509_V_OK) return "the usage msSGC or nsSGC in place of serverAuth";
+  const auto is_for = [store](const std::string& host) {
+    return IsCertificateFor(X509_STORE_CTX_get0_cert(store), host);
+  };
+  const char* const dialed = X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(store), 0);
+  const bool matches = (dialed == nullptr || is_for(dialed)) &&
+                       (rules.host_names.empty() || std::ranges::any_of(rules.host_names, is_for));
+  return matches ? "" : "a wildcard for part of a label";
+}
+
+void WarnOfLeniency(const TrustRules& rules, X509_STORE_CTX* store, CertificateUse use,
+                    const std::string& address) {
+  if (rules.strictness != Strictness::kLenient) return;
+  const std::string used = LeniencyUsed(rules, store, use);
+  if (used.empty() || rules.has_warned_of_leniency.exchange(true)) return;
+  spdlog::warn(
+      "the certificate of the peer {} has {}, which etcd refuses; replace it, then set "
+      "--peer-strict-certificates",
+      address, used);
+}
+
+// Registers the connection. Returns the complaint, if any.
+std::string EnterGate(const TrustRules& rules, const X509* certificate, TrustQuestion* question) {
+  if (rules.revocation_gate == nullptr || !IsFromClientAuthority(certificate)) return "";
+  const pki::ClientIdentity client = pki::IdentityOf(certificate);
+  question->entry =
+      std::make_unique<RevocationGate::Entry>(rules.revocation_gate, client, question->fd);
+  if (!question->entry->is_revoked()) return "";
+  return fmt::format("the certificate {} of '{}' was revoked", client.id, client.user);
 }
 
 constexpr int kChainMax = 10;
 
 // 1: good.
-int Judge(X509_STORE_CTX* store, void* rules) {
+int Judge(X509_STORE_CTX* store, void* data) {
   const auto* ssl = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   const CertificateUse use =
       SSL_is_server(ssl) == 1 ? CertificateUse::kClient : CertificateUse::kServer;
-  const Strictness strictness = static_cast<const TrustRules*>(rules)->strictness;
+  const TrustRules& rules = *static_cast<const TrustRules*>(data);
   auto* question = static_cast<TrustQuestion*>(SSL_get_app_data(ssl));
-  if (!VerifyChain(store, use, strictness)) {
+  if (!VerifyChain(store, use, rules.strictness)) {
     X509* const certificate = X509_STORE_CTX_get0_cert(store);
-    const bool is_peer_port = use == CertificateUse::kClient && strictness == Strictness::kLenient;
+    const bool is_peer_port = use == CertificateUse::kClient && rules.is_for_peers;
     if (is_peer_port && IsFromClientAuthority(certificate)) {
       question->complaint = fmt::format(
           "the certificate of '{}' is a client's, and this is the peer port; use the client port",
@@ -113,8 +141,12 @@ int Judge(X509_STORE_CTX* store, void* rules) {
     }
     return 0;
   }
-  question->complaint = Complain(*static_cast<const TrustRules*>(rules), *question,
-                                 X509_STORE_CTX_get0_chain(store), X509_STORE_CTX_get0_cert(store));
+  question->complaint =
+      Complain(rules, *question, X509_STORE_CTX_get0_chain(store), X509_STORE_CTX_get0_cert(store));
+  if (question->complaint.empty()) {
+    WarnOfLeniency(rules, store, use, question->address);
+    question->complaint = EnterGate(rules, X509_STORE_CTX_get0_cert(store), question);
+  }
   if (question->complaint.empty()) return 1;
   const bool revoked = question->complaint.ends_with("was revoked");
   X509_STORE_CTX_set_error(store, revoked ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_CERT_REJECTED);

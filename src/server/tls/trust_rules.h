@@ -2,11 +2,14 @@
 // must carry. The same rules for whoever connects and whoever is connected to.
 #pragma once
 
+#include <atomic>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "src/base/certificate_chain.h"
 #include "src/base/openssl_types.h"
+#include "src/server/tls/revocation_gate.h"
 
 namespace stele::server {
 
@@ -20,12 +23,18 @@ struct TrustRules {
   std::vector<std::string> host_names;
   bool checks_address = false;
   Strictness strictness = Strictness::kAsGo;
+  bool is_for_peers = false;
+  std::shared_ptr<RevocationGate> revocation_gate;  // may be null
+  mutable std::atomic<bool> has_warned_of_leniency = false;
 };
 
 // What is known of one connection when the certificate comes.
 struct TrustQuestion {
   std::string address;    // "10.0.0.1:4711", for TrustRules::checks_address
   std::string complaint;  // set when the rules, not the chain, said no
+  int fd = -1;
+  // Set during the handshake if the certificate is one that the cluster can revoke.
+  std::unique_ptr<RevocationGate::Entry> entry = nullptr;
 };
 
 // Lets `context` judge certificates by `rules`, which outlive it, after the chain itself.

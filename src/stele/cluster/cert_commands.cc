@@ -1,17 +1,19 @@
-// stele cert issue, renew, status and forget.
+// stele cert issue and status.
 #include <algorithm>
 #include <iostream>
-#include <memory>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/managed_authority.h"
 #include "src/command/join_calls.h"
 #include "src/command/listing.h"
+#include "src/pki/key_pair.h"
 #include "src/pki/private_file.h"
 #include "src/pki/setting_names.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
+#include "src/stele/cluster/revocation.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/survey.h"
 #include "src/text/printable.h"
@@ -56,22 +58,17 @@ class IssueCommand {
     const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
     if (!registry.ok()) return registry.status();
     if (absl::Status free = CheckDirectory(user); !free.ok()) return free;
+    const absl::StatusOr<bool> is_new_user = RevokeIfDeleted(caller, *registry, user);
+    if (!is_new_user.ok()) return is_new_user.status();
     const auto roles = PrepareUser(caller, user, roles_);
     if (!roles.ok()) return roles.status();
-    const absl::StatusOr<std::string> request = pki::SigningRequestOfKeyFile(files_.key());
-    const auto key_id = request.ok() ? pki::KeyIdOfRequest(*request) : request;
-    if (!key_id.ok()) return key_id.status();
-    stelepb::ClientRecord record;
-    record.set_user(user);
-    record.set_lifetime_s(absl::ToInt64Seconds(ttl_));
+    const absl::StatusOr<std::string> key = RegisterKey(caller, user);
+    if (!key.ok()) return key.status();
     absl::Status status =
-        PutSetting(caller, pki::kClientsPrefix + *key_id, record.SerializeAsString());
-    if (status.ok()) {
-      status = pki::WritePrivateFile(files_.ca(), pki::ClientBundle(registry->authorities));
-    }
+        pki::WritePrivateFile(files_.ca(), pki::ClientBundle(registry->authorities));
     if (!status.ok()) return status;
-    const auto renewal =
-        pki::RenewClient(client::AskJoinPort, session.flags().endpoints, files_, /*always=*/true);
+    const auto renewal = pki::RenewClient(client::AskJoinPort, session.flags().endpoints, files_,
+                                          {.registered_key = *key});
     if (!renewal.ok()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "no certificate from the join port (client port + 3): ", renewal.status().message()));
@@ -85,10 +82,45 @@ class IssueCommand {
       cli::Warn(absl::StrCat(user, " has no role yet: run `stele user grant-role ",
                              pki::ShellWord(user), " ROLE`"));
     }
+    if (const auto auth = caller.client->AuthStatus(caller.options);
+        auth.ok() && !auth->enabled()) {
+      cli::Warn(
+          "authentication is off, so this certificate can do anything; see `stele status`, or run "
+          "`stele cluster auth on`");
+    }
     return absl::OkStatus();
   }
 
  private:
+  // Returns the key. A directory in use keeps its ID, so that its copies stay valid. The key of a
+  // certificate that was revoked or forgotten is never used again.
+  absl::StatusOr<std::string> RegisterKey(const client::Caller& caller,
+                                          const std::string& user) const {
+    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
+    if (!registry.ok()) return registry.status();
+    if (const auto made = pki::SigningRequestOfKeyFile(files_.key()); !made.ok()) {
+      return made.status();
+    }
+    const absl::StatusOr<pki::KeyPair> pair = pki::ReadKeyPair(files_.stem());
+    if (!pair.ok()) return pair.status();
+    const auto found = pki::FindClient(*registry, pki::IdOfKey(pair->key), pair->certificate);
+    const bool is_in_use =
+        found.ok() && registry->clients.at(pki::kClientsPrefix + *found).user() == user;
+    const bool is_unused = absl::IsNotFound(found.status()) && pair->certificate.empty();
+    absl::StatusOr<std::string> key = is_in_use || is_unused ? pair->key : pki::NewKey();
+    if (!key.ok()) return key;
+    const std::string key_id = pki::IdOfKey(*key);
+    const std::string id = is_in_use ? *found : key_id;
+    stelepb::ClientRecord record;
+    record.set_user(user);
+    record.set_lifetime_s(absl::ToInt64Seconds(ttl_));
+    if (key_id != id) record.set_key_id(key_id);
+    const absl::Status status =
+        PutSetting(caller, pki::kClientsPrefix + id, record.SerializeAsString());
+    if (!status.ok()) return status;
+    return key;
+  }
+
   // A directory such as /etc/kubernetes/pki has another ca.crt, which must not be overwritten.
   absl::Status CheckDirectory(const std::string& user) const {
     const auto taken = [](const std::string& path, const std::string& why) {
@@ -96,7 +128,7 @@ class IssueCommand {
           text::Printable(absl::StrCat(path, " ", why, "; give another --out")));
     };
     const auto ca = pki::Describe(pki::ReadPrivateFile(files_.ca()).value_or(""));
-    const bool is_ours = ca.ok() && ca->name.starts_with(pki::kClientAuthorityName);
+    const bool is_ours = ca.ok() && ca->name.starts_with(server::kClientAuthorityName);
     for (const std::string& path : {files_.ca(), files_.certificate(), files_.environment()}) {
       if (!is_ours && pki::ReadPrivateFile(path).ok()) return taken(path, "is not Stele's file");
     }
@@ -129,47 +161,11 @@ class IssueCommand {
   absl::Duration ttl_ = absl::Hours(365 * 24);
 };
 
-absl::Status RenewDirectory(const cli::Session& session, const cli::Arguments& arguments,
-                            bool watches) {
-  if (arguments.size() != 1) {
-    return cli::Failure(cli::kExitBadArguments, "cert renew needs one directory");
-  }
-  const pki::ClientFiles files{arguments[0]};
-  if (const auto key = pki::ReadPrivateFile(files.key()); !key.ok()) {
-    return cli::Failure(cli::kExitError, absl::StrCat(key.status().message(),
-                                                      "; name a directory of `stele cert issue`"));
-  }
-  std::vector<std::string> members = session.flags().endpoints;
-  if (members == cli::GlobalFlags().endpoints) members.clear();
-  absl::Status logged;
-  for (bool is_first = true;; is_first = false) {
-    const auto renewal = pki::RenewClient(client::AskJoinPort, members, files);
-    if (renewal.ok() && (renewal->is_new || is_first)) {
-      cli::Session::Write(absl::StrCat(renewal->is_new ? "Renewed" : "Not due", ": valid until ",
-                                       cli::OutputTime(renewal->certificate.expires), "\n"));
-    }
-    if (!watches || (!renewal.ok() && !absl::IsUnavailable(renewal.status()))) {
-      return renewal.status();
-    }
-    if (std::exchange(logged, renewal.status()) != renewal.status() && !renewal.ok()) {
-      cli::Warn(absl::StrCat(renewal.status().message(), "; retrying"));
-    }
-    absl::SleepFor(renewal.ok() ? pki::RenewalInterval(renewal->certificate.lifetime())
-                                : absl::Seconds(1));
-  }
-}
-
-cli::Runner PrepareRenew(cli::FlagSet& flags) {
-  const auto watches = std::make_shared<bool>(false);
-  flags.Add("watch", watches.get(), "Keep running, and renew whenever it is due");
-  return [watches](cli::Session& session, const cli::Arguments& arguments) {
-    return RenewDirectory(session, arguments, *watches);
-  };
-}
-
 class CertStatusCommand {
  public:
-  void Register(cli::FlagSet& /*flags*/) {}
+  void Register(cli::FlagSet& flags) {
+    flags.Add("revoked", &lists_revoked_, "Also list the revoked certificates");
+  }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const cli::Arguments& arguments) {
@@ -182,19 +178,16 @@ class CertStatusCommand {
     AddAuthority(authorities.current(), "current");
     if (authorities.has_next()) AddAuthority(authorities.next(), "next");
     for (const status::MemberState& member : status::SurveyorOf(session).Run().members) {
+      const auto root = registry->root_certificate_ids.find(
+          pki::MemberSetting(pki::kConfirmationsPrefix, member.id));
       Add("member", status::NameOf(member),
           member.report ? std::min(member.report->client_certificate_end_ms(),
                                    member.report->peer_certificate_end_ms())
                         : 0,
-          member.report ? "renews itself" : "does not answer");
+          member.report ? "renews itself" : "does not answer",
+          root == registry->root_certificate_ids.end() ? "" : root->second);
     }
-    for (const auto& [name, record] : registry->clients) {
-      const char* state = pki::IsExpiring(record, absl::Now()) ? "expires soon" : "valid";
-      if (pki::AwaitsRenewal(authorities, record, absl::Now())) state = "needs the next CA";
-      if (absl::FromUnixMillis(record.expires_ms()) < absl::Now()) state = "expired";
-      Add("client", record.user(), record.expires_ms(),
-          record.expires_ms() == 0 ? "unused" : state);
-    }
+    AddClients(*registry);
     if (authorities.step() != stelepb::Authorities::STABLE) {
       const absl::StatusOr<std::string> rotation = DescribeRotation(caller, *registry);
       if (!rotation.ok()) return rotation.status();
@@ -204,54 +197,41 @@ class CertStatusCommand {
   }
 
  private:
+  void AddClients(const pki::Registry& registry) {
+    for (const auto& [name, record] : registry.clients) {
+      const std::string id = pki::IdOfClientSetting(name);
+      if (registry.revoked.ids.contains(id)) continue;
+      const char* state = pki::IsExpiring(record, absl::Now()) ? "expires soon" : "valid";
+      if (pki::AwaitsRenewal(registry.authorities, record, absl::Now())) {
+        state = "needs the next CA";
+      }
+      if (absl::FromUnixMillis(record.expires_ms()) < absl::Now()) state = "expired";
+      Add("client", record.user(), record.expires_ms(), record.expires_ms() == 0 ? "unused" : state,
+          id);
+    }
+    for (const auto& [name, revocation] : registry.revocations) {
+      if (!lists_revoked_ || !name.starts_with(pki::kRevokedIdsPrefix)) continue;
+      Add("client", revocation.user(), 0, "revoked", name.substr(name.rfind('/') + 1));
+    }
+  }
+
   void AddAuthority(const stelepb::Authority& authority, const char* state) {
     const auto facts = pki::Describe(authority.client_certificate());
     Add("CA", pki::IdOf(authority), facts.ok() ? absl::ToUnixMillis(facts->expires) : 0, state);
   }
 
-  void Add(const char* kind, const std::string& name, std::int64_t expires_ms, const char* state) {
+  void Add(const char* kind, const std::string& name, std::int64_t expires_ms, const char* state,
+           const std::string& id = "") {
     rows_.push_back({kind, name,
                      expires_ms == 0 ? "-" : cli::OutputTime(absl::FromUnixMillis(expires_ms)),
-                     state});
-    json_.push_back({{"kind", kind}, {"name", name}, {"expires_ms", expires_ms}, {"state", state}});
+                     state, id.empty() ? "-" : id});
+    json_.push_back(
+        {{"kind", kind}, {"name", name}, {"expires_ms", expires_ms}, {"state", state}, {"id", id}});
   }
 
-  std::vector<text::Words> rows_ = {{"KIND", "NAME", "EXPIRES", "STATE"}};
+  std::vector<text::Words> rows_ = {{"KIND", "NAME", "EXPIRES", "STATE", "ID"}};
+  bool lists_revoked_ = false;
   text::Json json_ = text::Json::array();
-};
-
-class ForgetCommand {
- public:
-  void Register(cli::FlagSet& /*flags*/) {}
-
-  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
-    if (arguments.size() != 1) {
-      return cli::Failure(cli::kExitBadArguments, "cert forget needs the name of one user");
-    }
-    const std::string user = text::Printable(arguments[0]);
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    std::vector<std::string> names;
-    for (const auto& [name, record] : registry->clients) {
-      if (record.user() != arguments[0]) continue;
-      // An agent could otherwise repeat its enrolment.
-      for (const auto& [invite_name, invite] : registry->invites) {
-        if (pki::kClientsPrefix + invite.used_by() == name) names.push_back(invite_name);
-      }
-      names.push_back(name);
-    }
-    if (names.empty()) {
-      return absl::NotFoundError(user + " has no certificate; `stele cert status` lists them");
-    }
-    for (const std::string& name : names) {
-      if (absl::Status removed = RemoveSetting(caller, name); !removed.ok()) return removed;
-    }
-    cli::Session::Write(absl::StrCat("The certificates of ", user,
-                                     " will not be renewed. They work until they expire, unless ",
-                                     "you run `stele user delete` or `stele cert rotate-ca`.\n"));
-    return absl::OkStatus();
-  }
 };
 
 }  // namespace
@@ -262,15 +242,8 @@ std::vector<cli::Command> CertCommands() {
        "For a cluster that was started with `steled --init`.\n\n"
        "  stele cert issue alice --out alice/\n  stele cert issue kube-apiserver --role root\n",
        cli::Prepare<IssueCommand>},
-      {"cert renew", "<directory>", "Renews the files of `cert issue` if they are due",
-       "A certificate is due after half of its life, and during a CA rotation. This needs only "
-       "the\n"
-       "directory, and also works after the certificate has expired.\n",
-       PrepareRenew, /*is_local=*/true},
       {"cert status", "", "Lists the CAs and certificates, and when they expire", "",
        cli::Prepare<CertStatusCommand>},
-      {"cert forget", "<user>", "Stops renewing a user's certificates", "",
-       cli::Prepare<ForgetCommand>},
   };
 }
 

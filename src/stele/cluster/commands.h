@@ -8,7 +8,9 @@
 namespace stele::cluster {
 
 std::vector<cli::Command> InviteCommands();  // member invite
-std::vector<cli::Command> CertCommands();    // cert issue, renew, status, forget
+std::vector<cli::Command> CertCommands();    // cert issue, status
+std::vector<cli::Command> RenewCommands();   // cert renew
+std::vector<cli::Command> RevokeCommands();  // cert revoke, forget
 std::vector<cli::Command> RotateCommands();  // cert rotate-ca
 std::vector<cli::Command> PolicyCommands();  // cluster ...
 

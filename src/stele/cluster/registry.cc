@@ -92,6 +92,10 @@ absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,
                     " (agents renew theirs; for others, run `stele cert renew DIR` or `stele cert "
                     "forget USER`)");
   }
+  if (users.empty() && registry.authorities.step() == stelepb::Authorities::CLIENTS) {
+    absl::StrAppend(&text, "; allowing ", absl::FormatDuration(pki::PauseBeforeNextStep(registry)),
+                    " for copies of their directories");
+  }
   return text::Printable(text);
 }
 

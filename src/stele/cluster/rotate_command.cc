@@ -16,6 +16,9 @@ class RotateCommand {
   void Register(cli::FlagSet& flags) {
     flags.Add("force", &skips_clients_,
               "Do not wait for clients; those that have not renewed are locked out");
+    flags.AddDuration(
+        "grace", &grace_,
+        "After the last client has renewed, wait this long for copies of its directory");
     flags.Add("detach", &detaches_, "Start the rotation, and do not wait for it");
   }
 
@@ -43,6 +46,7 @@ class RotateCommand {
       wanted.set_step(stelepb::Authorities::REQUESTED);
     }
     if (skips_clients_) wanted.set_skips_clients(true);
+    if (grace_ > absl::ZeroDuration()) wanted.set_grace_s(absl::ToInt64Seconds(grace_));
     const std::string value = wanted.SerializeAsString();
     if (value != registry->authorities.SerializeAsString()) {
       const absl::Status put =
@@ -80,6 +84,7 @@ class RotateCommand {
   }
 
   bool skips_clients_ = false;
+  absl::Duration grace_;
   bool detaches_ = false;
 };
 

@@ -33,7 +33,7 @@ class StatusCommand {
 Surveyor SurveyorOf(const cli::Session& session) {
   return {session.flags().endpoints,
           [&session](const std::string& endpoint) { return session.ClientOf(endpoint); },
-          session.flags().command_timeout};
+          session.flags().command_timeout, [&session] { return session.LearnedEndpoints(); }};
 }
 
 std::vector<cli::Command> StatusCommands() {

@@ -112,8 +112,12 @@ std::string WhyNobodyAnswers(const std::vector<MemberState>& asked) {
 
 }  // namespace
 
-Surveyor::Surveyor(std::vector<std::string> endpoints, Connect connect, absl::Duration timeout)
-    : endpoints_(std::move(endpoints)), connect_(std::move(connect)), options_{timeout} {}
+Surveyor::Surveyor(std::vector<std::string> endpoints, Connect connect, absl::Duration timeout,
+                   Fallback fallback)
+    : endpoints_(std::move(endpoints)),
+      connect_(std::move(connect)),
+      options_{timeout},
+      fallback_(std::move(fallback)) {}
 
 client::Caller Surveyor::CallerOf(const MemberState& member) const {
   return {clients_.at(member.endpoint).get(), options_};
@@ -142,6 +146,9 @@ std::vector<MemberState> Surveyor::AskAll(const std::vector<std::string>& endpoi
 Survey Surveyor::Run() {
   Survey survey;
   std::vector<MemberState> asked = AskAll(endpoints_);
+  if (fallback_ && BestInformed(asked) == nullptr) {
+    for (MemberState& other : AskAll(fallback_())) asked.push_back(std::move(other));
+  }
   const MemberState* informed = BestInformed(asked);
   if (informed == nullptr) {
     survey.error = WhyNobodyAnswers(asked);

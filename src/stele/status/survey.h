@@ -58,8 +58,12 @@ class Surveyor {
   using Connect =
       std::function<absl::StatusOr<std::unique_ptr<client::Client>>(const std::string& endpoint)>;
 
+  using Fallback = std::function<std::vector<std::string>()>;
+
+  // `fallback` gives the endpoints to ask if no voter answers at `endpoints`.
   // Members that are not among `endpoints` are asked at the client URL that they advertise.
-  Surveyor(std::vector<std::string> endpoints, Connect connect, absl::Duration timeout);
+  Surveyor(std::vector<std::string> endpoints, Connect connect, absl::Duration timeout,
+           Fallback fallback = nullptr);
 
   // Takes a few timeouts at most, however many members are down.
   Survey Run();
@@ -74,6 +78,7 @@ class Surveyor {
   const std::vector<std::string> endpoints_;
   const Connect connect_;
   const client::CallOptions options_;
+  const Fallback fallback_;
   std::map<std::string, std::unique_ptr<client::Client>> clients_;  // by endpoint
 };
 

@@ -1,6 +1,7 @@
 """Certificates that Go accepts or refuses, and what both sides say when TLS fails."""
 
 import base64
+import shutil
 import ssl
 
 from drop_in_case import DropInTest, main
@@ -142,6 +143,21 @@ class CertificatesTest(DropInTest):
                  for name in ("first", "second")]
         for member in self.tls_peers(names, peer_cert_allowed_hostname="m1.db.test"):
             member.wait_for_log()
+
+    def test_peers_that_go_refuses_cause_a_warning_or_are_refused_on_request(self):
+        for ca, host, usage, warning, error in [
+                ("keyUsage=keyCertSign", "m1", "serverAuth", "basicConstraints", "invalid CA"),
+                (CA, "m1", "msSGC", "msSGC", "certificate purpose"),
+                (CA, "m*", "serverAuth", "a wildcard", "any allowed host name")]:
+            self.issue("ca", ca, by=None)
+            self.issue("peer", f"{HERE},DNS:{host}.db.test", f"extendedKeyUsage={usage},clientAuth")
+            for strict, text in ("false", warning), ("true", error):
+                members = self.tls_peers(["peer"] * 2, peer_cert_allowed_hostname="m1.db.test",
+                                         peer_strict_certificates=strict)
+                members[0].wait_for_log(text)
+                for member in members:
+                    member.kill()
+                    shutil.rmtree(self.root / f"{member.name}.stele", ignore_errors=True)
 
     def test_the_environment_names_the_systems_authorities(self):
         put = ["--endpoints", self.tls_server(trusted_ca_file=None).url, "--dial-timeout=2s", "put",

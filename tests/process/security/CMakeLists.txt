@@ -8,6 +8,10 @@ stele_python_test(stele_tls_cross_test tls_test.py TIMEOUT 600 WEIGHT 2
   SHORT_ARGS TlsTest.test_clients_must_show_one_too TlsTest.test_users_of_three_members
              TlsTest.test_start_errors_are_one_line)
 stele_python_test(stele_tls_rotation_test tls_rotation_test.py TIMEOUT 600 WEIGHT 2 SHORT_SCALE 0.25)
+stele_python_test(stele_client_certificates_test client_certificates_test.py TIMEOUT 300 SHARDS 2)
+stele_python_test(stele_following_test following_test.py TIMEOUT 300)
+stele_python_test(stele_certificate_upgrade_test certificate_upgrade_test.py TIMEOUT 300 LONG
+  ARGS ${previous_release})
 stele_python_test(stele_join_test join_test.py TIMEOUT 900 SHARDS 3 SHORT_SCALE 0.25)
 stele_python_test(stele_secure_start_test secure_start_test.py TIMEOUT 600 SHARDS 2)
 stele_python_test(stele_adoption_test adoption_test.py TIMEOUT 600 SHARDS 2)

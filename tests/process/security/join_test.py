@@ -217,7 +217,9 @@ class LifeTest(SecureTest):
             for each in (self.first, second, third)))
         self.assertIn("TLS handshake", self.stele(
             "get", "after", f"--cert={self.root}/copy/client.crt", "--dial-timeout=1s",
-            files=alice, code=1))
+            f"--key={self.root}/copy/client.key", files=alice, code=1))
+        shutil.copy(alice / "ca.crt", self.root / "copy")
+        self.assertIn("does not know this key", self.stele("cert", "renew", "copy", code=1))
         third.end(signal.SIGTERM)
         self.assertIn("rotate-ca",
                       self.stele("member", "remove", f"{self.listed()[third.name]['ID']:x}"))

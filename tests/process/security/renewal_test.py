@@ -3,53 +3,20 @@
 usage: renewal_test.py --server STELED [TEST...]
 """
 
-import json
 import os
-import pathlib
-import subprocess
 import sys
 import time
 import unittest
 
-from etcdctl_cluster import dying_with_parent
-from secure_members import Repeater, SecureTest, plain_environment
+from secure_clients import SecureClientsTest
+from secure_members import Repeater, SecureTest
 from shards import ShardLoader
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "fleet/process"))
-
-from fake_engine import FakeEngine  # noqa: E402
 
 IS_LONG = float(os.environ.get("STELE_PROCESS_SCALE", 1)) >= 1
 LIFETIME_S, RENEWALS = (20, 5) if IS_LONG else (10, 1)
 
 
-class RenewalTest(SecureTest):
-    def background(self, program, *words):
-        log = self.root / f"{program}.log"
-        with open(log, "ab") as output:
-            process = subprocess.Popen(
-                dying_with_parent([pathlib.Path(self.server).parent / program, *words]),
-                cwd=self.root, env=plain_environment(), stdout=output, stderr=output)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process, log
-
-    def start_agent(self):
-        if not (self.root / "engine").exists():
-            engine = FakeEngine(self.root / "engine")
-            self.addCleanup(engine.server_close)
-            self.addCleanup(engine.shutdown)
-            self.agent_token = self.invite("--agent")
-        return self.background(
-            "stele-agent", f"--join={self.first.address}", f"--join-token-file={self.agent_token}",
-            "--name=h1", "--address=127.0.0.1", "--state-dir=agent", "--dns-listen=off",
-            "--http-listen=off", "--network=off", f"--engine=unix://{self.root}/engine")
-
-    def host_record(self):
-        """Its create_revision changes if the agent ever loses its lease."""
-        found = json.loads(self.stele("get", "/stele/fleet/hosts/h1/agent", "-w", "json"))
-        return found["kvs"][0]["create_revision"] if "kvs" in found else None
-
+class RenewalTest(SecureClientsTest):
     def test_no_request_fails(self):
         members = self.cluster(3, f"--cert-lifetime={LIFETIME_S}s")
         _, agent_log = self.start_agent()

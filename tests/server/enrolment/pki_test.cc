@@ -45,6 +45,39 @@ TEST(CertificateTest, IsDueByAgeOrWhenTheClockWasSetBack) {
   EXPECT_FALSE(IsSignedBy(certificate, NewSigner("ca", now, absl::Hours(1))->certificate));
 }
 
+TEST(CertificateTest, ASigningRequestVouchesOnlyForTheKeyThatItNames) {
+  const std::string key = *NewKey();
+  const std::string next = *NewKey();
+  const std::string request = *MakeSigningRequest(key, IdOfKey(next));
+  EXPECT_TRUE(NamesSuccessor(request, *MakeSigningRequest(next)));
+  EXPECT_FALSE(NamesSuccessor(request, *MakeSigningRequest(*NewKey())));
+  EXPECT_FALSE(NamesSuccessor(*MakeSigningRequest(key), *MakeSigningRequest(next)));
+}
+
+TEST(RegistryTest, AnIdCountsOnlyInTheCallersCertificateFromATrustedCa) {
+  const absl::Time now = absl::FromUnixSeconds(1'800'000'000);
+  const Signer own = *NewSigner("ca", now, absl::Hours(1));
+  const Signer other = *NewSigner("ca", now, absl::Hours(1));
+  const std::string key = *NewKey();
+  const Subject subject = {.name = "alice", .signing_request = *MakeSigningRequest(key), .id = "a"};
+  const std::string certificate = *Sign(own, subject, now, absl::Hours(1));
+  Registry registry;
+  registry.authorities.mutable_current()->set_client_certificate(own.certificate);
+  registry.clients["pki/clients/a"].set_key_id("newest");
+  const auto find = [&registry](const std::string& key_id, const std::string& shown) {
+    const auto id = FindClient(registry, key_id, shown);
+    return id.value_or(absl::StatusCodeToString(id.status().code()));
+  };
+  EXPECT_EQ(find(IdOfKey(key), certificate), "a");
+  EXPECT_EQ(find("newest", ""), "a");
+  EXPECT_EQ(find("a", ""), "NOT_FOUND");
+  EXPECT_EQ(find("stranger", certificate), "NOT_FOUND");
+  EXPECT_EQ(find(IdOfKey(key), *Sign(other, subject, now, absl::Hours(1))), "NOT_FOUND");
+  registry.Add("pki/revoked/id/a", "", 1);
+  EXPECT_EQ(find(IdOfKey(key), certificate), "PERMISSION_DENIED");
+  EXPECT_EQ(find("newest", ""), "PERMISSION_DENIED");
+}
+
 TEST(InviteTest, OnlyTheKeyThatUsedATokenMayRepeatItAndOnlyUnderTheSameCa) {
   stelepb::Authorities authorities;
   stelepb::Invite invite;

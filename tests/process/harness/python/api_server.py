@@ -12,7 +12,8 @@ TOKEN = "test-token"
 
 
 class ApiServer:
-    def __init__(self, directory, member, *flags):
+    def __init__(self, directory, member, *flags, servers=None):
+        servers = servers or f"http://{member.address}"
         directory.mkdir()
         key = directory / "key.pem"
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
@@ -24,7 +25,7 @@ class ApiServer:
                 dying_with_parent(
                     ["kube-apiserver", f"--secure-port={self.port}", "--bind-address=127.0.0.1",
                      "--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
-                     f"--cert-dir={directory}", f"--etcd-servers=http://{member.address}",
+                     f"--cert-dir={directory}", f"--etcd-servers={servers}",
                      "--service-cluster-ip-range=10.78.0.0/16", "--authorization-mode=RBAC",
                      "--disable-admission-plugins=ServiceAccount",
                      f"--token-auth-file={directory}/tokens.csv",

@@ -1,0 +1,95 @@
+// stele cert renew.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/command/child_program.h"
+#include "src/command/join_calls.h"
+#include "src/command/runner.h"
+#include "src/pki/authorities.h"
+#include "src/pki/private_file.h"
+#include "src/stele/cluster/commands.h"
+
+namespace stele::cluster {
+namespace {
+
+class RenewCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("watch", &options_.watches, "Keep running, and renew whenever it is due");
+    flags.Add("exec", &command_, "Run this shell command after each renewal");
+    flags.Add("keep-key", &options_.keeps_key, "Renew the certificate without making a new key");
+  }
+
+  absl::Status Run(const cli::Session& session, const cli::Arguments& arguments) {
+    if (arguments.size() != 1) {
+      return cli::Failure(cli::kExitBadArguments, "cert renew needs one directory");
+    }
+    files_.directory = arguments[0];
+    if (const auto key = pki::ReadPrivateFile(files_.key()); !key.ok()) {
+      return cli::Failure(
+          cli::kExitError,
+          absl::StrCat(key.status().message(), "; name a directory of `stele cert issue`"));
+    }
+    if (!command_.empty()) options_.reload = [this] { return Reload(); };
+    std::vector<std::string> members = session.flags().endpoints;
+    if (members == cli::GlobalFlags().endpoints) members.clear();
+    return Renew(members);
+  }
+
+ private:
+  absl::Status Renew(const std::vector<std::string>& members) const {
+    absl::Status logged;
+    for (bool is_first = true;; is_first = false) {
+      const auto renewal = pki::RenewClient(client::AskJoinPort, members, files_, options_);
+      if (renewal.ok() && (renewal->is_new || is_first)) {
+        cli::Session::Write(absl::StrCat(renewal->is_new ? "Renewed" : "Not due", ": valid until ",
+                                         cli::OutputTime(renewal->certificate.expires), "\n"));
+      }
+      absl::Status status = renewal.ok() ? renewal->reload : renewal.status();
+      if (!options_.watches || (!renewal.ok() && !absl::IsUnavailable(status))) return status;
+      if (std::exchange(logged, status) != status && !status.ok()) {
+        cli::Warn(absl::StrCat(status.message(), "; retrying"));
+      }
+      absl::SleepFor(renewal.ok() ? std::min(pki::RenewalInterval(renewal->certificate.lifetime()),
+                                             pki::kWatchInterval)
+                                  : absl::Seconds(1));
+    }
+  }
+
+  absl::Status Reload() const {
+    const auto child = cli::ChildProgram::Start({"/bin/sh", "-c", command_},
+                                                {"RENEWED_DIRECTORY=" + files_.directory});
+    absl::Status status = child.ok() ? child->Wait() : child.status();
+    if (status.ok()) return status;
+    return cli::Failure(cli::kExitError, absl::StrCat("the files are renewed, but --exec failed: ",
+                                                      status.message()));
+  }
+
+  pki::ClientFiles files_;
+  pki::RenewalOptions options_;
+  std::string command_;
+};
+
+cli::Runner PrepareRenew(cli::FlagSet& flags) {
+  const auto command = std::make_shared<RenewCommand>();
+  command->Register(flags);
+  return [command](cli::Session& session, const cli::Arguments& arguments) {
+    return command->Run(session, arguments);
+  };
+}
+
+}  // namespace
+
+std::vector<cli::Command> RenewCommands() {
+  return {{"cert renew", "<directory>", "Renews the files of `cert issue` if they are due",
+           "A certificate is due after half of its life, and during a CA rotation. This needs\n"
+           "only the directory, and works for a year after the certificate has expired.\n"
+           "A failed --exec is repeated by the next run, and a rotation waits for it.\n\n"
+           "  stele cert renew /etc/app/stele --watch --exec 'systemctl restart app'\n",
+           PrepareRenew, /*is_local=*/true}};
+}
+
+}  // namespace stele::cluster

@@ -1,0 +1,172 @@
+// stele cert revoke and forget.
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "src/pki/certificate.h"
+#include "src/pki/client_files.h"
+#include "src/pki/private_file.h"
+#include "src/pki/setting_names.h"
+#include "src/stele/cluster/commands.h"
+#include "src/stele/cluster/registry.h"
+#include "src/stele/cluster/revocation.h"
+#include "src/stele/status/commands.h"
+#include "src/stele/status/survey.h"
+#include "src/text/printable.h"
+
+namespace stele::cluster {
+namespace {
+
+// Empty if the cluster does not know the ID.
+std::string UserOfId(const pki::Registry& registry, const std::string& id) {
+  const auto client = registry.clients.find(pki::kClientsPrefix + id);
+  if (client != registry.clients.end()) return client->second.user();
+  const auto revoked = registry.revocations.find(pki::kRevokedIdsPrefix + id);
+  if (revoked != registry.revocations.end()) return revoked->second.user();
+  const auto has_id = [&id](const auto& member) { return !id.empty() && member.second == id; };
+  return std::ranges::any_of(registry.root_certificate_ids, has_id) ? "root" : "";
+}
+
+// `word` is an ID, a certificate file or its directory.
+absl::StatusOr<pki::ClientIdentity> FindCertificate(const pki::Registry& registry,
+                                                    const std::string& word) {
+  if (const std::string user = UserOfId(registry, word); !user.empty()) {
+    return pki::ClientIdentity{user, word};
+  }
+  std::error_code ignored;
+  const std::string path =
+      std::filesystem::is_directory(word, ignored) ? pki::ClientFiles{word}.certificate() : word;
+  const absl::StatusOr<std::string> pem = pki::ReadPrivateFile(path);
+  if (absl::IsNotFound(pem.status())) {
+    return absl::NotFoundError(
+        text::Printable(path) +
+        " is neither a file nor an ID that `stele cert status` lists; for a user, give --all-of");
+  }
+  if (!pem.ok()) return pem.status();
+  const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(*pem);
+  // A file from before a rotation still names its successors.
+  if (facts.ok() && pki::IsForClientOnly(*pem) &&
+      (pki::IsOwnCertificate(registry.authorities, *pem) ||
+       !UserOfId(registry, facts->client.id).empty())) {
+    return facts->client;
+  }
+  return absl::InvalidArgumentError(text::Printable(path) +
+                                    " is not a client certificate of this cluster; for a member's "
+                                    "keys, run `stele cert rotate-ca`");
+}
+
+// A member that has served a linearizable read has applied the revocation.
+void AwaitRevocation(const cli::Session& session) {
+  status::Surveyor surveyor = status::SurveyorOf(session);
+  const status::Survey survey = surveyor.Run();
+  if (!survey.error.empty()) cli::Warn("no member has confirmed the revocation: " + survey.error);
+  for (const status::MemberState& member : survey.members) {
+    if (member.report &&
+        client::ListSettings(surveyor.CallerOf(member), pki::kAuthoritiesSetting).ok()) {
+      continue;
+    }
+    cli::Warn(absl::StrCat("the member ", status::NameOf(member),
+                           " has not confirmed the revocation. If it is down, it catches up before "
+                           "it serves clients; if it is cut off from the others, stop it"));
+  }
+}
+
+class RevokeCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("all-of", &user_, "Revoke every certificate that this user has got so far");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
+    if (arguments.size() != (user_.empty() ? 1 : 0)) {
+      return cli::Failure(cli::kExitBadArguments,
+                          "cert revoke needs one ID, file or directory, or else --all-of USER");
+    }
+    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
+    if (!registry.ok()) return registry.status();
+    const absl::StatusOr<pki::ClientIdentity> target =
+        user_.empty() ? FindCertificate(*registry, arguments[0]) : pki::ClientIdentity{user_, ""};
+    if (!target.ok()) return target.status();
+    const auto own = pki::Describe(pki::ReadPrivateFile(session.flags().cert).value_or(""));
+    if (own.ok() && registry->clients.contains(pki::kClientsPrefix + own->client.id) &&
+        (own->client.id == target->id || own->name == user_)) {
+      return absl::FailedPreconditionError(
+          "this command is using that certificate; run it with another one, such as a member's "
+          "pki/root");
+    }
+    absl::Status status = user_.empty() ? RevokeCertificate(caller, *registry, *target)
+                                        : RevokeUser(caller, *registry, user_);
+    if (!status.ok()) return status;
+    AwaitRevocation(session);
+    const std::string user = text::Printable(target->user);
+    if (!user_.empty() && IsUnknown(caller, *registry)) {
+      return absl::NotFoundError(
+          absl::StrCat("the cluster knows no user or certificate named ", user,
+                       "; check the spelling. Any certificate with that name is revoked now"));
+    }
+    cli::Session::Write(user_.empty() ? absl::StrCat("Revoked the certificate ", target->id, " of ",
+                                                     user, ", with its copies and renewals.\n")
+                                      : absl::StrCat("Revoked all certificates of ", user, ".\n"));
+    return absl::OkStatus();
+  }
+
+ private:
+  bool IsUnknown(const client::Caller& caller, const pki::Registry& registry) const {
+    const auto is_of_user = [this](const auto& each) {
+      return each.first.starts_with(pki::kRevokedIdsPrefix) && each.second.user() == user_;
+    };
+    return CertificateIdsOf(registry, user_).empty() &&
+           std::ranges::none_of(registry.revocations, is_of_user) &&
+           absl::IsFailedPrecondition(caller.client->UserGet(user_, caller.options).status());
+  }
+
+  std::string user_;
+};
+
+class ForgetCommand {
+ public:
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                          const cli::Arguments& arguments) {
+    if (arguments.size() != 1) {
+      return cli::Failure(cli::kExitBadArguments, "cert forget needs the name of one user");
+    }
+    const std::string user = text::Printable(arguments[0]);
+    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
+    if (!registry.ok()) return registry.status();
+    const std::vector<std::string> ids = CertificateIdsOf(*registry, arguments[0]);
+    if (ids.empty()) {
+      return absl::NotFoundError(user + " has no certificate; `stele cert status` lists them");
+    }
+    const absl::StatusOr<bool> is_revoked = RevokeIfDeleted(caller, *registry, arguments[0]);
+    if (!is_revoked.ok()) return is_revoked.status();
+    for (const std::string& id : *is_revoked ? std::vector<std::string>() : ids) {
+      if (absl::Status removed = RemoveRecord(caller, *registry, id); !removed.ok()) return removed;
+    }
+    cli::Session::Write(absl::StrCat("The certificates of ", user, " will not be renewed. ",
+                                     *is_revoked
+                                         ? "They are revoked, because the user was deleted.\n"
+                                         : "They work until they expire, unless you run `stele "
+                                           "cert revoke --all-of` or `stele cert rotate-ca`.\n"));
+    return absl::OkStatus();
+  }
+};
+
+}  // namespace
+
+std::vector<cli::Command> RevokeCommands() {
+  return {
+      {"cert revoke", "[id | file | directory]", "Shuts out a certificate permanently",
+       "Members close its connections and refuse it, with all its copies and renewals.\n"
+       "`stele cert status` lists the IDs.\n\n"
+       "  stele cert revoke alice/client.crt\n  stele cert revoke --all-of alice\n",
+       cli::Prepare<RevokeCommand>},
+      {"cert forget", "<user>", "Stops renewing a user's certificates",
+       "If the user was deleted, this also revokes them.\n", cli::Prepare<ForgetCommand>},
+  };
+}
+
+}  // namespace stele::cluster
