@@ -43,9 +43,10 @@ class Program {
     bool help = TakeHelpWord(before_command);
     const Command* command = TakeCommand(before_command);
     if (command == nullptr && !unknown_.empty() && !help) {
-      return UsageError(absl::StrCat("unknown command \"", unknown_, "\" for \"stele",
-                                     group_.empty() ? "" : " ", group_, "\""),
-                        group_);
+      return UsageError(
+          absl::StrCat("unknown command \"", unknown_, "\" for \"stele", group_.empty() ? "" : " ",
+                       group_, "\"", SuggestCommand(group_, unknown_, commands_)),
+          group_);
     }
     FlagSet flags;
     Runner runner;

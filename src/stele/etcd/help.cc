@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "src/text/nearest.h"
 
 namespace stele::cli {
 namespace {
@@ -59,10 +61,15 @@ std::string CommandsBySubject(const std::vector<Command>& commands) {
 std::string HelpOfGroup(const std::string& group, const std::vector<Command>& commands,
                         const FlagSet& global) {
   std::string text =
-      group.empty() ? "stele - the command line of Stele, a replicated key-value store\n\nUsage:\n"
-                      "  stele [flags] <command> [arguments]\n\nCommands:\n"
-                    : absl::StrCat("Usage:\n  stele ", group,
-                                   " <command> [flags] [arguments]\n\nCommands:\n");
+      group.empty()
+          ? "stele - the command line of Stele, a replicated key-value store\n\nExamples:\n"
+            "  stele put /config/pool 20           store a value\n"
+            "  stele get --prefix /config/         read a prefix\n"
+            "  stele history /config/pool          see who changed it\n"
+            "  stele --endpoints HOST:2379 status  check a cluster\n\nUsage:\n"
+            "  stele [flags] <command> [arguments]\n\nCommands:\n"
+          : absl::StrCat("Usage:\n  stele ", group,
+                         " <command> [flags] [arguments]\n\nCommands:\n");
   if (group.empty()) text += CommandsBySubject(commands);
   for (const Command& command : commands) {
     if (absl::StartsWith(command.path, absl::StrCat(group, " "))) text += SummaryLine(command);
@@ -71,6 +78,19 @@ std::string HelpOfGroup(const std::string& group, const std::vector<Command>& co
                   "environment):\n", FlagLines(global),
                   "\n`stele help <command>` shows a command's own flags and examples.\n");
   return text;
+}
+
+std::string SuggestCommand(const std::string& group, const std::string& word,
+                           const std::vector<Command>& commands) {
+  std::vector<std::string> words;
+  for (const Command& command : commands) {
+    absl::string_view rest = command.path;
+    if (group.empty() || absl::ConsumePrefix(&rest, group + " ")) {
+      words.emplace_back(rest.substr(0, rest.find(' ')));
+    }
+  }
+  const std::string meant = server::NearestWord(word, words);
+  return meant.empty() ? "" : absl::StrCat("\nDid you mean \"", meant, "\"?");
 }
 
 std::string HelpOf(const Command& command, const FlagSet& own) {
