@@ -57,6 +57,7 @@ class TourTest(MembersTest):
     def fill_in(self, line):
         placeholders = {
             "<the CreateRevision that was printed>": lambda: self.find(r'"CreateRevision" : (\d+)'),
+            "<the revision with 20>": lambda: self.find(r"\n(\d+) .*/pool +20\n"),
             "<id>": lambda: self.find(r"lease (\w+) granted"),
             "<process id of the leader, from `pgrep -a steled`>": lambda: str(next(
                 self.members[each["name"]].pid for each in self.status()
@@ -128,8 +129,8 @@ class TourTest(MembersTest):
         self.follow("README.md")
         self.assertEqual(self.output("stele get greeting"), "greeting\nhello\n")
         self.assertIn("PUT\n", self.output("stele watch greeting --rev=1"))
-        self.assertIn("-2\n+20\nReverted 1 key",
-                      self.output("stele revert --prefix /config/ --to 3 --yes"))
+        self.assertIn("-2\n+20\nReverted 1 key", self.output(
+            "stele revert --prefix /config/ --to <the revision with 20> --yes"))
 
     def test_quick_start(self):
         self.follow("docs/quickstart.md")
