@@ -54,6 +54,11 @@ class OneMember final : public server::Transport, public server::Host, public se
   void Wait(absl::Duration /*time*/) override {}
   void Notify() override {}
   std::uint64_t RandomBits() override { return random_(); }
+  std::unique_ptr<server::Worker> StartWorker(std::string /*name*/,
+                                              std::function<void()> /*body*/) override {
+    return nullptr;
+  }
+  std::shared_ptr<server::Wakeup> MakeWakeup() override { return nullptr; }
   std::unique_ptr<server::Runner> MakeRunner(server::Pump* /*pump*/,
                                              std::string /*name*/) override {
     return nullptr;

@@ -4,6 +4,8 @@
 #include <functional>
 
 #include "absl/strings/str_cat.h"
+#include "src/raft/check.h"
+#include "src/storage/mutation.h"
 
 namespace stele::archive {
 
@@ -37,10 +39,12 @@ absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int
   const auto kept = catalog->checkpoints.find(*oldest);
   std::set<std::string> used;
   for (auto checkpoint = kept; checkpoint != catalog->checkpoints.end(); ++checkpoint) {
+    if (storage::Planted(storage::Mutation::kRetentionForgetsChunks)) used.clear();
     const absl::Status status = CheckCheckpoint(archive, *catalog, *checkpoint, &used);
     // A later checkpoint that is damaged is replaced by an earlier one and the log.
     if (!status.ok() && (checkpoint == kept || !absl::IsDataLoss(status))) return status;
   }
+  const std::uint64_t newest = catalog->Newest().index;
   const auto expire = [&names](auto& objects, auto is_expired, auto name_of) {
     std::erase_if(objects, [&](const auto& object) {
       if (is_expired(object)) names.push_back(name_of(object));
@@ -56,6 +60,7 @@ absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int
   expire(
       catalog->segments, [&](const Segment& each) { return each.last.index <= oldest->at.index; },
       name_of);
+  STELE_CHECK(catalog->Newest().index == newest && *catalog->checkpoints.begin() == *oldest);
   return names;
 }
 

@@ -138,7 +138,7 @@ void Uploader::BeginArchive() {
   fresh.set_history_id(progress_.history_id());
   fresh.set_url(config_.url());
   fresh.set_key_id(config_.key_id());
-  fresh.set_archive_id(RandomId());
+  fresh.set_archive_id(source_.NewId());
   if (archive_) {
     source_.Warn(
         absl::StrCat("archive ", archive_->id(),

@@ -27,6 +27,8 @@ class UploadSource {
 
   virtual ~UploadSource() = default;
   virtual std::int64_t NowMs() = 0;
+  // 16 random hexadecimal digits.
+  virtual std::string NewId() = 0;
   // A state with every entry that was committed before the call. Aborted if the member does not
   // lead.
   virtual absl::StatusOr<State> Confirm() = 0;

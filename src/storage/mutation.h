@@ -19,6 +19,8 @@ enum class Mutation : std::uint8_t {
   kStaleExpiryCounts,      // a leader's opinion about time outlives its term
   kPreviousLeftOut,        // events read from history lack what was before
   kCompactedReadAnswered,  // reads below the compact revision are answered
+
+  kRetentionForgetsChunks,  // an archive keeps only the chunks of its newest checkpoint
 };
 
 // The one in force in this process. Set before anything runs, then only read: asking costs the

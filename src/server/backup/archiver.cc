@@ -4,10 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/base/monotonic_time.h"
 #include "src/server/backup/leader_source.h"
 #include "src/text/printable.h"
 
@@ -17,8 +15,6 @@ namespace {
 constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
 constexpr absl::Duration kRetryPauseMax = absl::Seconds(5);
 constexpr absl::Duration kLastUploadTime = absl::Seconds(2);
-
-std::int64_t MonotonicNanoseconds() { return absl::ToUnixNanos(MonotonicNow()); }
 
 }  // namespace
 
@@ -30,35 +26,32 @@ void Archiver::OnSettings() {
     member_.raft->Post(ArchiveHoldInput{raft::Index{index}, index == 0 ? 0 : member_.hold_bytes});
   }
   if (config_version_.exchange(settings.config_version) == settings.config_version) return;
-  if (!thread_.joinable() && give_up_at_ns_ == 0) thread_ = std::thread([this] { Run(); });
-  changed_.notify_all();
+  if (thread_ == nullptr && give_up_at_ns_ == 0) {
+    thread_ = member_.host->StartWorker("backup", [this] { Run(); });
+  }
+  changed_->Notify();
 }
 
 void Archiver::Stop() {
-  std::thread thread;
+  std::unique_ptr<Worker> thread;
   {
     const std::lock_guard lock(mutex_);
-    give_up_at_ns_ = MonotonicNanoseconds() + absl::ToInt64Nanoseconds(kLastUploadTime);
+    give_up_at_ns_ = absl::ToInt64Nanoseconds(member_.host->Now() + kLastUploadTime);
     thread = std::move(thread_);
   }
-  changed_.notify_all();
-  if (thread.joinable()) thread.join();
+  changed_->Notify();
+  if (thread != nullptr) thread->Join();
 }
 
 bool Archiver::IsCancelled() const {
-  return give_up_at_ns_ != 0 && MonotonicNanoseconds() >= give_up_at_ns_;
+  return give_up_at_ns_ != 0 && absl::ToInt64Nanoseconds(member_.host->Now()) >= give_up_at_ns_;
 }
 
 void Archiver::Pause(absl::Duration duration) {
-  std::unique_lock lock(mutex_);
-  const std::uint64_t version = config_version_;
-  const auto has_changed = [&] { return give_up_at_ns_ != 0 || config_version_ != version; };
-  if (version == 0) return changed_.wait(lock, has_changed);
-  changed_.wait_for(lock, absl::ToChronoNanoseconds(duration), has_changed);
+  if (give_up_at_ns_ == 0) changed_->Wait(config_version_ == 0 ? absl::Hours(1) : duration);
 }
 
 void Archiver::Run() {
-  pthread_setname_np(pthread_self(), "backup");
   for (bool is_last = false; !is_last;) {
     is_last = give_up_at_ns_ != 0;
     if (config_version_ != 0 && member_.raft->facts().is_leader) {
@@ -89,7 +82,7 @@ void Archiver::Lead(const BackupSettings& settings) {
   std::optional<archive::Uploader> uploader;
   const auto step = [&](bool hurries) -> absl::StatusOr<bool> {
     if (!uploader) {
-      absl::StatusOr<archive::Location> location = archive::OpenLocation(
+      absl::StatusOr<archive::Location> location = member_.open_location(
           *settings.config, {.is_cancelled = is_over, .data_dir = member_.data_dir});
       if (!location.ok()) return location.status();
       uploader.emplace(&source, *std::move(location), *settings.config, settings.progress);
@@ -149,7 +142,7 @@ void Archiver::Report(stelepb::BackupReport* report) const {
   // Until its first attempt has ended, a new leader of an idle cluster would report hours.
   const bool is_known = covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !error_.empty());
   const std::int64_t since_ms = is_known ? covered_ms_ : leads_since_ms_;
-  report->set_lag_ms(std::max<std::int64_t>(absl::ToUnixMillis(absl::Now()) - since_ms, 0));
+  report->set_lag_ms(std::max<std::int64_t>(member_.host->UnixMilliseconds() - since_ms, 0));
 }
 
 }  // namespace stele::server

@@ -3,11 +3,10 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 
 #include "absl/time/time.h"
 #include "src/server/backup/backup_member.h"
@@ -45,12 +44,12 @@ class Archiver {
   bool IsCancelled() const;
 
   const BackupMember& member_;
+  const std::shared_ptr<Wakeup> changed_ = member_.host->MakeWakeup();
   std::atomic<std::uint64_t> config_version_ = 0;  // 0: off
   std::atomic<std::int64_t> give_up_at_ns_ = 0;    // of the monotonic clock; 0 until Stop
 
   mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
-  std::thread thread_;
+  std::unique_ptr<Worker> thread_;
   std::uint64_t held_index_ = 0;
   bool leads_ = false;
   std::int64_t covered_ms_ = 0;

@@ -5,15 +5,21 @@
 #include <functional>
 #include <string>
 
+#include "src/archive/location.h"
 #include "src/member/disk.h"
 #include "src/server/replication/apply_loop.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
+using OpenLocation = std::function<absl::StatusOr<archive::Location>(const stelepb::BackupConfig&,
+                                                                     const archive::Access&)>;
+
 // All pointers outlive whoever gets this.
 struct BackupMember {
+  Host* host = nullptr;
   RaftLoop* raft = nullptr;
   ApplyLoop* apply = nullptr;
   Proposer* proposer = nullptr;
@@ -25,6 +31,7 @@ struct BackupMember {
   std::function<bool()> is_disk_short;
   // How much of the log, which is in memory, may wait for the archive.
   std::uint64_t hold_bytes = 0;
+  OpenLocation open_location = archive::OpenLocation;
 };
 
 }  // namespace stele::server

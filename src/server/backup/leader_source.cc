@@ -1,28 +1,26 @@
 #include "src/server/backup/leader_source.h"
 
-#include <chrono>
-#include <future>
-#include <memory>
-
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
+#include "src/server/runtime/awaited.h"
 
 namespace stele::server {
 
 template <class Result, class Start>
 absl::StatusOr<Result> LeaderSource::Await(Start start) {
-  const auto promise = std::make_shared<std::promise<absl::StatusOr<Result>>>();
-  std::future<absl::StatusOr<Result>> result = promise->get_future();
-  start([promise](absl::StatusOr<Result> value) { promise->set_value(std::move(value)); });
-  while (result.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+  const Awaited<absl::StatusOr<Result>> result(member_.host);
+  start([result](absl::StatusOr<Result> value) { result.Set(std::move(value)); });
+  while (true) {
+    if (auto value = result.WaitFor(absl::Milliseconds(50))) return *std::move(value);
     if (is_cancelled_()) return absl::CancelledError("the member is stopping");
   }
-  return result.get();
 }
 
-std::int64_t LeaderSource::NowMs() { return absl::ToUnixMillis(absl::Now()); }
+std::int64_t LeaderSource::NowMs() { return member_.host->UnixMilliseconds(); }
+
+std::string LeaderSource::NewId() { return absl::StrFormat("%016x", member_.host->RandomBits()); }
 
 bool LeaderSource::Leads() const {
   return member_.raft->facts().is_leader && member_.raft->facts().term == term_;
@@ -68,16 +66,16 @@ absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
   if (member_.is_disk_short()) {
     return absl::UnavailableError("the leader has too little disk space for a checkpoint");
   }
-  const std::string dir = absl::StrCat(member_.store_dir, "/archive-", archive::RandomId());
+  const std::string dir = absl::StrCat(member_.store_dir, "/archive-", NewId());
   absl::StatusOr<archive::LocalCheckpoint> made = Await<archive::LocalCheckpoint>([&](auto done) {
     // The callback runs on the apply thread, so the view is the checkpoint's.
-    member_.apply->MakeSnapshot(dir, [done, dir, reader = member_.reader](
+    member_.apply->MakeSnapshot(dir, [done, dir, reader = member_.reader, host = member_.host](
                                          const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
       if (!copy.ok()) return done(copy.status());
       const Reader::View view = reader->Serializable();
       archive::LocalCheckpoint local;
       local.dir = dir;
-      local.checkpoint = {{copy->last.index.value, absl::ToUnixMillis(absl::Now()), copy->revision},
+      local.checkpoint = {{copy->last.index.value, host->UnixMilliseconds(), copy->revision},
                           std::max<std::int64_t>(view->compact_revision(), 0)};
       local.digest = view->digest();
       for (const stelepb::MemberRecord& each : view->Members()) {

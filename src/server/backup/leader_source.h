@@ -22,6 +22,7 @@ class LeaderSource final : public archive::UploadSource {
         progress_version_(progress_version) {}
 
   std::int64_t NowMs() override;
+  std::string NewId() override;
   absl::StatusOr<State> Confirm() override;
   absl::StatusOr<std::vector<raft::Entry>> Entries(std::uint64_t first, std::uint64_t last,
                                                    std::uint64_t bytes_max) override;

@@ -1,9 +1,12 @@
 #include "src/server/node/backup.h"
 
+#include <utility>
+
 namespace stele::server {
 
-Backup::Backup(const Common* common, Disk* disk, ClusterMember* member)
-    : member_{.raft = &member->replica().raft_loop(),
+Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, OpenLocation open_location)
+    : member_{.host = &common->host,
+              .raft = &member->replica().raft_loop(),
               .apply = &member->replica().apply_loop(),
               .proposer = &member->replica().proposals(),
               .reader = &member->replica().reads(),
@@ -14,7 +17,8 @@ Backup::Backup(const Common* common, Disk* disk, ClusterMember* member)
                   [space = member->storage().disk_space()] {
                     return space->level() != DiskSpace::Level::kEnough;
                   },
-              .hold_bytes = common->memory_budget.cache_bytes()} {
+              .hold_bytes = common->memory_budget.cache_bytes(),
+              .open_location = std::move(open_location)} {
   archiver_.OnSettings();
 }
 

@@ -10,7 +10,8 @@ namespace stele::server {
 class Backup {
  public:
   // `member` has recovered, and does not run yet. All outlive this object.
-  Backup(const Common* common, Disk* disk, ClusterMember* member);
+  Backup(const Common* common, Disk* disk, ClusterMember* member,
+         OpenLocation open_location = archive::OpenLocation);
 
   Archiver& archiver() { return archiver_; }
   ArchiveReader& reader() { return reader_; }

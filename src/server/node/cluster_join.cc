@@ -38,6 +38,7 @@ constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
 ClusterJoin::ClusterJoin(const Surroundings& around)
     : options_(around.common->options),
       host_(around.common->host),
+      apply_rule_(around.common->apply_rule),
       network_(around.network),
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
@@ -74,7 +75,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
   question.set_epoch(boot_.record().epoch());
   question.set_start_id(host_.RandomId());
   question.set_history_id(replica_.View()->history_id());
-  question.set_apply_rule(static_cast<std::uint32_t>(storage::kNewestApplyRule));
+  question.set_apply_rule(static_cast<std::uint32_t>(apply_rule_));
   AdmissionSurroundings around;
   around.others = [this] { return peers_.transport().Peers(); };
   around.ask = [this, question](raft::NodeId peer, auto done) {
@@ -232,7 +233,7 @@ absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up
     attributes->set_member_id(identity_.self.value);
     attributes->set_name(options_.name);
     attributes->set_boot_epoch(boot_.record().epoch());
-    attributes->set_apply_rule(static_cast<std::uint32_t>(storage::kNewestApplyRule));
+    attributes->set_apply_rule(static_cast<std::uint32_t>(apply_rule_));
     const Reader::View view = replica_.View();
     if (storage::CommonApplyRule(*view, identity_.self.value) >=
         storage::ApplyRule::kAnswersBounded) {

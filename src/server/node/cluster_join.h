@@ -60,6 +60,7 @@ class ClusterJoin {
 
   const Options& options_;
   Host& host_;
+  const storage::ApplyRule apply_rule_;
   PeerNetwork* const network_;
   Lifecycle& lifecycle_;
   BootState& boot_;

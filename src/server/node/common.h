@@ -8,6 +8,7 @@
 #include "src/server/metrics/limit_hits.h"
 #include "src/server/rpc/answer_memory.h"
 #include "src/server/runtime/host.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
 
@@ -20,6 +21,8 @@ struct Common {
   const std::shared_ptr<LimitHits> limit_hits = std::make_shared<LimitHits>();
   const std::shared_ptr<AnswerMemory> answer_memory =
       std::make_shared<AnswerMemory>(options.client_memory_bytes);
+  // What the member announces. The simulator lowers it to stand in for an earlier release.
+  const storage::ApplyRule apply_rule = storage::kNewestApplyRule;
 };
 
 }  // namespace stele::server

@@ -1,4 +1,4 @@
-// A value that another thread delivers to the thread that starts or stops the member.
+// A value that another thread delivers to a thread that may block.
 #pragma once
 
 #include <memory>
@@ -23,7 +23,7 @@ class Awaited {
       const std::lock_guard lock(state_->mutex);
       state_->value = std::move(value);
     }
-    host_->Notify();
+    wakeup_->Notify();
   }
 
   // Nothing if the value has not been set within `time`.
@@ -34,7 +34,7 @@ class Awaited {
         const std::lock_guard lock(state_->mutex);
         if (state_->value || host_->Now() >= deadline) return state_->value;
       }
-      host_->Wait(deadline - host_->Now());
+      wakeup_->Wait(deadline - host_->Now());
     }
   }
 
@@ -45,6 +45,7 @@ class Awaited {
   };
 
   Host* host_;
+  std::shared_ptr<Wakeup> wakeup_ = host_->MakeWakeup();
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -20,6 +21,23 @@ class Runner {
   virtual void Wake() = 0;
   virtual void RunHere() = 0;
   virtual void Stop() = 0;
+};
+
+// Wakes one thread that may block.
+class Wakeup {
+ public:
+  virtual ~Wakeup() = default;
+  // Sleeps until Notify is called or `time` has passed. Returns at once if Notify was called since
+  // the last Wait.
+  virtual void Wait(absl::Duration time) = 0;
+  virtual void Notify() = 0;
+};
+
+// A thread that may block. Join it before it is destroyed.
+class Worker {
+ public:
+  virtual ~Worker() = default;
+  virtual void Join() = 0;
 };
 
 // Any thread, except for Wait.
@@ -41,6 +59,8 @@ class Host : public Clock {
 
   // `pump` outlives the runner.
   virtual std::unique_ptr<Runner> MakeRunner(Pump* pump, std::string name) = 0;
+  virtual std::unique_ptr<Worker> StartWorker(std::string name, std::function<void()> body) = 0;
+  virtual std::shared_ptr<Wakeup> MakeWakeup() = 0;
 
   // Ends the process at once with exit code 1. Does not return.
   virtual void Exit() = 0;

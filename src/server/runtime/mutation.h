@@ -25,6 +25,8 @@ enum class Mutation : std::uint8_t {
   // Recovery. With both, members do not compare their histories.
   kRepairErases,    // a repair removes the data that it replaced, unchecked
   kSnapshotErases,  // a snapshot does
+  // CA rotation.
+  kRotationByMajority,  // a step does not wait for a minority of the members
 };
 
 inline Mutation planted_mutation = Mutation::kNone;

@@ -2,7 +2,10 @@
 
 #include <sys/random.h>
 
+#include <condition_variable>
 #include <cstdlib>
+#include <mutex>
+#include <thread>
 #include <utility>
 
 #include "absl/time/clock.h"
@@ -11,19 +14,50 @@
 #include "src/server/runtime/thread_runner.h"
 
 namespace stele::server {
+namespace {
+
+class SystemWakeup final : public Wakeup {
+ public:
+  void Wait(absl::Duration time) override {
+    std::unique_lock lock(mutex_);
+    changed_.wait_for(lock, absl::ToChronoMicroseconds(time), [this] { return notified_; });
+    notified_ = false;
+  }
+  void Notify() override {
+    const std::lock_guard lock(mutex_);
+    notified_ = true;
+    changed_.notify_one();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool notified_ = false;  // guarded by mutex_
+};
+
+class SystemWorker final : public Worker {
+ public:
+  SystemWorker(const std::string& name, std::function<void()> body) : thread_(std::move(body)) {
+    pthread_setname_np(thread_.native_handle(), name.c_str());
+  }
+  void Join() override { thread_.join(); }
+
+ private:
+  std::thread thread_;
+};
+
+}  // namespace
 
 void SystemHost::Sleep(absl::Duration time) { absl::SleepFor(time); }
 
-void SystemHost::Wait(absl::Duration time) {
-  std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, absl::ToChronoMicroseconds(time), [this] { return notified_; });
-  notified_ = false;
-}
+void SystemHost::Wait(absl::Duration time) { main_wakeup_->Wait(time); }
 
-void SystemHost::Notify() {
-  const std::lock_guard lock(mutex_);
-  notified_ = true;
-  changed_.notify_one();
+void SystemHost::Notify() { main_wakeup_->Notify(); }
+
+std::shared_ptr<Wakeup> SystemHost::MakeWakeup() { return std::make_shared<SystemWakeup>(); }
+
+std::unique_ptr<Worker> SystemHost::StartWorker(std::string name, std::function<void()> body) {
+  return std::make_unique<SystemWorker>(name, std::move(body));
 }
 
 std::uint64_t SystemHost::RandomBits() {

@@ -1,10 +1,8 @@
 // The operating system as the host of a member.
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "src/server/runtime/clock.h"
@@ -21,13 +19,13 @@ class SystemHost final : public Host {
   void Notify() override;
   std::uint64_t RandomBits() override;
   std::unique_ptr<Runner> MakeRunner(Pump* pump, std::string name) override;
+  std::unique_ptr<Worker> StartWorker(std::string name, std::function<void()> body) override;
+  std::shared_ptr<Wakeup> MakeWakeup() override;
   void Exit() override;
 
  private:
   const BootTimeClock clock_ = {};
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool notified_ = false;  // guarded by mutex_
+  const std::shared_ptr<Wakeup> main_wakeup_ = SystemHost::MakeWakeup();
 };
 
 }  // namespace stele::server

@@ -25,15 +25,18 @@ Daemon::Daemon(const std::vector<std::string>& arguments, Surroundings around)
                                                if (is_alive()) around_.log(line);
                                              })),
       host_(scheduler_.get(), around_.seed, [this] { End(/*starts_over=*/false); }),
-      common_{options_, host_, host_, server::PlanMemory(server::kCacheBytesMin, 0, std::nullopt)},
+      common_{.options = options_,
+              .host = host_,
+              .memory_budget = server::PlanMemory(server::kCacheBytesMin, 0, std::nullopt),
+              .apply_rule = around_.program.apply_rule},
       network_(around_.switchboard, {around_.machine, scheduler_}, &host_) {
   lifecycle_.set_on_removed([this] { AskToStop(); });
   lifecycle_.set_start_over([this] { End(/*starts_over=*/true); });
-  host_.StartMainThread([this] { Main(); });
+  host_.StartWorker("main", [this] { Main(); });
 }
 
 Daemon::~Daemon() {
-  host_.UnwindMainThread();
+  host_.UnwindThreads();
   around_.switchboard->Hangup(scheduler_.get(), halted_silently_);
   network_.loop().Stop();
   scheduler_->DropTasks();
@@ -64,11 +67,17 @@ absl::Status Daemon::Start() {
   auto data_dir = server::DataDir::Open(around_.disk->files(), options_.data_dir);
   if (!data_dir.ok()) return data_dir.status();
   data_dir_ = *std::move(data_dir);
-  member_ = std::make_unique<server::ClusterMember>(
-      server::ClusterMember::Surroundings{&common_, around_.disk, &network_, data_dir_.get(),
-                                          &lifecycle_, [](const storage::ApplyOutput&) {}, [] {}});
+  const auto on_settings = [this] { backup_->archiver().OnSettings(); };
+  const auto applied = [on_settings](const storage::ApplyOutput& output) {
+    if (output.settings_changed) on_settings();
+  };
+  member_ = std::make_unique<server::ClusterMember>(server::ClusterMember::Surroundings{
+      &common_, around_.disk, &network_, data_dir_.get(), &lifecycle_, applied, on_settings});
   if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
   has_parts_ = true;
+  backup_ = std::make_unique<server::Backup>(
+      &common_, around_.disk, member_.get(),
+      [this](const auto&...) { return around_.program.open_archive(&host_); });
   around_.switchboard->Listen(options_.listen_peer_urls.front(),
                               {around_.machine, scheduler_, member_->peers().methods()});
   const absl::Status status = member_->Join(give_up);
@@ -78,8 +87,12 @@ absl::Status Daemon::Start() {
 void Daemon::Main() {
   const absl::Status status = Start();
   is_ready_ = status.ok();
+  if (is_ready_ && around_.program.background) {
+    host_.StartWorker("background", [this] { around_.program.background(this); });
+  }
   while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
   if (lifecycle_.raft_runs()) {
+    backup_->Stop();
     member_->Stop([this] { is_ready_ = false; }, [] {});
   }
   if (lifecycle_.removed()) {

@@ -8,11 +8,23 @@
 #include <vector>
 
 #include "src/server/flags/options.h"
+#include "src/server/node/backup.h"
 #include "src/server/node/cluster_member.h"
 #include "tests/sim/recovery/sim_host.h"
 #include "tests/sim/recovery/switchboard.h"
 
 namespace stele::sim {
+
+class Daemon;
+
+// What a process has beside its flags.
+struct Program {
+  storage::ApplyRule apply_rule = storage::kNewestApplyRule;
+  // Takes the place of the backup's URL.
+  std::function<archive::Location(server::Host*)> open_archive = {};
+  // Runs on a thread of its own once the member is ready.
+  std::function<void(Daemon*)> background = {};
+};
 
 class Daemon {
  public:
@@ -26,6 +38,7 @@ class Daemon {
     LogReader log;
     // The process has ended by itself. The owner destroys it in a later event.
     std::function<void(bool starts_over)> ended;
+    Program program;
   };
 
   Daemon(const std::vector<std::string>& arguments, Surroundings around);
@@ -44,6 +57,7 @@ class Daemon {
   bool is_ready() const { return is_alive() && is_ready_; }
   // REQUIRES: is_ready().
   server::ClusterMember& member() const { return *member_; }
+  SimHost& host() { return host_; }
   // Runs `task` in the process, unless that ends first.
   void Post(Scheduler::Task task) { scheduler_->After(0, std::move(task)); }
 
@@ -61,6 +75,7 @@ class Daemon {
   SimPeerNetwork network_;
   std::unique_ptr<server::DataDir> data_dir_;
   std::unique_ptr<server::ClusterMember> member_;
+  std::unique_ptr<server::Backup> backup_;
   bool has_parts_ = false;
   bool is_ready_ = false;
   bool stop_asked_ = false;

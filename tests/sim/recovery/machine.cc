@@ -48,7 +48,7 @@ void Machine::Launch() {
   const auto ended = [this](bool starts_over) { OnEnded(false, starts_over ? 0 : kNever); };
   daemon_ = std::make_unique<Daemon>(
       arguments_, Daemon::Surroundings{around_.queue, around_.switchboard, disk_.get(), number_,
-                                       random_.Next(), log, ended});
+                                       random_.Next(), log, ended, program_});
 }
 
 // Called from within the process, which can be destroyed only after its stack has unwound.

@@ -46,6 +46,7 @@ class Machine {
   int number() const { return number_; }
   // For the next start.
   MemberFlags& flags() { return flags_; }
+  Program& program() { return program_; }
 
   // Does nothing while a process runs.
   void Start();
@@ -82,6 +83,7 @@ class Machine {
   const Surroundings around_;
   RandomStream random_;
   MemberFlags flags_;
+  Program program_;
   std::vector<std::string> arguments_;  // of the process
   std::unique_ptr<SimFileSystem> files_;
   std::unique_ptr<ImageDisk> disk_;

@@ -171,19 +171,24 @@ void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
 
 }  // namespace
 
+HistoryResult ResultOf(Site* site, const std::function<void(Tally*)>& play) {
+  HistoryResult result;
+  try {
+    play(&result.tally);
+  } catch (const Violation& violation) {
+    result.violation = violation.what();
+  }
+  result.simulated = site->now();
+  result.events = site->events();
+  result.tally["writes acknowledged"] = site->ledger().acknowledged();
+  return result;
+}
+
 HistoryResult RunRecoveryHistory(std::uint64_t seed, bool prints_trace) {
   RandomStream random(seed, "history");
   const int machines = random.Pick({1, 2, 3, 3, 3, 3, 4, 5});
   Site site(seed, machines, DrawMemberFlags(&random), prints_trace);
-  HistoryResult result;
-  try {
-    Play(seed, &random, &site, &result.tally);
-  } catch (const Violation& violation) {
-    result.violation = violation.what();
-  }
-  result.simulated = site.now();
-  result.events = site.events();
-  result.tally["writes acknowledged"] = site.ledger().acknowledged();
+  HistoryResult result = ResultOf(&site, [&](Tally* tally) { Play(seed, &random, &site, tally); });
   result.tally["writes overwritten at the end of a WAL"] = site.ledger().overwritten_tails();
   return result;
 }

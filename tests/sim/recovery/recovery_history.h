@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "tests/sim/event_queue.h"
@@ -16,6 +17,9 @@ struct HistoryResult {
   std::uint64_t events = 0;
   Tally tally;
 };
+
+// Plays a history on the site, and catches its violation.
+HistoryResult ResultOf(Site* site, const std::function<void(Tally*)>& play);
 
 // A function of the seed. REQUIRES: CaptureLogs was called.
 HistoryResult RunRecoveryHistory(std::uint64_t seed, bool prints_trace);

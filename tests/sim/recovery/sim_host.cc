@@ -60,31 +60,71 @@ class SimRunner final : public server::Runner {
 SimHost::SimHost(Scheduler* scheduler, std::uint64_t seed, std::function<void()> exit)
     : scheduler_(*scheduler), random_(seed, "host"), exit_(std::move(exit)) {}
 
-void SimHost::StartMainThread(std::function<void()> main) {
-  main_ = std::make_unique<Fiber>(std::move(main));
-  ResumeAfter(0);
+class SimHost::SimWakeup final : public server::Wakeup {
+ public:
+  explicit SimWakeup(SimHost* host) : host_(*host) {}
+
+  void Wait(absl::Duration time) override {
+    waiter_ = host_.current_;
+    if (!notified_) host_.Sleep(time);
+    waiter_ = nullptr;
+    notified_ = false;
+  }
+  void Notify() override {
+    if (!std::exchange(notified_, true) && waiter_ != nullptr) host_.ResumeAfter(waiter_, 1);
+  }
+
+ private:
+  SimHost& host_;
+  Thread* waiter_ = nullptr;
+  bool notified_ = false;
+};
+
+class SimHost::SimWorker final : public server::Worker {
+ public:
+  SimWorker(SimHost* host, const Thread* thread) : host_(*host), thread_(*thread) {}
+
+  void Join() override {
+    while (!thread_.has_ended) host_.Sleep(absl::Milliseconds(10));
+  }
+
+ private:
+  SimHost& host_;
+  const Thread& thread_;
+};
+
+std::shared_ptr<server::Wakeup> SimHost::MakeWakeup() { return std::make_shared<SimWakeup>(this); }
+
+std::unique_ptr<server::Worker> SimHost::StartWorker(std::string /*name*/,
+                                                     std::function<void()> body) {
+  Thread* const thread = &threads_.emplace_back();
+  thread->fiber = std::make_unique<Fiber>([thread, body = std::move(body)] {
+    body();
+    thread->has_ended = true;
+  });
+  ResumeAfter(thread, 0);
+  return std::make_unique<SimWorker>(this, thread);
 }
 
-void SimHost::ResumeAfter(Micros delay) {
-  scheduler_.Cancel(resume_task_);
-  resume_task_ = scheduler_.After(delay, [this] { main_->Resume(); });
+void SimHost::UnwindThreads() {
+  for (Thread& thread : threads_) {
+    thread.fiber.reset();
+    thread.has_ended = true;
+  }
+}
+
+void SimHost::ResumeAfter(Thread* thread, Micros delay) {
+  scheduler_.Cancel(thread->resume_task);
+  thread->resume_task = scheduler_.After(delay, [this, thread] {
+    current_ = thread;
+    thread->fiber->Resume();
+  });
 }
 
 void SimHost::Sleep(absl::Duration time) {
-  STELE_CHECK(main_->is_running());
-  ResumeAfter(MicrosOf(time));
-  main_->Yield();
-}
-
-void SimHost::Wait(absl::Duration time) {
-  waits_ = true;
-  if (!notified_) Sleep(time);
-  waits_ = false;
-  notified_ = false;
-}
-
-void SimHost::Notify() {
-  if (!std::exchange(notified_, true) && waits_) ResumeAfter(1);
+  STELE_CHECK(current_ != nullptr && current_->fiber->is_running());
+  ResumeAfter(current_, MicrosOf(time));
+  current_->fiber->Yield();
 }
 
 std::unique_ptr<server::Runner> SimHost::MakeRunner(server::Pump* pump, std::string /*name*/) {

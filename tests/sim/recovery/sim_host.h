@@ -1,9 +1,10 @@
-// The Host of a simulated process: virtual time, and threads that are tasks of a Scheduler. The
-// main thread, which blocks, is a fiber.
+// The Host of a simulated process: virtual time, and threads that are tasks of a Scheduler.
+// Threads that block are fibers.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 #include <vector>
@@ -21,28 +22,42 @@ class SimHost final : public server::Host {
   // `scheduler` outlives this object. `exit` must not return.
   SimHost(Scheduler* scheduler, std::uint64_t seed, std::function<void()> exit);
 
-  void StartMainThread(std::function<void()> main);
-  void UnwindMainThread() { main_.reset(); }
+  void UnwindThreads();
+  void set_clock_offset(Micros offset) { clock_offset_ = offset; }
 
   absl::Duration Now() const override { return absl::Microseconds(scheduler_.now()); }
-  // Only the main thread sleeps, because the simulated disks never fail to read.
+  std::int64_t UnixMilliseconds() const override {
+    return (scheduler_.now() + clock_offset_) / kMillisecond;
+  }
+  // Only workers sleep, because the simulated disks never fail to read.
   void Sleep(absl::Duration time) override;
-  void Wait(absl::Duration time) override;
-  void Notify() override;
+  void Wait(absl::Duration time) override { main_wakeup_->Wait(time); }
+  void Notify() override { main_wakeup_->Notify(); }
+  std::unique_ptr<server::Worker> StartWorker(std::string name,
+                                              std::function<void()> body) override;
+  std::shared_ptr<server::Wakeup> MakeWakeup() override;
   std::uint64_t RandomBits() override { return random_.Next(); }
   std::unique_ptr<server::Runner> MakeRunner(server::Pump* pump, std::string name) override;
   void Exit() override { exit_(); }
 
  private:
-  void ResumeAfter(Micros delay);
+  struct Thread {
+    std::unique_ptr<Fiber> fiber;
+    std::uint64_t resume_task = 0;
+    bool has_ended = false;
+  };
+  class SimWakeup;
+  class SimWorker;
+
+  void ResumeAfter(Thread* thread, Micros delay);
 
   Scheduler& scheduler_;
   RandomStream random_;
   const std::function<void()> exit_;
-  std::unique_ptr<Fiber> main_;
-  std::uint64_t resume_task_ = 0;
-  bool waits_ = false;
-  bool notified_ = false;
+  std::list<Thread> threads_;
+  Thread* current_ = nullptr;
+  const std::shared_ptr<server::Wakeup> main_wakeup_ = SimHost::MakeWakeup();
+  Micros clock_offset_ = 0;
 };
 
 class SimLoop final : public server::TaskLoop {

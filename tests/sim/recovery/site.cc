@@ -117,6 +117,25 @@ std::vector<Machine*> Site::Serving() {
   return serving;
 }
 
+stelepb::Command SettingCommand(const std::string& name, const std::string& value) {
+  stelepb::Command command;
+  command.mutable_setting()->set_name(name);
+  command.mutable_setting()->set_value(value);
+  return command;
+}
+
+absl::Status Site::Propose(Machine* at, const stelepb::Command& command) {
+  const auto answer = std::make_shared<std::optional<absl::Status>>();
+  if (at->is_ready()) {
+    at->daemon()->Post([daemon = at->daemon(), copy = command, answer]() mutable {
+      daemon->member().replica().proposals().Propose(
+          &copy, [answer](const storage::CommandResult& result) { *answer = result.status; });
+    });
+    RunUntil([&] { return answer->has_value(); }, kCommandTimeout);
+  }
+  return answer->value_or(absl::UnavailableError("no answer"));
+}
+
 void Site::Stop(Machine* machine) {
   if (machine->daemon() != nullptr) machine->daemon()->AskToStop();
   RunUntil([machine] { return machine->daemon() == nullptr; }, kCommandTimeout);

@@ -23,6 +23,8 @@ using MemberRecords = std::vector<stelepb::MemberRecord>;
 // The value of --initial-cluster.
 std::string InitialClusterOf(const std::vector<Machine*>& machines);
 
+stelepb::Command SettingCommand(const std::string& name, const std::string& value);
+
 class Site {
  public:
   // `member_flags` are given to every member. `prints`: the trace goes to the standard output.
@@ -31,6 +33,8 @@ class Site {
   const std::vector<Machine*>& machines() const { return machines_; }
   Switchboard& switchboard() { return switchboard_; }
   Ledger& ledger() { return ledger_; }
+  EventQueue& queue() { return queue_; }
+  StoreImages& images() { return images_; }
   Micros now() const { return queue_.now(); }
   std::uint64_t events() const { return queue_.executed(); }
   void Trace(std::string_view who, std::string_view line) const;
@@ -43,6 +47,8 @@ class Site {
 
   // Those that acknowledge a write now.
   std::vector<Machine*> Serving();
+  // The answer of that member; Unavailable if it is not ready or gives none.
+  absl::Status Propose(Machine* at, const stelepb::Command& command);
   // SIGTERM, and SIGKILL if that takes too long.
   void Stop(Machine* machine);
   // `stele member add`, `remove` and `update` at a ready member. Nothing if it was refused or timed

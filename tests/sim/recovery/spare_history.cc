@@ -109,14 +109,7 @@ class SpareHistory {
     stelepb::ClusterPolicy policy;
     policy.set_voters(static_cast<std::uint32_t>(voters_));
     policy.set_replace_after_ms(period_ / kMillisecond);
-    at->daemon()->Post([daemon = at->daemon(), policy] {
-      stelepb::Command command;
-      command.mutable_setting()->set_name(pki::kPolicySetting);
-      command.mutable_setting()->set_value(policy.SerializeAsString());
-      daemon->member().replica().proposals().Propose(&command, [](const auto& /*result*/) {});
-    });
-    site_.RunFor(200 * kMillisecond);
-    return !ViewAt(at)->Settings(pki::kPolicySetting).empty();
+    return site_.Propose(at, SettingCommand(pki::kPolicySetting, policy.SerializeAsString())).ok();
   }
 
   Machine* Leader() const {
@@ -304,16 +297,7 @@ HistoryResult RunSpareHistory(std::uint64_t seed, bool prints_trace) {
       absl::StrCat("--snapshot-count=", random.Pick({20, 100000})), "--snapshot-catchup-entries=5",
       "--disk-reserve-bytes=0", "--heartbeat-interval=200"};
   Site site(seed, voters + random.Pick({1, 1, 2}), flags, prints_trace);
-  HistoryResult result;
-  try {
-    SpareHistory(&random, &site, voters, &result.tally).Play();
-  } catch (const Violation& violation) {
-    result.violation = violation.what();
-  }
-  result.simulated = site.now();
-  result.events = site.events();
-  result.tally["writes acknowledged"] = site.ledger().acknowledged();
-  return result;
+  return ResultOf(&site, [&](Tally* tally) { SpareHistory(&random, &site, voters, tally).Play(); });
 }
 
 }  // namespace stele::sim

@@ -17,7 +17,9 @@
 #include "absl/strings/str_format.h"
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/mutation.h"
 #include "tests/sim/journal.h"
+#include "tests/sim/recovery/feature_history.h"
 #include "tests/sim/recovery/process_log.h"
 #include "tests/sim/recovery/recovery_history.h"
 #include "tests/sim/recovery/spare_history.h"
@@ -74,13 +76,14 @@ int RunSeeds(RunHistory run, std::uint64_t first, std::uint64_t count, int threa
   return failed == 0 ? 0 : 1;
 }
 
-// Only the loss of a write counts as finding the bug.
-bool FindMutant(const char* name, server::Mutation mutation, std::uint64_t first_seed) {
+// Only a violation of this kind counts as finding the bug.
+bool FindMutant(const char* name, server::Mutation mutation, std::uint64_t first_seed,
+                RunHistory run = RunRecoveryHistory, const char* kind = "lost:") {
   server::planted_mutation = mutation;
   const double began = ThreadSeconds();
   for (std::uint64_t seed = first_seed; seed < first_seed + kMutantSeedsMax; ++seed) {
-    const HistoryResult result = RunRecoveryHistory(seed, false);
-    if (!result.violation.starts_with("lost:")) continue;
+    const HistoryResult result = run(seed, false);
+    if (!result.violation.starts_with(kind)) continue;
     absl::PrintF("%s: found after %.1f s by seed %d: %s\n", name, ThreadSeconds() - began, seed,
                  result.violation);
     return true;
@@ -96,6 +99,7 @@ int Main(int argc, char** argv) {
   int threads = 1;
   bool trace = false;
   bool spares = false;
+  bool features = false;
   bool mutants = false;
   bool from_known_seeds = false;
   CLI::App app("Simulates operator actions and recovery with the daemon's own code");
@@ -105,6 +109,8 @@ int Main(int argc, char** argv) {
   app.add_option("--threads", threads, "Histories at a time");
   app.add_flag("--trace", trace, "Print what the members log and the operator does");
   app.add_flag("--spares", spares, "Histories in which spares replace lost machines");
+  app.add_flag("--features", features,
+               "Histories with backup, CA rotation, a quota and an upgrade");
   app.add_flag("--mutants", mutants, "Search for the planted bugs");
   app.add_flag("--from-known-seeds", from_known_seeds, "--mutants: start where they were found");
   CLI11_PARSE(app, argc, argv);
@@ -113,7 +119,8 @@ int Main(int argc, char** argv) {
   CaptureLogs(trace);
   check_failure_observer = [](const char* report) { throw Violation(report); };
   if (!mutants) {
-    const RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
+    RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
+    if (features) run = RunFeatureHistory;
     return seed != 0 ? RunSeeds(run, seed, 1, 1, trace)
                      : RunSeeds(run, first, count, threads, trace);
   }
@@ -122,7 +129,13 @@ int Main(int argc, char** argv) {
   const bool by_snapshot =
       FindMutant("a snapshot erases the last copy", server::Mutation::kSnapshotErases,
                  from_known_seeds ? kSeedOfSnapshotMutant : 1);
-  return by_repair && by_snapshot ? 0 : 1;
+  const bool by_rotation =
+      FindMutant("a rotation leaves a member behind", server::Mutation::kRotationByMajority, 1,
+                 RunFeatureHistory, "distrust:");
+  storage::planted_mutation = storage::Mutation::kRetentionForgetsChunks;
+  const bool by_retention = FindMutant("retention removes needed chunks", server::Mutation::kNone,
+                                       1, RunFeatureHistory, "unrestorable:");
+  return by_repair && by_snapshot && by_rotation && by_retention ? 0 : 1;
 }
 
 }  // namespace
