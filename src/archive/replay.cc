@@ -251,7 +251,10 @@ absl::Status Replay::Reopen(std::int64_t compact_revision) {
 }
 
 absl::Status Replay::Finish() {
-  absl::Status status = engine_->Flush();
+  // The store holds a snapshot from when it was opened, which keeps the removed versions.
+  absl::Status status;
+  if (has_compacted_) status = Reopen(View()->compact_revision());
+  if (status.ok()) status = engine_->Flush();
   if (!status.ok() || !has_compacted_) return status;
   std::atomic<bool> given_up = false;
   return engine_->ReclaimSpace(&given_up);
