@@ -1,7 +1,9 @@
 # shellcheck shell=bash
 # Installs what is missing, configures and builds. Sourced by ./dev.
 
-export CCACHE_SLOPPINESS=pch_defines,time_macros
+# ccache would not store what includes a header generated in the same second. A precompiled header
+# differs with each compilation, so all that uses it would then miss in every other clone.
+export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 # A second clone finds what the first one compiled.
 export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
 preset=release
