@@ -9,6 +9,7 @@
 #include "src/base/monotonic_time.h"
 #include "src/member/identity.h"
 #include "src/pki/setting_names.h"
+#include "src/server/enrolment/rotation.h"
 #include "src/server/recovery/join_plan.h"
 
 namespace stele::server {
@@ -21,14 +22,8 @@ constexpr absl::Duration kFetchKeysTimeout = absl::Seconds(1);
 constexpr absl::Duration kCleanupInterval = absl::Hours(1);
 constexpr absl::Duration kKeepExpiredInvites = absl::Hours(24);
 constexpr absl::Duration kKeepExpiredClients = absl::Hours(365 * 24);
-constexpr double kRotateAtShare = 0.9;
 // Beyond this number, revocations of certificates from dropped CAs make room for other settings.
 constexpr std::size_t kKeptRevocations = 2000;
-
-bool Names(const Authorities& authorities, const std::string& authority_id) {
-  return authority_id == pki::IdOf(authorities.current()) ||
-         (authorities.has_next() && authority_id == pki::IdOf(authorities.next()));
-}
 
 }  // namespace
 
@@ -68,11 +63,12 @@ absl::Status AuthoritySync::Run() {
   if (registry.authorities.cluster_id() != replica_.facts->cluster_id()) return Publish(registry);
   absl::Status status = Adopt(registry);
   if (!IsLeader()) return status;
-  // The only member with the new keys may be gone. Nothing depends on them yet.
-  if (absl::IsNotFound(status) && registry.authorities.step() == Authorities::TRUST) {
-    return MakeNextAuthority(registry);
+  if (status.ok() || absl::IsNotFound(status)) {
+    const RotationMove move = PlanRotation(registry, (*view)->Members(), status.ok(), absl::Now());
+    if (move == RotationMove::kMakeNextAuthority) return MakeNextAuthority(registry);
+    if (move == RotationMove::kWait) step_ready_since_ = absl::InfiniteFuture();
+    if (move == RotationMove::kNextStep) status = TakeNextStep(registry);
   }
-  if (status.ok()) status = Rotate(registry, **view);
   if (status.ok() && MonotonicNow() >= next_cleanup_) {
     status = RemoveStale(registry, **view);
     if (status.ok()) next_cleanup_ = MonotonicNow() + kCleanupInterval;
@@ -119,7 +115,7 @@ absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
   Authorities own = member_.state().authorities();
   own.set_cluster_id(replica_.facts->cluster_id());
   absl::Status status;
-  if (!Names(registry.authorities, pki::IdOf(own.current()))) {
+  if (!NamesAuthority(registry.authorities, pki::IdOf(own.current()))) {
     for (const auto& [name, client] : registry.clients) {
       if (status.ok()) status = replica_.Remove(name);
     }
@@ -143,14 +139,8 @@ absl::Status AuthoritySync::Adopt(const pki::Registry& registry) {
       (authorities.has_next() && !FetchKeys(authorities.next()))) {
     return absl::NotFoundError("no reachable member has the keys of the new CAs");
   }
-  absl::Status status = member_.Update([&authorities](stelepb::Enrolment* state) {
-    *state->mutable_authorities() = authorities;
-    auto& keys = *state->mutable_keys();
-    const auto is_unused = [&authorities](const stelepb::AuthorityKeys& each) {
-      return !Names(authorities, each.authority_id());
-    };
-    keys.erase(std::remove_if(keys.begin(), keys.end(), is_unused), keys.end());
-  });
+  absl::Status status = member_.Update(
+      [&authorities](stelepb::Enrolment* state) { FollowAuthorities(authorities, state); });
   const std::uint64_t self = replica_.facts->member_id();
   const std::string name = pki::MemberSetting(pki::kConfirmationsPrefix, self);
   if (status.ok() && (!pki::HasConfirmed(registry, self) ||
@@ -180,32 +170,13 @@ bool AuthoritySync::FetchKeys(const stelepb::Authority& authority) {
   return false;
 }
 
-absl::Status AuthoritySync::Rotate(const pki::Registry& registry, const storage::ReadView& view) {
-  const Authorities& authorities = registry.authorities;
-  const absl::Time now = absl::Now();
-  if (authorities.step() == Authorities::STABLE) {
-    const auto facts = pki::Describe(authorities.current().client_certificate());
-    const bool is_old = facts.ok() && now > facts->issued + kRotateAtShare * facts->lifetime();
-    return is_old ? MakeNextAuthority(registry) : absl::OkStatus();
-  }
-  if (authorities.step() == Authorities::REQUESTED) return MakeNextAuthority(registry);
-  const auto has_confirmed = [&registry](const stelepb::MemberRecord& member) {
-    return pki::HasConfirmed(registry, member.id());
-  };
-  const auto is_awaited = [&](const auto& client) {
-    return pki::AwaitsRenewal(authorities, client.second, now);
-  };
-  if (!std::ranges::all_of(view.Members(), has_confirmed) ||
-      std::ranges::any_of(registry.clients, is_awaited)) {
-    step_ready_since_ = absl::InfiniteFuture();
-    return absl::OkStatus();
-  }
+absl::Status AuthoritySync::TakeNextStep(const pki::Registry& registry) {
   step_ready_since_ = std::min(step_ready_since_, MonotonicNow());
   if (MonotonicNow() < step_ready_since_ + pki::PauseBeforeNextStep(registry)) {
     return absl::OkStatus();
   }
   step_ready_since_ = absl::InfiniteFuture();
-  const Authorities next = pki::NextStep(authorities);
+  const Authorities next = pki::NextStep(registry.authorities);
   absl::Status status =
       replica_.Put(pki::kAuthoritiesSetting, next.SerializeAsString(), registry.version);
   if (status.ok() && next.step() == Authorities::STABLE) {
@@ -250,7 +221,7 @@ absl::Status AuthoritySync::RemoveStale(const pki::Registry& registry,
   }
   for (const auto& [name, revocation] : registry.revocations) {
     if (registry.revocations.size() > kKeptRevocations &&
-        !Names(registry.authorities, revocation.authority_id())) {
+        !NamesAuthority(registry.authorities, revocation.authority_id())) {
       stale.insert(name);
     }
   }

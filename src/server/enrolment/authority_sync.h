@@ -34,7 +34,7 @@ class AuthoritySync {
   absl::Status Publish(const pki::Registry& registry);
   absl::Status Adopt(const pki::Registry& registry);
   bool FetchKeys(const stelepb::Authority& authority);
-  absl::Status Rotate(const pki::Registry& registry, const storage::ReadView& view);
+  absl::Status TakeNextStep(const pki::Registry& registry);
   absl::Status MakeNextAuthority(const pki::Registry& registry);
   absl::Status RemoveStale(const pki::Registry& registry, const storage::ReadView& view) const;
   bool IsLeader() const;
