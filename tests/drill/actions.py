@@ -88,6 +88,9 @@ def wrong_clock(drill, site, offset_s=None):
     member = drill.any_member("leader", "follower")
     member.stop()
     member.start(environment=drill.clock(offset_s or drill.random.choice([-1800, 1800]))).ready()
+    if offset_s:
+        (own,) = [each["id"] for each in site.status()["members"] if each["name"] == member.name]
+        site.admin("move-leader", own)
     site.admin("put", "/drill/heartbeat", "x", members=[member])
     drill.endure()
     member.stop()
