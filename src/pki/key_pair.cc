@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "src/base/descriptor.h"
+#include "src/base/file_replacement.h"
 #include "src/pki/private_file.h"
 
 namespace stele::pki {

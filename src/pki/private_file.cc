@@ -10,7 +10,8 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
+#include "src/base/descriptor.h"
+#include "src/base/file_replacement.h"
 #include "src/base/prefix.h"
 #include "src/pki/certificate.h"
 
@@ -25,10 +26,10 @@ absl::Status MakePrivateDirectory(const std::string& path) {
 }
 
 // A service must still be able to read a certificate that root has renewed for it.
-bool CopyOwnership(const std::string& path, int fd) {
+FileOptions OptionsToReplace(const std::string& path) {
   struct stat facts {};
-  if (geteuid() != 0 || lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return true;
-  return fchown(fd, facts.st_uid, facts.st_gid) == 0 && fchmod(fd, facts.st_mode & 0660U) == 0;
+  if (geteuid() != 0 || lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return {};
+  return {facts.st_mode & 0660U, FileOptions::Owner{facts.st_uid, facts.st_gid}};
 }
 
 }  // namespace
@@ -44,21 +45,12 @@ std::string ParentOf(const std::string& path) {
   return parent.empty() ? "." : parent;
 }
 
-// A directory that may be entered but not read cannot be synced.
-bool SyncParent(const std::string& path) {
-  const int fd = open(ParentOf(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return errno == EACCES;
-  const absl::Cleanup closer = [fd] { close(fd); };
-  return fsync(fd) == 0 || errno == EINVAL;
-}
-
 absl::StatusOr<std::string> ReadPrivateFile(const std::string& path) {
   constexpr std::size_t kFileBytesMax = std::size_t{64} << 10U;
-  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return FileError(path);
-  const absl::Cleanup closer = [fd] { close(fd); };
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file) return FileError(path);
   std::string content(kFileBytesMax, '\0');
-  const ssize_t size = read(fd, content.data(), content.size());
+  const ssize_t size = read(file.get(), content.data(), content.size());
   if (size < 0) return FileError(path);
   if (std::cmp_equal(size, kFileBytesMax)) {
     return absl::FailedPreconditionError(path + ": is larger than 64 KiB");
@@ -74,19 +66,8 @@ absl::Status WritePrivateFile(const std::string& path, const std::string& conten
   }
   if (const auto old = ReadPrivateFile(path); old.ok() && *old == content) return absl::OkStatus();
   if (absl::Status made = MakePrivateDirectory(ParentOf(path)); !made.ok()) return made;
-  std::string temporary = path + ".XXXXXX";
-  const int fd = mkostemp(temporary.data(), O_CLOEXEC);
-  if (fd < 0) return FileError(path);
-  const absl::Cleanup closer = [fd] { close(fd); };
-  errno = ENOSPC;  // the cause of a short write
-  if (std::cmp_equal(write(fd, content.data(), content.size()), content.size()) &&
-      CopyOwnership(path, fd) && fsync(fd) == 0 && rename(temporary.c_str(), path.c_str()) == 0 &&
-      SyncParent(path)) {
-    return absl::OkStatus();
-  }
-  absl::Status error = FileError(path);
-  unlink(temporary.c_str());
-  return error;
+  return ReplaceWholeFile(path, content, OptionsToReplace(path)) ? absl::OkStatus()
+                                                                 : FileError(path);
 }
 
 absl::StatusOr<std::string> SigningRequestOfKeyFile(const std::string& path) {

@@ -10,8 +10,6 @@ namespace stele::pki {
 // The error in errno.
 absl::Status FileError(const std::string& path);
 std::string ParentOf(const std::string& path);
-// Makes the entries of the directory that contains `path` durable. Sets errno if it fails.
-bool SyncParent(const std::string& path);
 
 // NotFound: there is no such file.
 absl::StatusOr<std::string> ReadPrivateFile(const std::string& path);

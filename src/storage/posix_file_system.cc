@@ -22,6 +22,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/descriptor.h"
 
 namespace stele::storage {
 namespace {
@@ -82,23 +83,6 @@ absl::StatusOr<off_t> ToOffset(std::uint64_t offset, const std::string& path) {
   }
   return static_cast<off_t>(offset);
 }
-
-class Descriptor {
- public:
-  explicit Descriptor(int fd) : fd_(fd) {}
-  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-  Descriptor& operator=(Descriptor&&) = delete;
-  ~Descriptor() {
-    if (fd_ >= 0) ::close(fd_);  // on Linux the descriptor is gone whatever close returns
-  }
-
-  int get() const { return fd_; }
-
- private:
-  int fd_;
-};
 
 absl::StatusOr<Descriptor> OpenDescriptor(const std::string& path, int flags, const char* action) {
   const int fd = Uninterrupted(

@@ -265,7 +265,7 @@ absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catal
   if (!upstreams.ok()) return upstreams.status();
   dns::Forwarder forwarder;
   forwarder.SetUpstreams(*std::move(upstreams));
-  dns::Descriptor stop(eventfd(0, EFD_CLOEXEC));
+  Descriptor stop(eventfd(0, EFD_CLOEXEC));
   if (stop.get() < 0) return absl::ResourceExhaustedError("too many open files; raise the limit");
   return std::make_unique<dns::PollingServer>(catalog, options, std::move(listeners),
                                               std::move(forwarder), std::move(stop));

@@ -74,10 +74,6 @@ void Attach(msghdr& header, int level, int type, const Info& info) {
 
 }  // namespace
 
-Descriptor::~Descriptor() {
-  if (fd_ >= 0) close(fd_);
-}
-
 absl::StatusOr<SocketAddress> ParseServerAddress(const std::string& text) {
   constexpr int64_t kDnsPort = 53;
   const std::string full = IsScopedAddress(text) ? HostAndPort(text, kDnsPort) : text;

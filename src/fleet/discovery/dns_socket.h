@@ -9,28 +9,13 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "src/base/descriptor.h"
 #include "src/base/socket_address.h"
 
 namespace stele::fleet::dns {
 
 using Clock = std::chrono::steady_clock;
 using server::SocketAddress;
-
-class Descriptor {
- public:
-  explicit Descriptor(int fd = -1) : fd_(fd) {}
-  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor& operator=(Descriptor&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Descriptor();
-
-  int get() const { return fd_; }
-
- private:
-  int fd_;
-};
 
 // `IP:PORT`, or `IP` alone for port 53. Never resolves a name.
 absl::StatusOr<SocketAddress> ParseServerAddress(const std::string& text);

@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/file_replacement.h"
 
 namespace stele::fleet {
 namespace {
@@ -31,38 +32,28 @@ bool SetOwnerAndMode(int descriptor, const File& like, mode_t mode) {
 
 }  // namespace
 
-FileTree::Descriptor FileTree::Own(int descriptor) {
-  if (descriptor < 0) return nullptr;
-  return {new int(descriptor), [](const int* owned) {
-            const int error = errno;
-            close(*owned);
-            delete owned;
-            errno = error;
-          }};
-}
-
 absl::StatusOr<FileTree> FileTree::Open(const std::filesystem::path& directory) {
   if (mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST) return CannotWrite(directory);
-  Descriptor top = Own(open(directory.c_str(), kOpenDirectory));
+  Descriptor top(open(directory.c_str(), kOpenDirectory));
   struct stat about = {};
-  if (top == nullptr || fstat(*top, &about) != 0) return CannotWrite(directory);
+  if (!top || fstat(top.get(), &about) != 0) return CannotWrite(directory);
   if (about.st_uid != geteuid()) {
     return absl::PermissionDeniedError(directory.string() + " belongs to another user");
   }
   return FileTree(std::move(top));
 }
 
-FileTree::Descriptor FileTree::Enter(const std::filesystem::path& path,
-                                     const File* creates_like) const {
-  Descriptor directory = top_;
+Descriptor FileTree::Enter(const std::filesystem::path& path, const File* creates_like) const {
+  Descriptor directory(fcntl(top_->get(), F_DUPFD_CLOEXEC, 0));
   for (const std::filesystem::path& name : path) {
     errno = EINVAL;
-    if (name == ".." || name == "/") return nullptr;
+    if (name == ".." || name == "/") return Descriptor();
     const bool is_new =
-        creates_like != nullptr && mkdirat(*directory, name.c_str(), kDirectoryMode) == 0;
-    directory = Own(openat(*directory, name.c_str(), kOpenDirectory));
-    if (directory == nullptr) return nullptr;
-    if (is_new && !SetOwnerAndMode(*directory, *creates_like, kDirectoryMode)) return nullptr;
+        creates_like != nullptr && mkdirat(directory.get(), name.c_str(), kDirectoryMode) == 0;
+    directory = Descriptor(openat(directory.get(), name.c_str(), kOpenDirectory));
+    if (!directory) return Descriptor();
+    if (is_new && !SetOwnerAndMode(directory.get(), *creates_like, kDirectoryMode))
+      return Descriptor();
   }
   return directory;
 }
@@ -71,27 +62,27 @@ bool FileTree::Has(const std::string& path) const {
   const std::filesystem::path whole = path;
   const Descriptor parent = Enter(whole.parent_path(), nullptr);
   struct stat about = {};
-  if (parent == nullptr) return errno != ENOENT;
-  return fstatat(*parent, whole.filename().c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 ||
+  if (!parent) return errno != ENOENT;
+  return fstatat(parent.get(), whole.filename().c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 ||
          errno != ENOENT;
 }
 
 std::optional<std::string> FileTree::Read(const std::string& path) const {
   const std::filesystem::path whole = path;
   const Descriptor parent = Enter(whole.parent_path(), nullptr);
-  if (parent == nullptr) return std::nullopt;
+  if (!parent) return std::nullopt;
   // Opening a device could have effects of its own, so its type is checked through a path first.
-  const Descriptor handle =
-      Own(openat(*parent, whole.filename().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  const Descriptor handle(
+      openat(parent.get(), whole.filename().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
   struct stat about = {};
-  if (handle == nullptr || fstat(*handle, &about) != 0 || !S_ISREG(about.st_mode) ||
+  if (!handle || fstat(handle.get(), &about) != 0 || !S_ISREG(about.st_mode) ||
       about.st_size > kMaxReadBytes) {
     return std::nullopt;
   }
-  const Descriptor file =
-      Own(open(absl::StrCat("/proc/self/fd/", *handle).c_str(), O_RDONLY | O_CLOEXEC));
+  const Descriptor file(
+      open(absl::StrCat("/proc/self/fd/", handle.get()).c_str(), O_RDONLY | O_CLOEXEC));
   std::string content(static_cast<size_t>(about.st_size), '\0');
-  if (file == nullptr || read(*file, content.data(), content.size()) != about.st_size) {
+  if (!file || read(file.get(), content.data(), content.size()) != about.st_size) {
     return std::nullopt;
   }
   return content;
@@ -101,15 +92,16 @@ absl::Status FileTree::Write(const std::string& path, const std::string& content
                              const File& like) const {
   const std::filesystem::path whole = path;
   const Descriptor parent = Enter(whole.parent_path(), &like);
-  if (parent == nullptr) return CannotWrite(path);
+  if (!parent) return CannotWrite(path);
   constexpr char kDraft[] = "~draft";
-  unlinkat(*top_, kDraft, 0);
-  const Descriptor file = Own(openat(*top_, kDraft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (file == nullptr) return CannotWrite(path);
-  errno = ENOSPC;  // for a short write
-  if (write(*file, content.data(), content.size()) != std::ssize(content) ||
-      !SetOwnerAndMode(*file, like, static_cast<mode_t>(like.mode) & 0777U) || fsync(*file) != 0 ||
-      renameat(*top_, kDraft, *parent, whole.filename().c_str()) != 0 || fsync(*parent) != 0) {
+  unlinkat(top_->get(), kDraft, 0);
+  const Descriptor file(openat(top_->get(), kDraft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!file) return CannotWrite(path);
+  FileOptions options{static_cast<mode_t>(like.mode) & 0777U};
+  if (geteuid() == 0) options.owner = {static_cast<uid_t>(like.uid), static_cast<gid_t>(like.gid)};
+  if (!FillDraft(file.get(), content, options) ||
+      renameat(top_->get(), kDraft, parent.get(), whole.filename().c_str()) != 0 ||
+      fsync(parent.get()) != 0) {
     return CannotWrite(path);
   }
   return absl::OkStatus();
@@ -117,7 +109,7 @@ absl::Status FileTree::Write(const std::string& path, const std::string& content
 
 absl::Status FileTree::MakeDirectory(const std::string& path) const {
   const File root;
-  return Enter(path, &root) != nullptr ? absl::OkStatus() : CannotWrite(path);
+  return Enter(path, &root) ? absl::OkStatus() : CannotWrite(path);
 }
 
 }  // namespace stele::fleet

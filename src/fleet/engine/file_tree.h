@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "src/base/descriptor.h"
 #include "src/fleet/model/job.h"
 
 namespace stele::fleet {
@@ -27,14 +28,12 @@ class FileTree {
   absl::Status MakeDirectory(const std::string& path) const;
 
  private:
-  using Descriptor = std::shared_ptr<const int>;  // null after a failure, with errno set
+  explicit FileTree(Descriptor top) : top_(std::make_shared<const Descriptor>(std::move(top))) {}
 
-  explicit FileTree(Descriptor top) : top_(std::move(top)) {}
-
-  static Descriptor Own(int descriptor);
+  // Invalid after a failure, with errno set.
   Descriptor Enter(const std::filesystem::path& path, const File* creates_like) const;
 
-  Descriptor top_;
+  std::shared_ptr<const Descriptor> top_;
 };
 
 }  // namespace stele::fleet

@@ -38,7 +38,7 @@ absl::StatusOr<std::string> Devices::PublicKey() {
   if (secret->empty()) {
     secret = RunTool(kWireguardTools, {"wg", "genkey"});
     if (!secret.ok()) return secret;
-    if (absl::Status saved = WriteAtomically(file, *secret); !saved.ok()) return saved;
+    if (absl::Status saved = WriteDurably(file, *secret); !saved.ok()) return saved;
   }
   absl::StatusOr<std::string> key = RunTool(kWireguardTools, {"wg", "pubkey"}, *secret);
   if (!key.ok()) return key;

@@ -10,8 +10,6 @@
 
 namespace stele::fleet::network {
 
-using dns::Descriptor;
-
 // Grows by one with each change of any nftables rule. 0 if it is unknown.
 uint32_t RulesetGeneration();
 

@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/file_replacement.h"
 
 namespace stele::fleet {
 
@@ -15,20 +16,26 @@ std::string ContentOf(const std::filesystem::path& path) {
   return text.str();
 }
 
+namespace {
+
+absl::Status WriteWithDirectory(const std::filesystem::path& path, const std::string& content,
+                                const FileOptions& options) {
+  std::error_code error;
+  std::filesystem::create_directories(path.parent_path(), error);
+  if (ReplaceWholeFile(path, content, options)) return absl::OkStatus();
+  if (!error) error.assign(errno, std::generic_category());
+  return absl::UnknownError(absl::StrCat("cannot write ", path.string(), ": ", error.message()));
+}
+
+}  // namespace
+
 absl::Status WriteAtomically(const std::filesystem::path& path, const std::string& content,
                              int mode) {
-  namespace fs = std::filesystem;
-  const fs::path temporary = path.string() + ".new";
-  std::error_code error;
-  fs::create_directories(path.parent_path(), error);
-  std::ofstream file(temporary, std::ios::binary | std::ios::trunc);
-  if (file) fs::permissions(temporary, static_cast<fs::perms>(mode), error);
-  file << content;
-  file.close();
-  if (!file) error.assign(errno, std::generic_category());
-  if (!error) fs::rename(temporary, path, error);
-  if (!error) return absl::OkStatus();
-  return absl::UnknownError(absl::StrCat("cannot write ", path.string(), ": ", error.message()));
+  return WriteWithDirectory(path, content, {.mode = static_cast<mode_t>(mode), .syncs = false});
+}
+
+absl::Status WriteDurably(const std::filesystem::path& path, const std::string& content) {
+  return WriteWithDirectory(path, content, {});
 }
 
 }  // namespace stele::fleet

@@ -14,5 +14,7 @@ std::string ContentOf(const std::filesystem::path& path);
 // Readers see the old content or the new one. Creates the directory. Does not sync.
 absl::Status WriteAtomically(const std::filesystem::path& path, const std::string& content,
                              int mode = 0600);
+// The same with mode 0600, and durable on return.
+absl::Status WriteDurably(const std::filesystem::path& path, const std::string& content);
 
 }  // namespace stele::fleet

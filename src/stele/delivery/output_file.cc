@@ -11,6 +11,8 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/descriptor.h"
+#include "src/base/file_replacement.h"
 #include "src/fleet/system/files.h"
 #include "src/text/printable.h"
 
@@ -25,22 +27,6 @@ constexpr char kReloadSuffix[] = "reload";
 absl::Status WriteFailure(const fs::path& path, int error) {
   return absl::UnknownError(absl::StrCat("cannot write ", text::Printable(path.string()), ": ",
                                          std::generic_category().message(error)));
-}
-
-bool WriteAll(int file, std::string_view rest) {
-  while (!rest.empty()) {
-    const ssize_t written = write(file, rest.data(), rest.size());
-    if (written < 0) return false;
-    rest.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return true;
-}
-
-absl::Status SyncDirectoryOf(const fs::path& path) {
-  const int directory = open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const int error = directory < 0 || fsync(directory) != 0 ? errno : 0;
-  if (directory >= 0) close(directory);
-  return error == 0 ? absl::OkStatus() : WriteFailure(path, error);
 }
 
 }  // namespace
@@ -71,31 +57,23 @@ absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content) const {
   struct stat old = {};
   const bool exists = stat(path_.c_str(), &old) == 0;
   std::string staged = Hidden("XXXXXX").string();
-  const int file = mkostemp(staged.data(), O_CLOEXEC);
-  if (file < 0) return WriteFailure(path_, errno);
-  const bool is_written =
-      (!exists || fchown(file, old.st_uid, old.st_gid) == 0) &&
-      fchmod(file, mode_.value_or(exists ? old.st_mode & kModeBits : S_IRUSR | S_IWUSR)) == 0 &&
-      WriteAll(file, content) && fsync(file) == 0;
-  const int error = errno;
-  close(file);
-  if (is_written) return fs::path(staged);
-  unlink(staged.c_str());
-  return WriteFailure(path_, error);
+  FileOptions options;
+  if (exists) options = {old.st_mode & kModeBits, FileOptions::Owner{old.st_uid, old.st_gid}};
+  options.mode = mode_.value_or(options.mode);
+  if (!WriteDraft(&staged, content, options)) return WriteFailure(path_, errno);
+  return fs::path(staged);
 }
 
 absl::Status OutputFile::Install(const fs::path& staged) const {
-  if (std::rename(staged.c_str(), path_.c_str()) != 0) return WriteFailure(path_, errno);
-  return SyncDirectoryOf(path_);
+  const bool is_installed = std::rename(staged.c_str(), path_.c_str()) == 0 && SyncParent(path_);
+  return is_installed ? absl::OkStatus() : WriteFailure(path_, errno);
 }
 
 absl::Status OutputFile::MarkReloadDue() const {
   const fs::path marker = Hidden(kReloadSuffix);
-  const int file =
-      open(marker.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR);
-  if (file < 0) return WriteFailure(marker, errno);
-  close(file);
-  return absl::OkStatus();
+  const Descriptor file(
+      open(marker.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  return file ? absl::OkStatus() : WriteFailure(marker, errno);
 }
 
 bool OutputFile::IsReloadDue() const { return access(Hidden(kReloadSuffix).c_str(), F_OK) == 0; }

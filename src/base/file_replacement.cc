@@ -1,0 +1,58 @@
+#include "src/base/file_replacement.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+
+#include "src/base/descriptor.h"
+
+namespace stele {
+namespace {
+
+bool DiscardDraft(const std::string& draft) {
+  const int error = errno;
+  unlink(draft.c_str());
+  errno = error;
+  return false;
+}
+
+}  // namespace
+
+bool ReplaceWholeFile(const std::string& path, std::string_view content,
+                      const FileOptions& options) {
+  std::string draft = path + ".XXXXXX";
+  if (!WriteDraft(&draft, content, options)) return false;
+  if (std::rename(draft.c_str(), path.c_str()) != 0) return DiscardDraft(draft);
+  return !options.syncs || SyncParent(path);
+}
+
+bool WriteDraft(std::string* draft, std::string_view content, const FileOptions& options) {
+  const Descriptor file(mkostemp(draft->data(), O_CLOEXEC));
+  return file && (FillDraft(file.get(), content, options) || DiscardDraft(*draft));
+}
+
+bool FillDraft(int fd, std::string_view content, const FileOptions& options) {
+  if (options.owner && fchown(fd, options.owner->user, options.owner->group) != 0) return false;
+  while (!content.empty()) {
+    const ssize_t written = write(fd, content.data(), content.size());
+    if (written < 0) return false;
+    content.remove_prefix(static_cast<std::size_t>(written));
+  }
+  // Some file systems, such as FAT, refuse fchmod.
+  if (fchmod(fd, options.mode) != 0 && options.mode != FileOptions().mode) return false;
+  return !options.syncs || fsync(fd) == 0;
+}
+
+// A directory that may be entered but not read cannot be synced.
+bool SyncParent(const std::string& path) {
+  const std::filesystem::path parent = std::filesystem::path(path).parent_path() / ".";
+  const Descriptor directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return directory ? fsync(directory.get()) == 0 || errno == EINVAL : errno == EACCES;
+}
+
+}  // namespace stele
