@@ -29,12 +29,6 @@ constexpr size_t kTreeBytesPerLiteralByte = sizeof(Node) / 4 + 1;
 constexpr char kIndentWithSpaces[] =
     "the line is indented with a tab or a no-break space; YAML allows only plain spaces";
 
-size_t TreeBytes(const Node& node) {
-  size_t bytes = sizeof(node) + node.key.size() + node.text.size();
-  for (const Node& child : node.children) bytes += TreeBytes(child);
-  return bytes;
-}
-
 // For each line, whether its indentation has something else than spaces.
 std::vector<bool> BadlyIndentedLines(const std::string& text) {
   std::vector<bool> bad;
@@ -328,6 +322,12 @@ std::optional<std::vector<Node>> ParseDocuments(const std::string& text, const s
 }
 
 }  // namespace
+
+size_t TreeBytes(const Node& node) {
+  size_t bytes = sizeof(node) + node.key.size() + node.text.size();
+  for (const Node& child : node.children) bytes += TreeBytes(child);
+  return bytes;
+}
 
 std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
                                            const Expansion& expand, Report& report) {

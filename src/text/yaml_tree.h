@@ -37,4 +37,7 @@ std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::s
 std::optional<std::vector<Node>> ParseLiteralYaml(const std::string& text, const std::string& file,
                                                   Report& report);
 
+// About the memory that the tree takes.
+size_t TreeBytes(const Node& node);
+
 }  // namespace stele::text

@@ -20,12 +20,6 @@ void SetSource(Node& node, uint16_t source) {
   for (Node& child : node.children) SetSource(child, source);
 }
 
-size_t BytesOfTree(const Node& node) {
-  size_t bytes = sizeof(node) + node.key.size() + node.text.size();
-  for (const Node& child : node.children) bytes += BytesOfTree(child);
-  return bytes;
-}
-
 void DropResets(Node& node) {
   std::erase_if(node.children, [](const Node& child) {
     return child.overrides && child.kind == Node::Kind::kNull;
@@ -101,7 +95,7 @@ std::vector<Node> Loader::Parse(const std::string& path, const std::filesystem::
 }
 
 bool Loader::Charge(const Node& copied, const Setting& where) {
-  copied_bytes_ += BytesOfTree(copied);
+  copied_bytes_ += TreeBytes(copied);
   if (copied_bytes_ > kMaxCopiedBytes) where.Error("the project is too large with this expanded");
   return copied_bytes_ <= kMaxCopiedBytes;
 }

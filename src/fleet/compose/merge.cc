@@ -5,18 +5,15 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "src/fleet/model/text.h"
 
 namespace stele::fleet::compose {
 namespace {
 
-bool IsOneOf(const std::string& key, const Words& keys) {
-  return std::ranges::count(keys, key) > 0;
-}
-
 // Gives a value that may be written in two forms the one that can be merged.
 void Normalize(Node& node) {
   if (node.kind == Node::Kind::kScalar &&
-      IsOneOf(node.key, {"env_file", "dns", "dns_search", "tmpfs"})) {
+      IsAmong(node.key, {"env_file", "dns", "dns_search", "tmpfs"})) {
     Node item = node;
     item.key.clear();
     node.kind = Node::Kind::kList;
@@ -25,7 +22,7 @@ void Normalize(Node& node) {
   }
   const bool is_named_list =
       node.kind == Node::Kind::kList &&
-      IsOneOf(node.key,
+      IsAmong(node.key,
               {"environment", "labels", "sysctls", "depends_on", "networks", "annotations"}) &&
       std::ranges::all_of(node.children,
                           [](auto& item) { return item.kind == Node::Kind::kScalar; });
@@ -46,7 +43,7 @@ std::string IdentityOf(const std::string& list, Node& item) {
     if (target == nullptr) target = FindKey(item, "source");
     return target != nullptr && list != "ports" ? target->text : "";
   }
-  if (!IsOneOf(list, {"volumes", "devices"})) return item.text;
+  if (!IsAmong(list, {"volumes", "devices"})) return item.text;
   const Words parts = absl::StrSplit(item.text, ':');
   return parts[parts.size() > 1 ? 1 : 0];
 }
@@ -74,10 +71,10 @@ void MergeValue(Node& base, Node over, bool is_user_key) {
     Normalize(over);
   }
   if (over.overrides || base.kind != over.kind || over.kind == Node::Kind::kScalar ||
-      (!is_user_key && IsOneOf(over.key, {"command", "entrypoint", "test"}))) {
+      (!is_user_key && IsAmong(over.key, {"command", "entrypoint", "test"}))) {
     base = std::move(over);
   } else if (over.kind == Node::Kind::kMap) {
-    const bool has_user_keys = !is_user_key && IsOneOf(over.key, {"services", "volumes", "networks",
+    const bool has_user_keys = !is_user_key && IsAmong(over.key, {"services", "volumes", "networks",
                                                                   "secrets", "configs"});
     MergeEntries(base, std::move(over), has_user_keys);
   } else {

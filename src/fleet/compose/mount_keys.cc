@@ -30,12 +30,6 @@ void ReadMountOptions(const Setting& item, const std::string& options, Mount& mo
   }
 }
 
-std::string Normal(const std::filesystem::path& path) {
-  std::string normal = path.lexically_normal();
-  if (normal.size() > 1 && normal.back() == '/') normal.pop_back();
-  return normal;
-}
-
 // With its source as it was typed.
 std::optional<Mount> ReadShortMount(const Setting& item) {
   const std::optional<std::string> text = item.Text();
@@ -123,11 +117,11 @@ void ResolveVolume(const Project& project, Mount& mount) {
 
 void ResolvePath(const Setting& item, const Project& project, Mount& mount, ContainerSpec& spec) {
   const bool is_relative = mount.source.find_first_of("/~") != 0;
-  mount.source = Normal(item.PathTo(mount.source));
+  mount.source = WithoutTrailingSlash(item.PathTo(mount.source));
   if (!is_relative) return;
   mount.volume = StandInName(
-      project.name,
-      Normal(std::filesystem::path(mount.source).lexically_relative(project.directory)));
+      project.name, WithoutTrailingSlash(
+                        std::filesystem::path(mount.source).lexically_relative(project.directory)));
   spec.files.push_back({mount.target, ReadFilesAt(mount.source, item)});
   std::error_code error;
   if (mount.read_only && !std::filesystem::exists(mount.source, error)) {
@@ -155,7 +149,7 @@ void ReadMounts(Section& service, const Project& project, ContainerSpec& spec) {
   for (const Setting& item : service["volumes"].Items()) {
     std::optional<Mount> mount = item.is_map() ? ReadLongMount(item) : ReadShortMount(item);
     if (!mount) continue;
-    mount->target = Normal(mount->target);
+    mount->target = WithoutTrailingSlash(mount->target);
     // As in Compose, the last one for a target counts.
     std::erase_if(spec.mounts, [&](const Mount& each) { return each.target == mount->target; });
     std::erase_if(spec.files, [&](const FileSet& each) { return each.target == mount->target; });
@@ -168,8 +162,9 @@ void ReadMounts(Section& service, const Project& project, ContainerSpec& spec) {
     if (!text) continue;
     Words parts = absl::StrSplit(*text, absl::MaxSplits(':', 1));
     parts.resize(2);
-    ReadMountOptions(item, parts[1],
-                     spec.mounts.emplace_back(Mount{Mount::Type::kTmpfs, "", Normal(parts[0])}));
+    ReadMountOptions(
+        item, parts[1],
+        spec.mounts.emplace_back(Mount{Mount::Type::kTmpfs, "", WithoutTrailingSlash(parts[0])}));
   }
 }
 

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/system/spawn.h"
 
 namespace stele::fleet::dns {
 namespace {
@@ -85,33 +85,10 @@ bool PassSockets(const Descriptor& agent) {
 
 // Returns 0 or an errno.
 int SpawnSelf(Words& words, const std::array<int, kFirstUnused - kUdpSocket>& inherited) {
-  std::vector<char*> arguments;
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
-    posix_spawn_file_actions_addopen(&files, stream, "/dev/null", O_RDWR, 0);
-  }
-  std::vector<Descriptor> copies;  // above the numbers that they get, so that none is overwritten
-  for (const int each : inherited) {
-    const int number = kUdpSocket + static_cast<int>(copies.size());
-    copies.emplace_back(fcntl(each, F_DUPFD_CLOEXEC, kFirstUnused));
-    posix_spawn_file_actions_adddup2(&files, copies.back().get(), number);
-  }
-  posix_spawn_file_actions_addclosefrom_np(&files, kFirstUnused);
+  std::vector<int> descriptors(kUdpSocket, -1);
+  descriptors.insert(descriptors.end(), inherited.begin(), inherited.end());
   pid_t pid = 0;
-  const int error =
-      posix_spawn(&pid, "/proc/self/exe", &files, &attributes, arguments.data(), environ);
-  posix_spawn_file_actions_destroy(&files);
-  posix_spawnattr_destroy(&attributes);
-  return error;
+  return Spawn({"/proc/self/exe", words, descriptors, /*has_own_session=*/true}, &pid);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/text.h"
 
 namespace stele::fleet {
 namespace {
@@ -101,9 +102,7 @@ std::optional<HealthCheck> HealthOfImage(const Json& image, HealthCheck check) {
 }
 
 std::string NormalPath(const std::string& path) {
-  std::string normal = (std::filesystem::path("/") / path).lexically_normal();
-  if (normal.size() > 1 && normal.back() == '/') normal.pop_back();
-  return normal;
+  return WithoutTrailingSlash(std::filesystem::path("/") / path);
 }
 
 // An engine names a volume by 64 random digits, and ImageVolumeName has two dots in a row.

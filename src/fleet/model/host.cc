@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/text.h"
 
 namespace stele::fleet {
 namespace {
@@ -15,10 +16,6 @@ bool AllowsMount(const Words& allowed, const Mount& mount) {
     return entry == "any" || entry == mount.source ||
            (mount.read_only && entry == absl::StrCat(mount.source, ":ro"));
   });
-}
-
-bool IsAmong(const std::string& word, const Words& words) {
-  return std::ranges::count(words, word) > 0;
 }
 
 // Other log drivers and options make the engine write files or open connections on the host.

@@ -47,13 +47,17 @@ std::optional<PortRange> RangeOfPorts(const std::string& text) {
   return PortRange{first, last - first + 1};
 }
 
+}  // namespace
+
 std::string WithoutTrailingSlash(const std::string& path) {
   std::string normal = std::filesystem::path(path).lexically_normal().string();
   if (normal.size() > 1 && normal.back() == '/') normal.pop_back();
   return normal;
 }
 
-}  // namespace
+bool IsAmong(const std::string& word, const Words& words) {
+  return std::ranges::count(words, word) > 0;
+}
 
 absl::StatusOr<int64_t> ParseMemory(const std::string& text) {
   const std::string lower = absl::AsciiStrToLower(Trimmed(text));

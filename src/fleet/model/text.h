@@ -41,4 +41,8 @@ std::string AttributeNamed(const std::string& name);
 // `10.0.0.1:80`, `[fd00::1]:80`.
 std::string HostAndPort(const std::string& host, int64_t port);
 
+// The lexically normal form of the path.
+std::string WithoutTrailingSlash(const std::string& path);
+bool IsAmong(const std::string& word, const Words& words);
+
 }  // namespace stele::fleet

@@ -1,7 +1,6 @@
 #include "src/fleet/system/program.h"
 
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -16,7 +15,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/base/descriptor.h"
 #include "src/client/boot_time.h"
+#include "src/fleet/system/spawn.h"
 
 namespace stele::fleet {
 namespace {
@@ -29,16 +30,11 @@ constexpr off_t kMaxErrorOutput = 2000;
 // A file in memory. Unlike a pipe, it never blocks the program or waits for the program's children.
 class Capture {
  public:
-  Capture() : file_(memfd_create("output", MFD_CLOEXEC)) {}
-  Capture(const Capture&) = delete;
-  Capture& operator=(const Capture&) = delete;
-  ~Capture() { close(file_); }
-
-  int file() const { return file_; }
+  int file() const { return file_.get(); }
 
   off_t Size() const {
     struct stat status = {};
-    return fstat(file_, &status) == 0 ? status.st_size : 0;
+    return fstat(file(), &status) == 0 ? status.st_size : 0;
   }
 
   std::string Tail(off_t limit) const {
@@ -46,64 +42,35 @@ class Capture {
     const off_t start = std::max<off_t>(0, size - limit);
     std::string text(static_cast<size_t>(size - start), '\0');
     text.resize(
-        static_cast<size_t>(std::max<ssize_t>(0, pread(file_, text.data(), text.size(), start))));
+        static_cast<size_t>(std::max<ssize_t>(0, pread(file(), text.data(), text.size(), start))));
     return text;
   }
 
  private:
-  const int file_;
+  const Descriptor file_{memfd_create("output", MFD_CLOEXEC)};
 };
-
-// In a process group of its own, with the default signal settings.
-absl::StatusOr<pid_t> Spawn(Words& words, const Capture* input, const Capture& output,
-                            const Capture& errors) {
-  std::vector<char*> arguments;
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t signals;
-  sigemptyset(&signals);
-  posix_spawnattr_setsigmask(&attributes, &signals);
-  sigaddset(&signals, SIGPIPE);
-  posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes,
-                           POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  if (input == nullptr) {
-    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  } else {
-    posix_spawn_file_actions_adddup2(&files, input->file(), STDIN_FILENO);
-  }
-  posix_spawn_file_actions_adddup2(&files, output.file(), STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&files, errors.file(), STDERR_FILENO);
-  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-  pid_t pid = 0;
-  const int error =
-      posix_spawnp(&pid, arguments[0], &files, &attributes, arguments.data(), environ);
-  posix_spawn_file_actions_destroy(&files);
-  posix_spawnattr_destroy(&attributes);
-  if (error == 0) return pid;
-  return absl::UnavailableError(
-      absl::StrCat("cannot run ", words[0], ": ", std::generic_category().message(error)));
-}
 
 absl::StatusOr<std::string> RunToEnd(Words& words, const Capture* input, absl::Duration timeout,
                                      const std::function<void(const std::string&)>& on_output) {
   const Capture output;
   const Capture errors;
-  const absl::StatusOr<pid_t> pid = Spawn(words, input, output, errors);
-  if (!pid.ok()) return pid.status();
+  pid_t pid = 0;
+  const int error = Spawn(
+      {words[0], words, {input == nullptr ? -1 : input->file(), output.file(), errors.file()}},
+      &pid);
+  if (error != 0) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot run ", words[0], ": ", std::generic_category().message(error)));
+  }
   const client::TimeLimit limit(timeout);
   int ended = 0;
   off_t seen = 0;
   absl::Duration pause = absl::Milliseconds(1);
-  while (waitpid(*pid, &ended, WNOHANG) == 0) {
+  while (waitpid(pid, &ended, WNOHANG) == 0) {
     const bool is_flooding = output.Size() + errors.Size() > 16 * kMaxOutput;
     if (limit.IsOver() || is_flooding) {
-      kill(-*pid, SIGKILL);
-      waitpid(*pid, &ended, 0);
+      kill(-pid, SIGKILL);
+      waitpid(pid, &ended, 0);
       if (is_flooding) return absl::ResourceExhaustedError(words[0] + " printed too much");
       return absl::DeadlineExceededError(
           absl::StrCat(words[0], " did not end within ", absl::FormatDuration(timeout)));
