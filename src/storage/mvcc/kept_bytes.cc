@@ -42,7 +42,7 @@ absl::Status KeptBytes::Open(const EngineSnapshot& snapshot, std::int64_t curren
     older_bytes_ = saved_bytes_ = LoadBigEndian64(&record[prefix.size()]);
     saved_compaction_ = compaction;
   }
-  return Step(snapshot);
+  return absl::OkStatus();
 }
 
 absl::Status KeptBytes::Step(const EngineSnapshot& snapshot) {

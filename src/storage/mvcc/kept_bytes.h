@@ -25,7 +25,7 @@ class KeptBytes {
     friend bool operator==(const Compaction&, const Compaction&) = default;
   };
 
-  // Takes the first step, which is the only one if there is a recent record.
+  // With a valid record, one step is left.
   absl::Status Open(const EngineSnapshot& snapshot, std::int64_t current_revision,
                     const Compaction& compaction);
   // REQUIRES: `snapshot` lacks every version that was given to Remove.

@@ -110,6 +110,7 @@ class SpaceWorkload {
     store_.reset();
     engine_.reset();
     Open();
+    ASSERT_TRUE(store_->CountKeysStep().ok());
     EXPECT_EQ(store_->kept_data().is_complete, keeps_count);
   }
 
