@@ -117,6 +117,10 @@ absl::Status MemberStorage::OpenStore() {
   engine.table_file_bytes = disk_.LogOptions(data_dir_.member()).segment_bytes / 2;
   engine.block_cache_bytes = memory_budget_.block_cache_bytes;
   engine.memtable_bytes = memory_budget_.memtable_bytes;
+  if (QuotaBytes(options_) > 0) {
+    const auto quota = static_cast<std::uint64_t>(QuotaBytes(options_));
+    engine.slow_writes_from_bytes = quota + std::max<std::uint64_t>(quota / 3, 64U << 20U);
+  }
   auto store = CurrentStore::Open(
       &file_system_, data_dir_.store(), SnapshotStoreName(base),
       [this, engine](const std::string& dir) { return disk_.OpenStore(dir, engine); },

@@ -11,10 +11,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "rocksdb/db.h"
 #include "rocksdb/listener.h"
 #include "rocksdb/perf_context.h"
@@ -282,6 +284,7 @@ class RocksEngine : public Engine {
         sizes_(std::move(sizes)),
         cache_bytes_(options.block_cache_bytes),
         room_beside_reclaiming_(options.room_beside_reclaiming),
+        slow_writes_from_bytes_(options.slow_writes_from_bytes),
         lacks_room_(options.compaction_lacks_room),
         damaged_(
             std::make_shared<const std::function<void(const absl::Status&)>>(options.damaged)) {}
@@ -298,6 +301,7 @@ class RocksEngine : public Engine {
   absl::Status Write(WriteBatch* batch) override {
     auto* rocks_batch = dynamic_cast<RocksBatch*>(batch);
     STELE_CHECK(rocks_batch != nullptr);
+    if (is_reclaiming_.load(std::memory_order_relaxed)) YieldToReclaiming(batch->ByteSize());
     rocksdb::WriteOptions options;
     options.disableWAL = true;
     return ToStatus(db_->Write(options, rocks_batch->batch()), "write");
@@ -384,6 +388,8 @@ class RocksEngine : public Engine {
 
   absl::Status ReclaimSpace(std::atomic<bool>* given_up) override {
     const std::lock_guard one_at_a_time(reclaim_mutex_);
+    is_reclaiming_ = true;
+    const absl::Cleanup done = [this] { is_reclaiming_ = false; };
     SpaceReclaimer reclaimer(db_.get(), {handles_.begin(), handles_.end()}, room_beside_reclaiming_,
                              lacks_room_);
     // What was just removed is in memory, and its tombstones must be in files to be worked off. A
@@ -402,6 +408,19 @@ class RocksEngine : public Engine {
   }
 
  private:
+  // As RocksDB's own write stall, which knows nothing of the space that tombstones will free.
+  void YieldToReclaiming(std::size_t bytes) {
+    constexpr double kBytesPerSecond = 8 << 20;
+    constexpr std::size_t kBytesPerLook = 64 << 10;
+    unpaced_bytes_ += bytes;
+    if (unpaced_bytes_ < kBytesPerLook) return;
+    const absl::Duration pause =
+        absl::Seconds(static_cast<double>(std::exchange(unpaced_bytes_, 0)) / kBytesPerSecond);
+    std::uint64_t files = 0;
+    db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &files);
+    if (files > slow_writes_from_bytes_) absl::SleepFor(std::min(pause, absl::Milliseconds(500)));
+  }
+
   absl::Status FlushFamilies(bool wait) {
     rocksdb::FlushOptions options;
     options.wait = wait;
@@ -419,7 +438,10 @@ class RocksEngine : public Engine {
   std::mutex reclaim_mutex_;
   const std::size_t cache_bytes_;
   std::size_t lent_bytes_ = 0;
+  std::size_t unpaced_bytes_ = 0;
   const std::uint64_t room_beside_reclaiming_;
+  const std::uint64_t slow_writes_from_bytes_;
+  std::atomic<bool> is_reclaiming_ = false;
   const std::function<void()> lacks_room_;
   const DamageListener damaged_;
 };

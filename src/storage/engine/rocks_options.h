@@ -39,6 +39,9 @@ struct RocksEngineOptions {
   std::function<void(const absl::Status&)> background_failed = {};
   // What ReclaimSpace leaves free on the disk beside what flushes need: little, as it makes room.
   std::uint64_t room_beside_reclaiming = std::uint64_t{8} << 20;
+  // While ReclaimSpace runs and the files are larger than this, writes are slowed so that it
+  // catches up.
+  std::uint64_t slow_writes_from_bytes = UINT64_MAX;
   // What compactions in the background leave. Any thread.
   std::function<std::uint64_t()> room_for_others = [] { return std::uint64_t{8} << 20; };
   // One would have left less, and is tried again. Any thread; must not call the engine.

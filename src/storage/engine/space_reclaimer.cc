@@ -47,7 +47,8 @@ struct Piece {
   std::string largest;
   int level = 0;
   int output_level = 0;
-  std::vector<rocksdb::SstFileMetaData> met;  // the files there that must be rewritten
+  std::vector<rocksdb::SstFileMetaData> met;     // the files there that must be rewritten
+  std::vector<rocksdb::SstFileMetaData> bottom;  // those of the last level, if that is lower
 
   void Add(const rocksdb::SstFileMetaData& file) {
     smallest = files.empty() ? file.smallestkey : std::min(smallest, file.smallestkey);
@@ -86,17 +87,18 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
       if (level.level > 0) break;  // those of level 0 overlap each other
     }
   }
+  if (piece.output_level < last_level) piece.bottom = family.levels.back().files;
   return piece;
 }
 
 // What was removed all over the store meets all of it at once, and what remains of that is
 // written before anything is given back. Files of fewer keys meet less.
-// Returns where to split the piece so that each part meets one file, or at most `bytes_max`.
-std::vector<std::string> CutsOf(const Piece& piece, std::uint64_t bytes_max) {
+// Returns where to cut so that each part meets one of `files`, or at most `bytes_max` of them.
+std::vector<std::string> CutsFor(const std::vector<rocksdb::SstFileMetaData>& files,
+                                 std::uint64_t bytes_max) {
   std::vector<std::string> cuts;
-  if (piece.output_level <= 1) return cuts;  // level 0 cannot hold the parts
   std::uint64_t bytes = 0;
-  for (const rocksdb::SstFileMetaData& file : piece.met) {
+  for (const rocksdb::SstFileMetaData& file : files) {
     if (bytes > 0 && bytes + file.size > bytes_max) {
       cuts.push_back(file.smallestkey);
       bytes = 0;
@@ -104,6 +106,20 @@ std::vector<std::string> CutsOf(const Piece& piece, std::uint64_t bytes_max) {
     bytes += file.size;
   }
   return cuts;
+}
+
+// A piece that meets too much is only split. Any other is cut for the last level, so that RocksDB
+// finds no file with which it would rewrite all of that at once. Returns whether there are cuts.
+bool PrepareCuts(std::uint64_t bytes_max, Piece* piece) {
+  std::vector<std::string> cuts = CutsFor(piece->met, bytes_max);
+  if (!cuts.empty() && piece->output_level > 1) {  // level 0 cannot hold the parts
+    piece->output_level = piece->level == 0 ? piece->output_level - 1 : piece->level;
+  } else {
+    cuts = CutsFor(piece->bottom, bytes_max);
+  }
+  const bool has_cuts = !cuts.empty();
+  CutTablesAt(std::move(cuts));
+  return has_cuts;
 }
 
 bool OnlyOneFileFits(const rocksdb::LevelMetaData& level, std::uint64_t bytes) {
@@ -193,10 +209,7 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
   while (!given_up && pieces_left > 0) {
     Piece piece = NextPiece(db_, handle, newest, last, stuck, singly);
     if (piece.files.empty()) break;
-    std::vector<std::string> cuts = CutsOf(piece, std::min(8 * file_bytes, SpareBytes()));
-    const bool splits = !cuts.empty();
-    CutTablesAt(std::move(cuts));
-    if (splits) piece.output_level = piece.level == 0 ? piece.output_level - 1 : piece.level;
+    const bool is_cut = PrepareCuts(std::min(4 * file_bytes, SpareBytes()), &piece);
     std::vector<std::string> made;
     rocksdb::Status status =
         db_->CompactFiles(options, handle, piece.files, piece.output_level, -1, &made);
@@ -218,7 +231,7 @@ rocksdb::Status SpaceReclaimer::Rewrite(rocksdb::ColumnFamilyHandle* handle,
     }
     gone = 0;
     refused = 0;
-    pieces_left += splits ? family.levels.size() * made.size() : 0;
+    pieces_left += is_cut ? family.levels.size() * made.size() : 0;
     --pieces_left;
     for (const std::string& file : piece.files) last.erase(file);
   }
