@@ -164,6 +164,7 @@ class IssueCommand {
 class CertStatusCommand {
  public:
   void Register(cli::FlagSet& flags) {
+    flags.Add("ids", &lists_ids_, "Show the column ID also if the output is not a terminal");
     flags.Add("revoked", &lists_revoked_, "Also list the revoked certificates");
   }
 
@@ -192,6 +193,10 @@ class CertStatusCommand {
       const absl::StatusOr<std::string> rotation = DescribeRotation(caller, *registry);
       if (!rotation.ok()) return rotation.status();
       std::cerr << "CA rotation, " << *rotation << "\n";
+    }
+    // Scripts may take the state for the last column.
+    if (!lists_ids_ && !lists_revoked_ && !cli::OutputIsTerminal()) {
+      for (text::Words& row : rows_) row.pop_back();
     }
     return cli::PrintListing(session, rows_, json_);
   }
@@ -231,6 +236,7 @@ class CertStatusCommand {
 
   std::vector<text::Words> rows_ = {{"KIND", "NAME", "EXPIRES", "STATE", "ID"}};
   bool lists_revoked_ = false;
+  bool lists_ids_ = false;
   text::Json json_ = text::Json::array();
 };
 

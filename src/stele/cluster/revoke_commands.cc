@@ -39,9 +39,9 @@ absl::StatusOr<pki::ClientIdentity> FindCertificate(const pki::Registry& registr
       std::filesystem::is_directory(word, ignored) ? pki::ClientFiles{word}.certificate() : word;
   const absl::StatusOr<std::string> pem = pki::ReadPrivateFile(path);
   if (absl::IsNotFound(pem.status())) {
-    return absl::NotFoundError(
-        text::Printable(path) +
-        " is neither a file nor an ID that `stele cert status` lists; for a user, give --all-of");
+    return absl::NotFoundError(text::Printable(path) +
+                               " is neither a file nor an ID that `stele cert status --ids` lists; "
+                               "for a user, give --all-of");
   }
   if (!pem.ok()) return pem.status();
   const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(*pem);
@@ -161,7 +161,7 @@ std::vector<cli::Command> RevokeCommands() {
   return {
       {"cert revoke", "[id | file | directory]", "Shuts out a certificate permanently",
        "Members close its connections and refuse it, with all its copies and renewals.\n"
-       "`stele cert status` lists the IDs.\n\n"
+       "`stele cert status --ids` lists the IDs.\n\n"
        "  stele cert revoke alice/client.crt\n  stele cert revoke --all-of alice\n",
        cli::Prepare<RevokeCommand>},
       {"cert forget", "<user>", "Stops renewing a user's certificates",

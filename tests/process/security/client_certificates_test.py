@@ -71,6 +71,7 @@ class RevocationTest(SecureClientsTest):
         self.assertNotEqual(key_in(renewed), key_in(own))
         for _ in range(2):
             self.stele("cert", "revoke", certificate_id)
+        self.assertIn("STATE\n", self.stele("cert", "status"))
         self.assertRegex(self.stele("cert", "status", "--revoked"), f"revoked +{certificate_id}")
         self.issue("alice", "own")
         self.expect_revoked(old)
