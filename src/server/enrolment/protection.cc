@@ -62,8 +62,9 @@ absl::Status Protection::Prepare() const {
     if (has_others && view->Members().size() > 1) return absl::AbortedError("it has CAs already");
     // The only member has lost its pki directory.
     if (has_others) status = replica.Remove(pki::kAuthoritiesSetting);
-    if (FindSetting(*view, pki::kAdoptionSetting))
+    if (FindSetting(*view, pki::kAdoptionSetting)) {
       status.Update(replica.Remove(pki::kAdoptionSetting));
+    }
   }
   return status.ok() ? PrepareAuth(*view) : status;
 }
