@@ -9,7 +9,9 @@
 #include "src/pki/authorities.h"
 #include "src/pki/certificate.h"
 #include "src/pki/private_file.h"
+#include "src/pki/setting_names.h"
 #include "src/server/enrolment/join_service.h"
+#include "src/server/enrolment/rotation.h"
 
 namespace stele::pki {
 namespace {
@@ -90,6 +92,49 @@ TEST(InviteTest, OnlyTheKeyThatUsedATokenMayRepeatItAndOnlyUnderTheSameCa) {
   EXPECT_FALSE(admits("other"));
   authorities.mutable_current()->set_client_certificate("next");
   EXPECT_FALSE(admits("key"));
+}
+
+TEST(RotationTest, MovesOnOnlyWhenNobodyWouldBeShutOut) {
+  using enum server::RotationMove;
+  using Step = stelepb::Authorities;
+  struct Case {
+    const char* name;
+    Step::Step step;
+    bool has_keys;
+    std::uint64_t confirmations;
+    absl::Duration age;  // of the CA, and of a client's certificate that lasts a day
+    server::RotationMove move;
+  };
+  const absl::Duration hour = absl::Hours(1);
+  const std::vector<Case> cases = {
+      {"a young CA", Step::STABLE, true, 3, hour, kWait},
+      {"an old CA", Step::STABLE, true, 3, kAuthorityLifetime * 0.95, kMakeNextAuthority},
+      {"requested", Step::REQUESTED, true, 0, hour, kMakeNextAuthority},
+      {"a member is behind", Step::TRUST, true, 2, hour, kWait},
+      {"all trust the new CA", Step::TRUST, true, 3, hour, kNextStep},
+      {"unused keys are lost", Step::TRUST, false, 2, hour, kMakeNextAuthority},
+      {"keys in use are missing", Step::CLIENTS, false, 3, 25 * hour, kWait},
+      {"a client has not renewed", Step::CLIENTS, true, 3, hour, kWait},
+      {"its certificate has expired", Step::CLIENTS, true, 3, 25 * hour, kNextStep},
+      {"a member has its old certificate", Step::MEMBERS, true, 2, hour, kWait},
+  };
+  const absl::Time start = absl::FromUnixSeconds(1'800'000'000);
+  Registry registry;
+  stelepb::AuthorityKeys keys;
+  ASSERT_TRUE(NewAuthority(start, registry.authorities.mutable_current(), &keys).ok());
+  registry.version = 2;
+  registry.clients["alice"].set_expires_ms(absl::ToUnixMillis(start + 24 * hour));
+  for (const Case& each : cases) {
+    registry.authorities.set_step(each.step);
+    std::vector<stelepb::MemberRecord> members;
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+      members.emplace_back().set_id(id);
+      registry.confirmations[MemberSetting(kConfirmationsPrefix, id)] =
+          id <= each.confirmations ? 2 : 1;
+    }
+    EXPECT_EQ(server::PlanRotation(registry, members, each.has_keys, start + each.age), each.move)
+        << each.name;
+  }
 }
 
 TEST(EnrolmentTest, ReadsFormat1AndRefusesANewerOne) {
