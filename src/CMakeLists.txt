@@ -1,5 +1,6 @@
 add_subdirectory(raft)
 add_subdirectory(base)
+add_subdirectory(curl)
 add_subdirectory(storage)
 add_subdirectory(text)
 add_subdirectory(pki)

@@ -2,8 +2,8 @@
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 stele_library(stele_archive
-  SOURCES archive.cc audit.cc catalog.cc checkpoint_upload.cc curl_library.cc directory_storage.cc
+  SOURCES archive.cc audit.cc catalog.cc checkpoint_upload.cc directory_storage.cc
           envelope.cc location.cc replay.cc restore.cc retention.cc s3_credentials.cc s3_listing.cc
           s3_storage.cc segment_reader.cc uploader.cc
   LIBS stele_archive_proto stele_member stele_text_files PkgConfig::EXPAT PkgConfig::ZSTD
-       ${CMAKE_DL_LIBS})
+       stele_curl)

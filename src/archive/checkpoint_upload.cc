@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/sha256.h"
 
 namespace stele::archive {
 namespace {

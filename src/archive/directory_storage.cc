@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "src/base/descriptor.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::archive {
@@ -118,9 +119,8 @@ class DirectoryStorage final : public ObjectStorage {
   std::string PathOf(const std::string& name) const { return absl::StrCat(root_, "/", name); }
 
   absl::Status WriteDraft(const std::string& path, std::string_view bytes) {
-    const int created = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
-    if (created < 0) return PathError(path, {errno, std::generic_category()});
-    ::close(created);
+    const Descriptor created(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640));
+    if (!created) return PathError(path, {errno, std::generic_category()});
     const auto file = fs_.OpenForWrite(path);
     if (!file.ok()) return file.status();
     const absl::Status status = (*file)->WriteAt(0, std::as_bytes(std::span(bytes)));

@@ -11,7 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/archive/object_storage.h"
-#include "src/storage/backup/sha256.h"
+#include "src/base/sha256.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
 #include "src/text/text_file.h"
@@ -109,12 +109,6 @@ absl::Status CheckKey(std::string_view sealed, bool is_encrypted,
 }
 
 }  // namespace
-
-std::string Sha256Of(std::string_view bytes) {
-  storage::Sha256 hash;
-  hash.Add(bytes);
-  return hash.Finish();
-}
 
 absl::StatusOr<ArchiveKey> ArchiveKey::Read(const std::string& path) {
   absl::StatusOr<std::string> content = text::ReadTextFile(path);

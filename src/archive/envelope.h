@@ -11,8 +11,6 @@
 
 namespace stele::archive {
 
-std::string Sha256Of(std::string_view bytes);
-
 class ArchiveKey {
  public:
   // The file has at least 32 random characters. Space around them does not count.

@@ -1,30 +1,28 @@
 #include "src/archive/s3_storage.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <mutex>
 #include <thread>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "src/archive/curl_library.h"
 #include "src/archive/envelope.h"
 #include "src/archive/s3_credentials.h"
 #include "src/archive/s3_listing.h"
+#include "src/base/sha256.h"
+#include "src/curl/client.h"
 
 namespace stele::archive {
 namespace {
 
 using CurlLong = long;  // NOLINT(google-runtime-int): libcurl's type
 constexpr CurlLong kConnectSeconds = 10;
-// A transfer that moves less than 1 KiB/s for so long has stalled.
-constexpr CurlLong kStallSeconds = 20;
+constexpr absl::Duration kStall = absl::Seconds(20);
 
 // As signature version 4 requires it. libcurl 7.88 signs the URL as it is given.
 std::string UriEncoded(std::string_view text, bool keeps_slashes) {
@@ -57,11 +55,7 @@ struct S3Request {
 
 class S3Storage final : public ObjectStorage {
  public:
-  S3Storage(const CurlLibrary& curl, S3Options options)
-      : curl_(curl), options_(std::move(options)) {}
-  ~S3Storage() override { std::ranges::for_each(idle_, curl_.cleanup); }
-  S3Storage(const S3Storage&) = delete;
-  S3Storage& operator=(const S3Storage&) = delete;
+  explicit S3Storage(S3Options options) : options_(std::move(options)) {}
 
   absl::Status Put(const std::string& name, std::string_view bytes) override {
     return Send({.method = "PUT", .key = options_.prefix + name, .body = bytes}).status();
@@ -141,33 +135,28 @@ class S3Storage final : public ObjectStorage {
   absl::StatusOr<std::string> SendOnce(const S3Request& request) {
     const absl::StatusOr<S3Credentials> keys = ReadS3Credentials(options_.credentials_file);
     if (!keys.ok()) return keys.status();
-    CURL* const handle = TakeHandle();
-    if (handle == nullptr) return absl::UnavailableError("libcurl cannot start a request");
-    curl_slist* const headers = HeadersOf(request, *keys);
-    const absl::Cleanup give_back = [&] {
-      curl_.reset(handle);
-      curl_.free_list(headers);
-      const std::lock_guard lock(mutex_);
-      idle_.push_back(handle);
-    };
+    absl::StatusOr<std::unique_ptr<curl::Client>> client = TakeClient();
+    if (!client.ok()) return client.status();
     std::string body;
-    std::array<char, CURL_ERROR_SIZE> detail{};
-    SetConnection(handle, *keys);
-    SetRequest(handle, request, &body);
-    curl_.set(handle, CURLOPT_HTTPHEADER, headers);
-    curl_.set(handle, CURLOPT_ERRORBUFFER, detail.data());
-    const CURLcode result = curl_.perform(handle);
-    CurlLong status = 0;
-    curl_.get_info(handle, CURLINFO_RESPONSE_CODE, &status);
+    SetOptions(**client, request, *keys);
+    const auto append = [&body](std::string_view bytes) {
+      return body.append(bytes).size() <= kObjectBytesMax;
+    };
+    const auto [result, status, summary, detail] =
+        (*client)->Perform({.url = UrlOf(request),
+                            .headers = HeadersOf(request, *keys),
+                            .ca_file = options_.ca_file,
+                            .speed_min = 1024,
+                            .stall = kStall,
+                            .on_data = append,
+                            .on_tick = [this] { return !options_.is_cancelled(); }});
+    GiveBack(*std::move(client));
     const std::string what = absl::StrCat(request.key.empty() ? "LIST" : request.method, " s3://",
                                           options_.bucket, "/", request.key, ": ");
     if (result == CURLE_PEER_FAILED_VERIFICATION) {
-      return absl::FailedPreconditionError(absl::StrCat(what, detail.data(), "; see --s3-ca-file"));
+      return absl::FailedPreconditionError(absl::StrCat(what, detail, "; see --s3-ca-file"));
     }
-    if (result != CURLE_OK) {
-      return absl::UnavailableError(what +
-                                    (detail[0] != 0 ? detail.data() : curl_.error_text(result)));
-    }
+    if (result != CURLE_OK) return absl::UnavailableError(what + detail);
     if (status / 100 == 2) return body;
     const std::string code = S3ErrorCode(body);
     const std::string text =
@@ -179,77 +168,52 @@ class S3Storage final : public ObjectStorage {
     return may_pass ? absl::UnavailableError(text) : absl::FailedPreconditionError(text);
   }
 
-  curl_slist* HeadersOf(const S3Request& request, const S3Credentials& keys) const {
+  static std::vector<std::string> HeadersOf(const S3Request& request, const S3Credentials& keys) {
     // With the real hash, the server refuses a body that was damaged on its way.
-    const std::string hash =
-        "x-amz-content-sha256: " + absl::BytesToHexString(Sha256Of(request.body));
-    curl_slist* headers = curl_.append(nullptr, hash.c_str());
-    headers = curl_.append(headers, "Content-Type: application/octet-stream");
-    if (keys.session_token.empty()) return headers;
-    return curl_.append(headers, ("x-amz-security-token: " + keys.session_token).c_str());
-  }
-
-  void SetConnection(CURL* handle, const S3Credentials& keys) {
-    curl_.set(handle, CURLOPT_AWS_SIGV4, absl::StrCat("aws:amz:", options_.region, ":s3").c_str());
-    curl_.set(handle, CURLOPT_USERNAME, keys.access_key.c_str());
-    curl_.set(handle, CURLOPT_PASSWORD, keys.secret_key.c_str());
-    curl_.set(handle, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_.set(handle, CURLOPT_HTTP_VERSION, CurlLong{CURL_HTTP_VERSION_1_1});
-    curl_.set(handle, CURLOPT_NOSIGNAL, CurlLong{1});
-    curl_.set(handle, CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
-    curl_.set(handle, CURLOPT_LOW_SPEED_LIMIT, CurlLong{1024});
-    curl_.set(handle, CURLOPT_LOW_SPEED_TIME, kStallSeconds);
-    const std::string ca =
-        options_.ca_file.empty() ? Environment("SSL_CERT_FILE") : options_.ca_file;
-    if (!ca.empty()) curl_.set(handle, CURLOPT_CAINFO, ca.c_str());
-    curl_.set(handle, CURLOPT_NOPROGRESS, CurlLong{0});
-    curl_.set(handle, CURLOPT_XFERINFODATA, this);
-    curl_.set(
-        handle, CURLOPT_XFERINFOFUNCTION,
-        +[](void* self, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
-          return static_cast<S3Storage*>(self)->options_.is_cancelled() ? 1 : 0;
-        });
-  }
-
-  void SetRequest(CURL* handle, const S3Request& request, std::string* response) const {
-    curl_.set(handle, CURLOPT_URL, UrlOf(request).c_str());
-    curl_.set(handle, CURLOPT_CUSTOMREQUEST, request.method);
-    if (!request.body.empty()) {
-      curl_.set(handle, CURLOPT_POSTFIELDS, request.body.data());
-      curl_.set(handle, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+    std::vector<std::string> headers = {
+        "x-amz-content-sha256: " + absl::BytesToHexString(Sha256Of(request.body)),
+        "Content-Type: application/octet-stream"};
+    if (!keys.session_token.empty()) {
+      headers.push_back("x-amz-security-token: " + keys.session_token);
     }
-    curl_.set(handle, CURLOPT_WRITEDATA, response);
-    curl_.set(
-        handle, CURLOPT_WRITEFUNCTION,
-        +[](char* bytes, std::size_t /*one*/, std::size_t size, void* target) -> std::size_t {
-          std::string& body = *static_cast<std::string*>(target);
-          if (body.size() + size > kObjectBytesMax) return 0;
-          body.append(bytes, size);
-          return size;
-        });
+    return headers;
   }
 
-  // A handle keeps its connection.
-  CURL* TakeHandle() {
+  void SetOptions(curl::Client& client, const S3Request& request, const S3Credentials& keys) const {
+    client.Set(CURLOPT_AWS_SIGV4, absl::StrCat("aws:amz:", options_.region, ":s3").c_str());
+    client.Set(CURLOPT_USERNAME, keys.access_key.c_str());
+    client.Set(CURLOPT_PASSWORD, keys.secret_key.c_str());
+    client.Set(CURLOPT_HTTP_VERSION, CurlLong{CURL_HTTP_VERSION_1_1});
+    client.Set(CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
+    client.Set(CURLOPT_CUSTOMREQUEST, request.method);
+    if (request.body.empty()) return;
+    client.Set(CURLOPT_POSTFIELDS, request.body.data());
+    client.Set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+  }
+
+  absl::StatusOr<std::unique_ptr<curl::Client>> TakeClient() {
     const std::lock_guard lock(mutex_);
-    if (idle_.empty()) return curl_.init();
-    CURL* const handle = idle_.back();
+    if (idle_.empty()) return curl::Client::Create();
+    std::unique_ptr<curl::Client> client = std::move(idle_.back());
     idle_.pop_back();
-    return handle;
+    return client;
   }
 
-  const CurlLibrary curl_;
+  void GiveBack(std::unique_ptr<curl::Client> client) {
+    const std::lock_guard lock(mutex_);
+    idle_.push_back(std::move(client));
+  }
+
   const S3Options options_;
   std::mutex mutex_;
-  std::vector<CURL*> idle_;  // guarded by mutex_
+  std::vector<std::unique_ptr<curl::Client>> idle_;  // guarded by mutex_
 };
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ObjectStorage>> OpenS3Storage(S3Options options) {
-  const absl::StatusOr<CurlLibrary>& curl = LoadCurl();
-  if (!curl.ok()) return curl.status();
-  return std::make_unique<S3Storage>(*curl, std::move(options));
+  if (!curl::LoadCurl().ok()) return curl::LoadCurl().status();
+  return std::make_unique<S3Storage>(std::move(options));
 }
 
 }  // namespace stele::archive

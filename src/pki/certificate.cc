@@ -4,7 +4,6 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
-#include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
 #include <array>
@@ -19,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "src/base/openssl_types.h"
+#include "src/base/sha256.h"
 
 namespace stele::pki {
 namespace {
@@ -149,9 +149,7 @@ std::string RandomHex() {
 }
 
 std::string DigestOf(const std::string& bytes) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
-  return HexOfId(digest.data());
+  return absl::BytesToHexString(Sha256Of(bytes).substr(0, kIdBytes));
 }
 
 absl::StatusOr<std::string> NewKey() {

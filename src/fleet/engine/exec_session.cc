@@ -42,8 +42,6 @@ ExecSession::ExecSession(const DockerApi& api, std::string path, bool has_termin
       has_terminal_(has_terminal),
       socket_(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) {}
 
-ExecSession::~ExecSession() { close(socket_); }
-
 absl::Status ExecSession::Connect() {
   sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = {}};
   api_.socket().copy(address.sun_path, sizeof(address.sun_path) - 1);
@@ -53,7 +51,7 @@ absl::Status ExecSession::Connect() {
                    "/start HTTP/1.1\r\nHost: engine\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n"
                    "Content-Type: application/json\r\nContent-Length: ",
                    body.size(), "\r\n\r\n", body);
-  if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
+  if (connect(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
       Write(request).value_or(0) != request.size()) {
     return absl::UnavailableError("the container engine does not answer");
   }
@@ -72,9 +70,9 @@ absl::Status ExecSession::Connect() {
 }
 
 bool ExecSession::Receive(absl::Duration patience) {
-  if (!AwaitSocket(socket_, POLLIN, patience)) return true;
+  if (!AwaitSocket(socket_.get(), POLLIN, patience)) return true;
   std::array<char, 64 << 10> buffer = {};
-  const ssize_t size = recv(socket_, buffer.data(), buffer.size(), 0);
+  const ssize_t size = recv(socket_.get(), buffer.data(), buffer.size(), 0);
   if (size > 0) received_.append(buffer.data(), static_cast<size_t>(size));
   return size > 0;
 }
@@ -109,13 +107,13 @@ std::string ExecSession::Result() const {
 }
 
 absl::StatusOr<size_t> ExecSession::Write(std::string_view bytes) const {
-  if (bytes.empty() || !AwaitSocket(socket_, POLLOUT, absl::Seconds(5))) return 0;
-  const ssize_t size = send(socket_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (bytes.empty() || !AwaitSocket(socket_.get(), POLLOUT, absl::Seconds(5))) return 0;
+  const ssize_t size = send(socket_.get(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (size >= 0 || errno == EAGAIN) return static_cast<size_t>(std::max<ssize_t>(size, 0));
   return absl::NotFoundError("the command takes no more input");
 }
 
-void ExecSession::EndInput() const { shutdown(socket_, SHUT_WR); }
+void ExecSession::EndInput() const { shutdown(socket_.get(), SHUT_WR); }
 
 void ExecSession::Resize(int64_t rows, int64_t columns) const {
   api_.Call({.method = "POST", .url = absl::StrCat(path_, "/resize?h=", rows, "&w=", columns)})

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "src/base/descriptor.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/model/exec.h"
 
@@ -22,7 +23,6 @@ class ExecSession {
   ExecSession(const DockerApi& api, std::string path, bool has_terminal);
   ExecSession(const ExecSession&) = delete;
   ExecSession& operator=(const ExecSession&) = delete;
-  ~ExecSession();
 
   // Whole frames of output, or none within a second. No value after the end.
   std::optional<std::string> Read();
@@ -42,7 +42,7 @@ class ExecSession {
   const DockerApi& api_;
   const std::string path_;
   const bool has_terminal_;
-  const int socket_;
+  const Descriptor socket_;
   std::string received_;
 };
 

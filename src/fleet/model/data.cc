@@ -1,7 +1,5 @@
 #include "src/fleet/model/data.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
 #include <array>
 
@@ -9,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/sha256.h"
 
 namespace stele::fleet {
 namespace {
@@ -92,11 +91,7 @@ const FileSet* FilesAt(const ContainerSpec& spec, const std::string& target) {
   return found == spec.files.end() ? nullptr : &*found;
 }
 
-std::string Sha256Hex(const std::string& text) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash = {};
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), hash.data());
-  return absl::BytesToHexString(std::string(hash.begin(), hash.end()));
-}
+std::string Sha256Hex(const std::string& text) { return absl::BytesToHexString(Sha256Of(text)); }
 
 std::string ShortHash(const std::string& text) { return Sha256Hex(text).substr(0, 8); }
 

@@ -1,17 +1,17 @@
 #include "src/fleet/update/download.h"
 
-#include <curl/curl.h>
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <memory>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/descriptor.h"
+#include "src/curl/client.h"
 
 namespace stele::fleet::update {
 namespace {
@@ -26,37 +26,28 @@ class Fetch {
 
   // OutOfRange: the server cannot continue from the file's end.
   absl::Status Run(const std::string& url) {
-    CURL* curl = curl_.get();
-    if (curl == nullptr) return absl::UnavailableError("libcurl could not start");
-    std::array<char, CURL_ERROR_SIZE> error = {};
-    curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
-    curl_easy_setopt(curl, CURLOPT_MAXREDIRS, 10L);
-    curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, 30L);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, 60L);
-    curl_easy_setopt(curl, CURLOPT_RESUME_FROM_LARGE, static_cast<curl_off_t>(start_));
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error.data());
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, OnData);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, this);
-    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, OnTick);
-    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, this);
-    const CURLcode result = curl_easy_perform(curl);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, nullptr);
-    long code = 0;
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &code);
+    const auto created = curl::Client::Create();
+    if (!created.ok()) return created.status();
+    curl::Client& client = **created;
+    client.Set(CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
+    client.Set(CURLOPT_FOLLOWLOCATION, 1L);
+    client.Set(CURLOPT_MAXREDIRS, 10L);
+    client.Set(CURLOPT_FAILONERROR, 1L);
+    client.Set(CURLOPT_CONNECTTIMEOUT, 30L);
+    client.Set(CURLOPT_RESUME_FROM_LARGE, static_cast<curl_off_t>(start_));
+    const auto append = [this, &client](std::string_view bytes) {
+      failure_ = Append(bytes.data(), bytes.size(), client.ContentLength());
+      return failure_.ok();
+    };
+    const auto report = [this, &client] { return ReportProgress(client.ContentLength()); };
+    const auto [result, code, summary, detail] = client.Perform(
+        {.url = url, .stall = absl::Minutes(1), .on_data = append, .on_tick = report});
     if (!failure_.ok()) return failure_;
     if (start_ > 0 && (result == CURLE_RANGE_ERROR || code == 416)) {
       return absl::OutOfRangeError("the server cannot continue the download");
     }
     if (result == CURLE_OK) return absl::OkStatus();
-    const std::string message = absl::StrCat(
-        "cannot download the bundle: ", error[0] != 0 ? error.data() : curl_easy_strerror(result));
+    const std::string message = "cannot download the bundle: " + detail;
     const bool is_final = (code / 100 == 4 && code != 408 && code != 429) ||
                           result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_URL_MALFORMAT ||
                           result == CURLE_PEER_FAILED_VERIFICATION;
@@ -67,24 +58,14 @@ class Fetch {
   int64_t size() const { return start_ + received_; }
 
  private:
-  static size_t OnData(char* data, size_t /*one*/, size_t size, void* context) {
-    auto& fetch = *static_cast<Fetch*>(context);
-    fetch.failure_ = fetch.Append(data, size);
-    return fetch.failure_.ok() ? size : 0;
+  bool ReportProgress(int64_t length) {
+    const bool is_known = length > 0 && length <= INT64_MAX - start_;
+    if (on_progress_(size(), is_known ? start_ + length : 0)) return true;
+    failure_ = absl::CancelledError("the download was stopped");
+    return false;
   }
 
-  static int OnTick(void* context, curl_off_t length, curl_off_t /*unused*/, curl_off_t /*unused*/,
-                    curl_off_t /*unused*/) {
-    auto& fetch = *static_cast<Fetch*>(context);
-    const bool is_known = length > 0 && length <= INT64_MAX - fetch.start_;
-    if (fetch.on_progress_(fetch.size(), is_known ? fetch.start_ + length : 0)) return 0;
-    fetch.failure_ = absl::CancelledError("the download was stopped");
-    return 1;
-  }
-
-  absl::Status Append(const char* data, size_t size) {
-    curl_off_t length = 0;
-    curl_easy_getinfo(curl_.get(), CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+  absl::Status Append(const char* data, size_t size, int64_t length) {
     const int64_t needed = std::max<int64_t>(length - received_, static_cast<int64_t>(size));
     struct statvfs disk = {};
     const bool is_measured = fstatvfs(file_, &disk) == 0;
@@ -108,8 +89,6 @@ class Fetch {
     return absl::OkStatus();
   }
 
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl_ = {curl_easy_init(),
-                                                                     curl_easy_cleanup};
   const int file_;
   const std::string& path_;
   const DownloadProgress& on_progress_;
@@ -126,8 +105,9 @@ absl::Status Download(const std::string& url, const std::string& path,
     return absl::FailedPreconditionError(
         absl::StrCat("cannot write ", path, ": ", std::generic_category().message(errno)));
   };
-  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  if (file < 0) return file_error();
+  const Descriptor owner(open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  if (!owner) return file_error();
+  const int file = owner.get();
   absl::Status status;
   // Tries again at once for as long as each request gets further than all before it.
   int64_t furthest = lseek(file, 0, SEEK_END);
@@ -139,7 +119,6 @@ absl::Status Download(const std::string& url, const std::string& path,
     furthest = fetch.size();
   }
   if (status.ok() && fsync(file) != 0) status = file_error();
-  close(file);
   return status;
 }
 

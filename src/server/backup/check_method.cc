@@ -8,6 +8,7 @@
 
 #include "src/archive/directory_storage.h"
 #include "src/archive/location.h"
+#include "src/base/sha256.h"
 
 namespace stele::server {
 namespace {
@@ -46,7 +47,7 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(const stelepb::CheckBac
   absl::Status status = marker.ok() ? archive::Probe(location->storage.get()) : marker.status();
   // Unavailable would make the client try another member.
   if (!status.ok()) return absl::FailedPreconditionError(status.message());
-  response.set_marker(archive::Sha256Of(*marker));
+  response.set_marker(Sha256Of(*marker));
   if (location->key) response.set_key_id(location->key->id());
   response.set_shares_disk(archive::AreOnOneFileSystem(directory, data_dir));
   return response;

@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdio>
 
+#include "src/base/descriptor.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/model/text.h"
 
@@ -14,11 +15,8 @@ namespace stele::fleet {
 namespace {
 
 bool IsInForegroundOfTerminal() {
-  const int terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC);
-  if (terminal < 0) return false;
-  const bool in_foreground = tcgetpgrp(terminal) == getpgrp();
-  close(terminal);
-  return in_foreground;
+  const Descriptor terminal(open("/dev/tty", O_RDONLY | O_CLOEXEC));
+  return terminal && tcgetpgrp(terminal.get()) == getpgrp();
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "src/archive/curl_library.h"
+#include "src/curl/library.h"
 
 #include <dlfcn.h>
 
@@ -14,7 +14,7 @@
 #pragma weak curl_slist_append
 #pragma weak curl_slist_free_all
 
-namespace stele::archive {
+namespace stele::curl {
 namespace {
 
 absl::StatusOr<CurlLibrary> FindCurl() {
@@ -38,7 +38,7 @@ absl::StatusOr<CurlLibrary> FindCurl() {
                             find(&curl_slist_free_all, "curl_slist_free_all")};
   if (is_complete && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK) return curl;
   return absl::FailedPreconditionError(
-      "S3 needs libcurl.so.4, which cannot be loaded; install libcurl4 and restart");
+      "libcurl.so.4 cannot be loaded; install libcurl4 and restart");
 }
 
 }  // namespace
@@ -48,4 +48,4 @@ const absl::StatusOr<CurlLibrary>& LoadCurl() {
   return *curl;
 }
 
-}  // namespace stele::archive
+}  // namespace stele::curl

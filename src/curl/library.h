@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace stele::archive {
+namespace stele::curl {
 
 struct CurlLibrary {
   decltype(&curl_easy_init) init;
@@ -23,4 +23,4 @@ struct CurlLibrary {
 // Thread-safe.
 const absl::StatusOr<CurlLibrary>& LoadCurl();
 
-}  // namespace stele::archive
+}  // namespace stele::curl
