@@ -99,6 +99,7 @@ absl::Status Store::Load() {
     if (!state.ok()) return state.status();
     state_ = *state;
   }
+  flushed_rule_ = state_.finalized_rule;
   if (std::exchange(state_.has_partial_revision, false)) {
     absl::Status status = RollBackPartialRevision();
     batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
@@ -182,6 +183,11 @@ absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries,
   }
   absl::Status committed = CommitPass();
   if (!committed.ok()) return committed;
+  // After a crash, only the format on disk keeps an older release from ignoring a new setting.
+  if (output->settings_changed && flushed_rule_ != state_.finalized_rule) {
+    if (absl::Status flushed = engine_->Flush(); !flushed.ok()) return flushed;
+    flushed_rule_ = state_.finalized_rule;
+  }
   output->applied_index = state_.applied.index;
   output->current_revision = state_.current_revision;
   output->compact_revision = state_.compact_revision;

@@ -44,6 +44,11 @@ class OneProgramTest(FinalizeCase):
         self.ask(member, "--user=root:secret", "cluster", "finalize")
         self.assertNotIn(REMINDER, self.ask(member, "--user=root:secret", "status"))
         self.assertEqual(member.client.post("/v3/stele/change-setting", gated).status, 200)
+        # Without the WAL, as an older release sees the store when it checks the format.
+        member.end()
+        copy = self.recover(member.data_dir / "member/store")
+        copy.call("auth/authenticate", name="root", password="secret")
+        self.assertEqual(copy.metric("stele_upgrade_finalized"), 1)
 
 
 class TwoReleasesTest(FinalizeCase):
@@ -64,6 +69,18 @@ class TwoReleasesTest(FinalizeCase):
         self.ask(member, "quota", "set", "--prefix=old/", "--keys=10", "--warn-only")
         self.ask(member, "compaction", "--physical", revision)
         self.ask(member, "defrag", "--command-timeout=30s")
+
+    def test_the_previous_release_refuses_finalized_data_also_after_a_crash(self):
+        (member,) = self.bootstrap(1, (), RELEASE)
+        member.stop()
+        member.binary = self.server
+        start_all([member])
+        self.ask(member, "cluster", "finalize")
+        member.end()
+        member.binary = RELEASE
+        member.start()
+        self.assertEqual(member.process.wait(10), 1)
+        self.assertIn("format version 5", member.log_path.read_text())
 
     def test_up_and_back_and_up_again_under_writes(self):
         members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
