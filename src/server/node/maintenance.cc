@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/server/maintenance/held_tables.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/backup/backup_source.h"
 
@@ -127,7 +128,7 @@ absl::Status Maintenance::Defragment() {
   api_meters_.defragment_seconds.ObserveFromAny(absl::ToDoubleSeconds(clock_.Now() - began));
   api_meters_.defragments_ended.AddFromAny();
   replica_.apply_loop().RenewStats();  // who clears the alarm next must not raise it again
-  return status;
+  return status.ok() ? AwaitHeldTables(storage_.data_dir().store()) : status;
 }
 
 // RocksDB rewrites files only as more is written, and takes a tombstone for as small as it is.

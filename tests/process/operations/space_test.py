@@ -92,6 +92,30 @@ class SmallStoreTest(SpaceCase):
         for size in status.dbSize, status.dbSizeInUse, file_bytes(self.member):
             self.assertAlmostEqual(size / MIB, 15, delta=1)
 
+    def test_defragment_says_when_a_backup_holds_the_space(self):
+        self.start()
+        self.write(range(100), MIB // 2)
+        download = self.client.stream("Maintenance", "Snapshot")
+        next(download)
+        self.delete_and_compact(range(100))
+        _, text = failure_of(lambda: self.client.call("Maintenance", "Defragment"))
+        self.assertIn("backup or snapshot in progress", text)
+        download.cancel()
+        self.client.call("Maintenance", "Defragment")
+        self.assertLess(file_bytes(self.member), 5 * MIB)
+
+    def test_offline_defragment_frees_the_space_or_warns_of_a_crash(self):
+        self.start()
+        self.write(range(100), MIB // 2)
+        self.delete_and_compact(range(100), physical=False)
+        self.member.end()
+        defrag = ["defrag", f"--data-dir={self.member.data_dir}"]
+        self.assertIn("not freed", self.stele(*defrag).stderr)
+        start_all([self.member])
+        self.member.stop()
+        self.assertRegex(self.stele(*defrag).stderr, "^finished")
+        self.assertLess(file_bytes(self.member), MIB)
+
     def test_scattered_deletes_free_a_full_disk(self):
         disk = self.root / "disk"
         disk.mkdir()
