@@ -121,7 +121,9 @@ absl::StatusOr<LeaseKeepAliveResponse> KeepAliveStream::Renew(int64_t id, const 
     stream_.reset();
     if (renewed) continue;
     const absl::Duration left = limit.Left();
-    if (!connected || !MayReopenStream(status) || left <= absl::ZeroDuration()) return status;
+    const bool may_retry =
+        MayReopenStream(status) || MayPassLearner(status, attempt, connections_->endpoint_count());
+    if (!connected || !may_retry || left <= absl::ZeroDuration()) return status;
     std::this_thread::sleep_for(absl::ToChronoNanoseconds(std::min(left, RetryPause(attempt))));
   }
 }

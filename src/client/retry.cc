@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <utility>
 
 #include "absl/strings/match.h"
 
@@ -35,8 +36,13 @@ bool MayRetry(CallKind kind, const absl::Status& status) {
 }
 
 bool IsRefusedByLearner(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) &&
+  return (absl::IsFailedPrecondition(status) || absl::IsUnavailable(status)) &&
          status.message() == "etcdserver: rpc not supported for learner";
+}
+
+bool MayPassLearner(const absl::Status& status, int attempt, size_t endpoints) {
+  return IsRefusedByLearner(status) && endpoints > 1 &&
+         std::cmp_less_equal(attempt, endpoints + kDoublingsMax);
 }
 
 bool MayReopenStream(const absl::Status& status) {

@@ -26,5 +26,7 @@ absl::Duration RetryPause(int attempt);
 
 // A learner, such as a spare, has carried out nothing; another endpoint may serve the call.
 bool IsRefusedByLearner(const absl::Status& status);
+// Whether to try again after such a refusal. The other endpoints may still be connecting.
+bool MayPassLearner(const absl::Status& status, int attempt, size_t endpoints);
 
 }  // namespace stele::client

@@ -64,10 +64,9 @@ absl::StatusOr<Response> Call(Connections& connections, CallKind kind,
       status = At(status, connection->endpoint);
     }
     connections.MarkFailed(*connection, status);
-    if (IsRefusedByLearner(status) && std::cmp_less(attempt, connections.endpoint_count())) {
-      continue;
-    }
-    if (!MayRetry(sent ? kind : CallKind::kRead, status) || limit.IsOver()) return status;
+    const bool may_retry = MayRetry(sent ? kind : CallKind::kRead, status) ||
+                           MayPassLearner(status, attempt, connections.endpoint_count());
+    if (!may_retry || limit.IsOver()) return status;
     PauseBeforeRetry(attempt, limit);
   }
 }

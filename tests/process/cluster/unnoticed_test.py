@@ -38,6 +38,13 @@ class UnnoticedTest(MembersTest):
             self.assertEqual(failure_of(lambda: client.put(b"key")), (of_call, REFUSAL))
             self.assertEqual(failure_of(lambda: next(client.watch(key=b"k"))), (of_watch, REFUSAL))
 
+    def test_stele_passes_a_learner_also_while_the_voter_is_still_connecting(self):
+        self.start_learner()
+        self.voter.call("lease/grant", ID=7, TTL=600)
+        for words in 10 * [["put", "k", "v"], ["lease", "keep-alive", "--once", "7"]]:
+            done = self.stele(f"--endpoints={self.learner.address},{self.voter.address}", *words)
+            self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_a_spare_serves_as_a_follower_does(self):
         client = self.start_learner()
         self.stele(f"--endpoints={self.voter.address}", "cluster", "set", "--voters=1")
