@@ -198,6 +198,11 @@ absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up
     spdlog::warn("--force-new-cluster has done its work: remove the flag");
     return absl::OkStatus();
   }
+  if (View()->Members().size() > 2) {
+    spdlog::warn(
+        "--force-new-cluster: keep the other members from starting with their old data, because "
+        "a majority of them would serve clients as a second cluster");
+  }
   NewMember member;
   member.forced = true;
   member.wal_dir = wal_location_.wal_dir();

@@ -62,6 +62,12 @@ void AwaitRevocation(const cli::Session& session) {
   const status::Survey survey = surveyor.Run();
   if (!survey.error.empty()) cli::Warn("no member has confirmed the revocation: " + survey.error);
   for (const status::MemberState& member : survey.members) {
+    if (member.report && member.report->history_conflicts() > 0) {
+      cli::Warn(
+          absl::StrCat(status::NameOf(member),
+                       " has met a member with another history, as from before "
+                       "--force-new-cluster. That one still accepts the certificate; stop it"));
+    }
     if (member.report &&
         client::ListSettings(surveyor.CallerOf(member), pki::kAuthoritiesSetting).ok()) {
       continue;
