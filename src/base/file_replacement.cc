@@ -1,7 +1,9 @@
 #include "src/base/file_replacement.h"
 
 #include <fcntl.h>
+#include <linux/limits.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -19,6 +21,14 @@ bool DiscardDraft(const std::string& draft) {
   unlink(draft.c_str());
   errno = error;
   return false;
+}
+
+bool CopyAttribute(const std::string& from, const char* name, int fd) {
+  std::string value(XATTR_SIZE_MAX, '\0');
+  const ssize_t size = getxattr(from.c_str(), name, value.data(), value.size());
+  if (size >= 0) return fsetxattr(fd, name, value.data(), static_cast<std::size_t>(size), 0) == 0;
+  if (errno == ENODATA) fremovexattr(fd, name);  // it may have one from its directory
+  return true;
 }
 
 }  // namespace
@@ -42,6 +52,10 @@ bool FillDraft(int fd, std::string_view content, const FileOptions& options) {
     const ssize_t written = write(fd, content.data(), content.size());
     if (written < 0) return false;
     content.remove_prefix(static_cast<std::size_t>(written));
+  }
+  if (!options.access_from.empty()) {
+    if (!CopyAttribute(options.access_from, "system.posix_acl_access", fd)) return false;
+    CopyAttribute(options.access_from, "security.selinux", fd);  // the policy may forbid it
   }
   // Some file systems, such as FAT, refuse fchmod.
   if (fchmod(fd, options.mode) != 0 && options.mode != FileOptions().mode) return false;

@@ -17,7 +17,8 @@ struct FileOptions {
   };
   mode_t mode = 0600;
   std::optional<Owner> owner = {};
-  bool syncs = true;  // false: a crash may leave the file empty
+  bool syncs = true;             // false: a crash may leave the file empty
+  std::string access_from = {};  // a file whose ACL and SELinux label the new one gets
 };
 
 bool ReplaceWholeFile(const std::string& path, std::string_view content,

@@ -20,7 +20,10 @@ std::vector<std::string> ClientFiles::ReadEndpoints() const {
 }
 
 absl::Status ClientFiles::WriteEndpoints(const std::vector<std::string>& urls) const {
-  const std::string endpoints = absl::StrJoin(urls, ",");
+  // A member that has not adopted TLS yet would not know who the client is.
+  std::vector<std::string> with_tls = urls;
+  std::erase_if(with_tls, [](const std::string& url) { return url.starts_with("http://"); });
+  const std::string endpoints = absl::StrJoin(with_tls.empty() ? urls : with_tls, ",");
   const auto absolute = [](const std::string& path) {
     std::error_code ignored;
     return std::filesystem::absolute(path, ignored).lexically_normal().string();

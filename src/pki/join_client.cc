@@ -145,13 +145,16 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
         members, [&](const std::string& url) { return transport(url, files.ca(), *request); });
     if (!response.ok()) return response.status();
     const bool is_new = !response->certificate().empty();
-    absl::Status status;
-    if (is_new && options.reload) status = WritePrivateFile(ReloadMark(files), "");
+    // A program that has read ca.crt trusts a dropped CA until it reloads.
+    const bool drops_ca = !ClientBundle(response->authorities())
+                               .starts_with(ReadPrivateFile(files.ca()).value_or(""));
+    const bool reloads = options.reload && (is_new || drops_ca);
+    absl::Status status = reloads ? WritePrivateFile(ReloadMark(files), "") : absl::OkStatus();
     if (status.ok()) status = StoreRenewal(*response, files, *next_key, &*pair);
     if (!status.ok()) return status;
+    if (reloads) renewal.reload = ReloadIfPending(files, options);
     if (!is_new) break;
     renewal.is_new = true;
-    renewal.reload = ReloadIfPending(files, options);
   }
   const absl::StatusOr<CertificateFacts> facts = Describe(pair->certificate);
   if (!facts.ok()) return server::Prefix(files.certificate() + ": ", facts.status());

@@ -25,11 +25,20 @@ absl::Status MakePrivateDirectory(const std::string& path) {
   return exists && SyncParent(path) ? absl::OkStatus() : FileError(path);
 }
 
-// A service must still be able to read a certificate that root has renewed for it.
+// Whoever could read a client's files must still be able to after a renewal. Other files, such as a
+// token, do not become public because an empty file was.
 FileOptions OptionsToReplace(const std::string& path) {
   struct stat facts {};
-  if (geteuid() != 0 || lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return {};
-  return {facts.st_mode & 0660U, FileOptions::Owner{facts.st_uid, facts.st_gid}};
+  if (lstat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return {};
+  const bool is_renewed =
+      facts.st_size > 0 && (path.ends_with(".crt") || path.ends_with(".key") ||
+                            path.ends_with("/env") || path.ends_with("/endpoints"));
+  const bool is_own =
+      facts.st_uid == geteuid() && (facts.st_gid == getegid() || group_member(facts.st_gid) != 0);
+  if (geteuid() != 0 && !(is_own && is_renewed)) return {};
+  return {.mode = facts.st_mode & (is_renewed ? 0664U : 0660U),
+          .owner = FileOptions::Owner{facts.st_uid, facts.st_gid},
+          .access_from = path};
 }
 
 }  // namespace

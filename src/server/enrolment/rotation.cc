@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/pki/certificate.h"
+#include "src/pki/setting_names.h"
 #include "src/raft/check.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/runtime/mutation.h"
@@ -44,6 +45,22 @@ RotationMove PlanRotation(const pki::Registry& registry,
 bool NamesAuthority(const stelepb::Authorities& authorities, const std::string& authority_id) {
   return authority_id == pki::IdOf(authorities.current()) ||
          (authorities.has_next() && authority_id == pki::IdOf(authorities.next()));
+}
+
+std::set<std::string> RenewedIds(const pki::Registry& registry,
+                                 const std::vector<stelepb::MemberRecord>& members) {
+  std::set<std::string> ids;
+  for (const auto& [name, client] : registry.clients) {
+    if (NamesAuthority(registry.authorities, client.authority_id())) {
+      ids.insert(pki::IdOfClientSetting(name));
+    }
+  }
+  for (const stelepb::MemberRecord& member : members) {
+    const auto root = registry.root_certificate_ids.find(
+        pki::MemberSetting(pki::kConfirmationsPrefix, member.id()));
+    if (root != registry.root_certificate_ids.end()) ids.insert(root->second);
+  }
+  return ids;
 }
 
 void FollowAuthorities(const stelepb::Authorities& authorities, stelepb::Enrolment* state) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,10 @@ RotationMove PlanRotation(const pki::Registry& registry,
                           absl::Time now);
 
 bool NamesAuthority(const stelepb::Authorities& authorities, const std::string& authority_id);
+
+// The IDs of the clients, and of the members' pki/root, that have a certificate from a trusted CA.
+std::set<std::string> RenewedIds(const pki::Registry& registry,
+                                 const std::vector<stelepb::MemberRecord>& members);
 
 // Makes a member's state follow the cluster's CAs, and drops the keys of all others.
 // REQUIRES: the state has their keys.

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,8 +10,10 @@
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/pki/authorities.h"
+#include "src/pki/certificate.h"
 #include "src/pki/setting_names.h"
 #include "src/server/auth/jwt.h"
+#include "src/server/enrolment/rotation.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/tls/cipher_suites.h"
@@ -120,6 +123,8 @@ absl::Status Security::OpenTls() {
   WarnOfBrokenSuites(options_);
   WarnOfSharedAuthority(options_);
   WarnOfPlainUrls("--listen-client-urls", options_.listen_client_urls, client_tls_ != nullptr);
+  WarnOfPlainUrls("--listen-client-http-urls", options_.listen_client_http_urls,
+                  client_tls_ != nullptr);
   WarnOfPlainUrls("--listen-peer-urls", options_.listen_peer_urls, peer_tls_ != nullptr);
   return absl::OkStatus();
 }
@@ -172,8 +177,16 @@ void Security::MakeAuth(Replica* replica) {
 }
 
 void Security::LoadRevocations() {
-  revocation_gate_->Update(
-      pki::Registry::Of(replica_->View()->Settings(pki::kRevocationsPrefix)).revoked);
+  const auto view = replica_->View();
+  const pki::Registry registry = pki::Registry::Of(view->Settings("pki/"));
+  revocation_gate_->Update(registry.revoked);
+  if (registry.version == 0) return;
+  std::set<std::string> trusted;
+  for (const auto* each : {&registry.authorities.current(), &registry.authorities.next()}) {
+    const auto facts = pki::Describe(each->client_certificate());
+    if (facts.ok()) trusted.insert(facts->name);
+  }
+  revocation_gate_->FollowRotation(trusted, RenewedIds(registry, view->Members()));
 }
 
 void Security::OnAuthOutput(const storage::ApplyOutput& output) {

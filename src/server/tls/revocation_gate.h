@@ -5,6 +5,8 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
+#include <set>
+#include <string>
 #include <unordered_set>
 
 #include "src/pki/revocations.h"
@@ -17,7 +19,8 @@ class RevocationGate {
   class Entry {
    public:
     // If `client` is already revoked, the caller refuses the handshake.
-    Entry(std::shared_ptr<RevocationGate> gate, pki::ClientIdentity client, int fd);
+    Entry(std::shared_ptr<RevocationGate> gate, pki::ClientIdentity client, std::string issuer,
+          int fd);
     ~Entry();
     Entry(const Entry&) = delete;
     Entry& operator=(const Entry&) = delete;
@@ -27,18 +30,26 @@ class RevocationGate {
    private:
     friend class RevocationGate;
 
+    // False if it was closed before.
+    bool Close();
+
     const std::shared_ptr<RevocationGate> gate_;
     const pki::ClientIdentity client_;
+    const std::string issuer_;
     const int fd_;
     std::atomic<bool> is_revoked_ = false;
   };
 
   // On return, nothing more is read from or sent to a connection that `revoked` covers.
   void Update(pki::Revocations revoked);
+  // Ends the connections from CAs that were `trusted` in an earlier call and are not now, except
+  // those of the IDs that have `renewed`, whose holders could connect again anyway.
+  void FollowRotation(const std::set<std::string>& trusted, const std::set<std::string>& renewed);
 
  private:
   std::mutex mutex_;  // guards what follows
   pki::Revocations revoked_;
+  std::set<std::string> issuers_;  // all that were trusted
   std::unordered_set<Entry*> entries_;
 };
 

@@ -112,11 +112,14 @@ void WarnOfLeniency(const TrustRules& rules, X509_STORE_CTX* store, CertificateU
 }
 
 // Registers the connection. Returns the complaint, if any.
-std::string EnterGate(const TrustRules& rules, const X509* certificate, TrustQuestion* question) {
+std::string EnterGate(const TrustRules& rules, X509_STORE_CTX* store, TrustQuestion* question) {
+  const X509* const certificate = X509_STORE_CTX_get0_cert(store);
   if (rules.revocation_gate == nullptr || !IsFromClientAuthority(certificate)) return "";
   const pki::ClientIdentity client = pki::IdentityOf(certificate);
+  const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(store);
+  const std::string issuer = CommonNameOf(sk_X509_value(chain, sk_X509_num(chain) - 1));
   question->entry =
-      std::make_unique<RevocationGate::Entry>(rules.revocation_gate, client, question->fd);
+      std::make_unique<RevocationGate::Entry>(rules.revocation_gate, client, issuer, question->fd);
   if (!question->entry->is_revoked()) return "";
   return fmt::format("the certificate {} of '{}' was revoked", client.id, client.user);
 }
@@ -145,7 +148,7 @@ int Judge(X509_STORE_CTX* store, void* data) {
       Complain(rules, *question, X509_STORE_CTX_get0_chain(store), X509_STORE_CTX_get0_cert(store));
   if (question->complaint.empty()) {
     WarnOfLeniency(rules, store, use, question->address);
-    question->complaint = EnterGate(rules, X509_STORE_CTX_get0_cert(store), question);
+    question->complaint = EnterGate(rules, store, question);
   }
   if (question->complaint.empty()) return 1;
   const bool revoked = question->complaint.ends_with("was revoked");

@@ -106,6 +106,9 @@ class IssueCommand {
     const auto found = pki::FindClient(*registry, pki::IdOfKey(pair->key), pair->certificate);
     const bool is_in_use =
         found.ok() && registry->clients.at(pki::kClientsPrefix + *found).user() == user;
+    if (is_in_use) {
+      cli::Warn("the directory keeps its key and ID; for another host, give another --out");
+    }
     const bool is_unused = absl::IsNotFound(found.status()) && pair->certificate.empty();
     absl::StatusOr<std::string> key = is_in_use || is_unused ? pair->key : pki::NewKey();
     if (!key.ok()) return key;

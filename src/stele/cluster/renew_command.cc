@@ -19,7 +19,7 @@ class RenewCommand {
  public:
   void Register(cli::FlagSet& flags) {
     flags.Add("watch", &options_.watches, "Keep running, and renew whenever it is due");
-    flags.Add("exec", &command_, "Run this shell command after each renewal");
+    flags.Add("exec", &command_, "Run this shell command after a renewal, or when a CA is dropped");
     flags.Add("keep-key", &options_.keeps_key, "Renew the certificate without making a new key");
   }
 

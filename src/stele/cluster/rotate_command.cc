@@ -66,6 +66,9 @@ class RotateCommand {
         cli::Session::Write(absl::StrCat("The CA is now ",
                                          pki::IdOf(registry->authorities.current()),
                                          ", and the old one is no longer trusted.\n"));
+        if (!registry->clients.empty()) {
+          std::cerr << "Each client drops it from its ca.crt at its next `stele cert renew`.\n";
+        }
         return absl::OkStatus();
       }
       const absl::StatusOr<std::string> progress =

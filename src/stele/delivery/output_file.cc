@@ -59,6 +59,7 @@ absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content) const {
   std::string staged = Hidden("XXXXXX").string();
   FileOptions options;
   if (exists) options = {old.st_mode & kModeBits, FileOptions::Owner{old.st_uid, old.st_gid}};
+  if (exists) options.access_from = path_;
   options.mode = mode_.value_or(options.mode);
   if (!WriteDraft(&staged, content, options)) return WriteFailure(path_, errno);
   return fs::path(staged);

@@ -88,11 +88,12 @@ class PatroniAndKubernetesTest(SecureClientsTest):
         rotation, _ = self.background("stele", "cert", "rotate-ca",
                                       *tls_flags(self.first.root_files),
                                       f"--endpoints={self.first.address}")
-        self.await_fact("kube-apiserver has new files", (self.root / "restart").exists)
-        old = self.api
-        self.start_api_server("restarted")
-        old.end()
-        (self.root / "restart").unlink()
+        for name in "with-both-cas", "with-the-new-ca":
+            self.await_fact("kube-apiserver has new files", (self.root / "restart").exists)
+            old = self.api
+            self.start_api_server(name)
+            old.end()
+            (self.root / "restart").unlink()
         self.await_fact("the rotation has ended", lambda: rotation.poll() is not None)
         self.assertEqual(rotation.returncode, 0)
 

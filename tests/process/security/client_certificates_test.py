@@ -12,6 +12,7 @@ import select
 import shutil
 import socket
 import ssl
+import struct
 import sys
 import unittest
 
@@ -82,6 +83,34 @@ class RevocationTest(SecureClientsTest):
             (files / "client.crt").unlink()
             shutil.copy(own / "ca.crt", files)
             self.assertIn("was revoked", self.stele("cert", "renew", files, code=1))
+
+    def test_a_rotation_closes_the_connections_of_all_who_have_not_renewed(self):
+        first, _, third = self.cluster(3)
+        removed = shutil.copytree(third.root_files, self.root / "removed")
+        renewed, forgotten, late = (self.issue(name, name) for name in ("alice", "bob", "carol"))
+        streams = []
+        for files in renewed, first.root_files, removed, forgotten, late:
+            connection = self.connect(files, first)
+            connection.request("POST", "/v3/watch",
+                               json.dumps({"create_request": {"key": b64("k")}}))
+            streams.append(connection.getresponse())
+            self.assertIn(b"created", streams[-1].readline())
+        (row,) = (row for row in self.stele("member", "list").splitlines() if third.address in row)
+        third.stop()
+        first.wait_until("removed it", lambda: not self.run_client(
+            "stele", "member", "remove", row.split(",")[0]).returncode)
+        self.stele("cert", "forget", "bob")
+        self.make_certificates_due()
+        renew = ["cert", "renew", renewed, f"--exec=cp {renewed}/ca.crt loaded"]
+        self.stele(*renew)
+        self.stele("cert", "rotate-ca", "--grace=1s", "--force")
+        self.stele("put", "k", "after")
+        for stream in streams[:2]:
+            self.assertIn(b64("after").encode(), stream.readline())
+        for stream in streams[2:]:
+            self.assertEqual(stream.readline(), b"")
+        self.stele(*renew)
+        self.assertEqual((self.root / "loaded").read_text().count("BEGIN"), 1)
 
     def test_a_deleted_name_can_be_used_again(self):
         self.init()
@@ -164,6 +193,28 @@ class NewKeysTest(SecureClientsTest):
             self.assertIn("Not due", self.stele("cert", "renew", files))
             self.expect_in(files)
         self.assertEqual(len(self.ids_of("alice")), 1)
+
+    def test_renewed_and_rendered_files_keep_their_readers(self):
+        self.init()
+        alice, rendered = self.issue("alice", "alice"), self.root / "rendered"
+        rendered.write_text("old")
+        (self.root / "template").write_text("new")
+        # Besides the owner, only the user 0 may read: entries of a tag, permissions and an ID.
+        entries = [(1, 6, -1), (2, 4, 0), (4, 0, -1), (16, 4, -1), (32, 0, -1)]
+        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *each) for each in entries)
+        for path in alice / "client.key", rendered:
+            try:
+                os.setxattr(path, "system.posix_acl_access", acl)
+            except OSError:
+                self.skipTest("the file system has no ACLs")
+        (alice / "ca.crt").chmod(0o644)
+        self.make_certificates_due()
+        self.assertIn("Renewed", self.stele("cert", "renew", alice))
+        self.stele("render", "--once", "template:rendered")
+        self.assertEqual(rendered.read_text(), "new")
+        for path in alice / "client.key", rendered:
+            self.assertEqual(os.getxattr(path, "system.posix_acl_access"), acl)
+        self.assertEqual((alice / "ca.crt").stat().st_mode & 0o777, 0o644)
 
     def test_the_pair_matches_wherever_a_renewal_is_killed(self):
         self.init()
