@@ -1,5 +1,7 @@
 #include "src/server/flags/command_line.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_join.h"
 #include "fmt/format.h"
 #include "src/base/api_version.h"
@@ -56,6 +58,20 @@ void WarnOfUnread(const FileChoice& file, const std::vector<GivenFlag>& words,
       fmt::format("{} is used, so these are ignored: {}", file.path, absl::StrJoin(unread, ", ")));
 }
 
+// Ignoring a flag that asks for protection would start an open store.
+absl::Status CheckUnreadProtection(const FileChoice& file, const std::vector<GivenFlag>& in_file,
+                                   const std::vector<GivenFlag>& unread) {
+  const auto protects = [](const GivenFlag& flag) {
+    const std::string_view name = flag.row->name;
+    return (name == "init" || name == "join" || name == "initial-root-password-file") &&
+           AsksForSomething(*flag.row, flag.value);
+  };
+  const auto lost = std::ranges::find_if(unread, protects);
+  if (lost == unread.end() || std::ranges::any_of(in_file, protects)) return absl::OkStatus();
+  return WrongOptions(fmt::format("{}: only {} is read, so the store would be open; set `{}` there",
+                                  lost->origin, file.path, lost->row->name));
+}
+
 // All that counts, whatever it came from.
 absl::StatusOr<std::vector<GivenFlag>> Collect(const std::vector<GivenFlag>& words,
                                                const Environment& environment,
@@ -68,7 +84,11 @@ absl::StatusOr<std::vector<GivenFlag>> Collect(const std::vector<GivenFlag>& wor
     if (!variables.ok()) variables = std::vector<GivenFlag>();  // nobody reads them
     WarnOfUnread(file, words, *variables, &result->warnings);
     result->options.from_file = true;
-    return ReadConfigFile(file.path, file.origin, &result->warnings);
+    auto in_file = ReadConfigFile(file.path, file.origin, &result->warnings);
+    if (!in_file.ok()) return in_file;
+    variables->insert(variables->end(), words.begin(), words.end());
+    const absl::Status status = CheckUnreadProtection(file, *in_file, *variables);
+    return status.ok() ? in_file : status;
   }
   if (!variables.ok()) return variables.status();
   result->warnings = std::move(warnings);

@@ -126,7 +126,8 @@ TEST_F(ConfigFileTest, AMistypedKeyIsNamedWithItsLineAndTheRightOne) {
   EXPECT_THAT(WarningsOf(File("name: a\n\ndata-dri: x\n")),
               warning(":3: data-dri: unknown key is ignored (did you mean data-dir?)"));
   EXPECT_THAT(WarningsOf(File("peer-transport-security:\n  cert-fiel: x\n")),
-              warning(":2: peer-transport-security.cert-fiel: unknown key is ignored (did you mean cert-file?)"));
+              warning(":2: peer-transport-security.cert-fiel: unknown key is ignored (did you mean "
+                      "cert-file?)"));
   EXPECT_THAT(WarningsOf(File("zzz: {a: [1]}\n")), warning(":1: zzz: unknown key is ignored"));
 }
 
@@ -136,8 +137,9 @@ TEST_F(ConfigFileTest, AnUnknownKeyMustNotLeaveCertificatesUnchecked) {
                            "allowed-cns: [a]", "crl-file: c"}) {
     EXPECT_THAT(ErrorIn(peers + line), HasSubstr("would leave certificates unchecked")) << line;
   }
-  for (const char* lines : {"ca-file:", "peer-client-cert-auth: no", "ca-file: c\n  trusted-ca-file: c",
-                            "peer-client-cert-auth: true\n  trusted-ca-file: c"}) {
+  for (const char* lines :
+       {"ca-file:", "peer-client-cert-auth: no", "ca-file: c\n  trusted-ca-file: c",
+        "peer-client-cert-auth: true\n  trusted-ca-file: c"}) {
     EXPECT_THAT(WarningsOf(File(peers + lines)), ElementsAre(HasSubstr("is ignored"))) << lines;
   }
 }
@@ -158,9 +160,9 @@ TEST_F(ConfigFileTest, AnOlderNameDoesNotReplaceTheCurrentOne) {
 }
 
 TEST_F(ConfigFileTest, ARepeatedSectionLosesNoSetting) {
-  const Options options = OptionsOf(File(
-      "peer-transport-security: {trusted-ca-file: c, auto-tls: false}\n"
-      "peer-transport-security: {auto-tls: true}\n"));
+  const Options options =
+      OptionsOf(File("peer-transport-security: {trusted-ca-file: c, auto-tls: false}\n"
+                     "peer-transport-security: {auto-tls: true}\n"));
   EXPECT_EQ(options.peer_trusted_ca_file, "c");
   EXPECT_TRUE(options.peer_auto_tls);
 }
@@ -184,14 +186,16 @@ peer-transport-security: {<<: *tls}
 
 TEST_F(ConfigFileTest, KeysInAnyCaseAndNumbersInAnySpelling) {
   EXPECT_TRUE(OptionsOf(File("Peer-Transport-Security: {AUTO-TLS: On}")).peer_auto_tls);
-  for (const std::string number : {"1000", "1_000", "+1000", "0x3e8", "01750", "1e3", "1000.0", "1.0E+03"}) {
-    const Options options = OptionsOf(
-        File("max-txn-ops: " + number + "\ngrpc-keepalive-timeout: " + number + "\nname: " + number));
+  for (const std::string number :
+       {"1000", "1_000", "+1000", "0x3e8", "01750", "1e3", "1000.0", "1.0E+03"}) {
+    const Options options = OptionsOf(File(
+        "max-txn-ops: " + number + "\ngrpc-keepalive-timeout: " + number + "\nname: " + number));
     EXPECT_EQ(options.max_txn_ops, 1000U) << number;
     EXPECT_EQ(options.grpc_keepalive_timeout, absl::Microseconds(1)) << number;
     EXPECT_EQ(options.name, number);
   }
-  EXPECT_EQ(OptionsOf(File("auto-compaction-retention: 2.0")).auto_compaction.period, absl::Hours(2));
+  EXPECT_EQ(OptionsOf(File("auto-compaction-retention: 2.0")).auto_compaction.period,
+            absl::Hours(2));
   for (const std::string wrong : {"1.5", "1e30", ".inf", "nan"}) {
     EXPECT_THAT(ErrorIn("max-txn-ops: " + wrong), HasSubstr(":1: max-txn-ops: '" + wrong + "'"));
   }
@@ -251,6 +255,15 @@ TEST_F(ConfigFileTest, FlagsAndVariablesAreIgnoredThen) {
                                   "ETCD_DATA_DIR"));
   EXPECT_EQ(OptionsOf({}, {{"ETCD_CONFIG_FILE", path_}}).name, "file");
   EXPECT_EQ(ErrorOf({"--config-file", path_, "--bogus"}), "flag provided but not defined: --bogus");
+}
+
+TEST_F(ConfigFileTest, ProtectionBesideTheFileIsNotIgnored) {
+  const auto is_refused = ::testing::HasSubstr("the store would be open");
+  EXPECT_THAT(ErrorOf(File("name: a\n"), {{"STELE_JOIN", "10.0.0.1"}}), is_refused);
+  EXPECT_THAT(ErrorOf({"--config-file", path_, "--init"}), is_refused);
+  EXPECT_THAT(ErrorOf({"--config-file", path_, "--initial-root-password-file=f"}), is_refused);
+  EXPECT_EQ(OptionsOf({"--config-file", path_, "--init=false"}).name, "a");
+  EXPECT_TRUE(OptionsOf(File("init: true\n"), {{"STELE_INIT", "true"}}).init);
 }
 
 TEST_F(ConfigFileTest, AnEmptyFileIsAllDefaults) {
