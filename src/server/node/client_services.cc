@@ -11,10 +11,28 @@
 #include "src/server/monitoring/member_report.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/runtime/awaited.h"
 #include "src/server/watch/watcher_list.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::server {
+namespace {
+
+// A member that was refused, or hangs, has a connection but is of no use to the quorum.
+void DropSilentPeers(const Common& common, Replica* replica, stelepb::ReportResponse* report) {
+  if (!replica->facts().is_leader || report->connected_peers().empty()) return;
+  const Awaited<raft::Status> answer(&common.host);
+  replica->raft_loop().Post(
+      NodeInput{[answer](const raft::RawNode& raft) { answer.Set(raft.GetStatus()); }});
+  const raft::Status status = answer.WaitFor(absl::Milliseconds(100)).value_or(raft::Status());
+  auto& ids = *report->mutable_connected_peers();
+  for (const raft::Status::Peer& peer : status.peers) {
+    if (peer.recently_active || peer.lately_active) continue;
+    ids.erase(std::remove(ids.begin(), ids.end(), peer.id.value), ids.end());
+  }
+}
+
+}  // namespace
 
 ClientServices::ClientServices(const Surroundings& around)
     : quotas_(std::make_shared<QuotaGate>(QuotaGate::Surroundings{
@@ -84,6 +102,7 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   ports.report = [common, replica = around.replica,
                   metrics = around.metrics](stelepb::ReportResponse* report) {
     FillReport(metrics(), report);
+    DropSilentPeers(*common, replica, report);
     report->set_is_serving_spare(replica->is_learner() && replica->serves_clients());
     report->set_disk_free_bytes(static_cast<std::int64_t>(
         std::min<std::uint64_t>(storage::AvailableBytes(common->options.data_dir), INT64_MAX)));

@@ -133,6 +133,10 @@ class Findings {
     } else if (IsConnectedToLeader(survey_, member)) {
       Note(absl::StrCat(NameOf(member), " is connected to the cluster but does not answer", where),
            "name an address that this host can reach with --endpoints");
+    } else if (absl::StrContains(error, "user name is empty")) {
+      Problem(
+          absl::StrCat(NameOf(member), " runs, but wants a login", where),
+          "give --user; during an adoption, see stele endpoint health with the former settings");
     } else {
       Problem(absl::StrCat(NameOf(member), " does not answer", where),
               absl::StrCat("on its host: systemctl start stele",

@@ -124,6 +124,8 @@ class TwoReleasesTest(FinalizeCase):
         late.start()
         first.wait_for_log("its release is older")
         late.wait_for_log("waiting for other members")
+        first.wait_until("counted two", lambda: "cannot lose a member" in self.stele(
+            f"--endpoints={first.address}", "status").stdout)
         late.stop()
         late.binary = self.server
         late.start()
