@@ -63,7 +63,15 @@ absl::Status CheckGreeting(const stelepb::JoinResponse& greeting, const Token& t
 std::string ReloadMark(const ClientFiles& files) { return files.directory + "/reload-pending"; }
 
 absl::Status ReloadIfPending(const ClientFiles& files, const RenewalOptions& options) {
-  if (!options.reload || !ReadPrivateFile(ReloadMark(files)).ok()) return absl::OkStatus();
+  if (!options.registered_key.empty() || !ReadPrivateFile(ReloadMark(files)).ok()) {
+    return absl::OkStatus();
+  }
+  if (!options.reload) {
+    return absl::FailedPreconditionError(
+        "an earlier --exec has not succeeded; give it again, or reload the program yourself and "
+        "remove " +
+        ReloadMark(files));
+  }
   absl::Status status = options.reload();
   if (status.ok()) std::remove(ReloadMark(files).c_str());
   return status;

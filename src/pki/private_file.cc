@@ -33,12 +33,15 @@ FileOptions OptionsToReplace(const std::string& path) {
   const bool is_renewed =
       facts.st_size > 0 && (path.ends_with(".crt") || path.ends_with(".key") ||
                             path.ends_with("/env") || path.ends_with("/endpoints"));
-  const bool is_own =
-      facts.st_uid == geteuid() && (facts.st_gid == getegid() || group_member(facts.st_gid) != 0);
-  if (geteuid() != 0 && !(is_own && is_renewed)) return {};
-  return {.mode = facts.st_mode & (is_renewed ? 0664U : 0660U),
-          .owner = FileOptions::Owner{facts.st_uid, facts.st_gid},
-          .access_from = path};
+  FileOptions options = {.mode = facts.st_mode & (is_renewed ? 0664U : 0660U),
+                         .owner = FileOptions::Owner{facts.st_uid, facts.st_gid},
+                         .access_from = path};
+  if (geteuid() == 0) return options;
+  if (!is_renewed) return {};
+  // Only root can give a file away, or to a group that is not its own.
+  options.owner->user = geteuid();
+  if (facts.st_gid == getegid() || group_member(facts.st_gid) != 0) return options;
+  return {.mode = (options.mode & S_IROTH) != 0 ? 0644U : 0600U};
 }
 
 }  // namespace

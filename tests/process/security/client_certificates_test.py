@@ -216,6 +216,24 @@ class NewKeysTest(SecureClientsTest):
             self.assertEqual(os.getxattr(path, "system.posix_acl_access"), acl)
         self.assertEqual((alice / "ca.crt").stat().st_mode & 0o777, 0o644)
 
+    def test_a_member_of_the_files_group_renews_them_for_that_group(self):
+        self.init()
+        alice = self.issue("alice", "alice")
+        self.root.chmod(0o755)
+        for path in alice, *alice.iterdir():
+            try:
+                os.chown(path, 0, 2000)
+            except OSError:
+                self.skipTest("needs root")
+            path.chmod(0o770 if path == alice else 0o660)
+        program = shutil.copy(pathlib.Path(self.server).parent / "stele", self.root / "program")
+        self.make_certificates_due()
+        done = self.run_client("setpriv", "--reuid=1001", "--regid=1001", "--groups=2000", program,
+                               "cert", "renew", alice, files=alice)
+        self.assertIn("Renewed", done.stdout, done.stderr)
+        key = (alice / "client.key").stat()
+        self.assertEqual((key.st_gid, key.st_mode & 0o777), (2000, 0o660))
+
     def test_the_pair_matches_wherever_a_renewal_is_killed(self):
         self.init()
         alice = self.issue("alice", "alice")
@@ -244,6 +262,7 @@ class NewKeysTest(SecureClientsTest):
         self.assertIn("Not due", self.stele(*renew))
         self.make_certificates_due()
         self.assertIn("--exec failed: exit status 1", self.stele(*renew, code=1))
+        self.assertIn("earlier --exec", self.stele(*renew[:3], code=1))
         _, log = self.background("stele", *renew, "--watch")
         self.first.wait_until("tried again", lambda: "retrying" in log.read_text())
         self.assertIn("needs the next CA", self.stele("cert", "status"))
