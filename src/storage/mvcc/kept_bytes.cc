@@ -32,6 +32,7 @@ absl::Status KeptBytes::Open(const EngineSnapshot& snapshot, std::int64_t curren
   const auto saved = snapshot.Get(Family::kMeta, kKeptBytesKey);
   if (!saved.ok()) return saved.status();
   newer_from_ = {current_revision + 1, 0};
+  if (current_revision == 1) next_ = newer_from_;  // nothing was ever written
   const std::string record = saved->value_or("");
   const std::string prefix = PrefixOfCount(compaction);
   const std::size_t key_at = prefix.size() + 8;

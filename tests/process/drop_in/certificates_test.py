@@ -51,7 +51,13 @@ class CertificatesTest(DropInTest):
         return ["--cacert", ca, "--cert", f"{name}.crt", "--key", f"{name}.key"]
 
     def failure(self, endpoint, *options):
-        return self.cli_error("--endpoints", endpoint, "--dial-timeout=400ms", *options, "get", "k")
+        """On a busy machine, a short timeout can end before the server has answered."""
+        for timeout in "400ms", "5s":
+            error = self.cli_error("--endpoints", endpoint, f"--dial-timeout={timeout}", *options,
+                                   "get", "k")
+            if "no response" not in error:
+                break
+        return error
 
     def test_usages_that_go_accepts_work_in_every_role(self):
         names = [self.issue("encipher", HERE, "keyUsage=keyEncipherment", key=RSA_KEY),

@@ -10,7 +10,7 @@ class ExportTest(MovingTest):
         done = self.stele("snapshot", "export", self.root / "backup", self.root / "db")
         self.assertEqual(done.stdout,
                          f"Revision {member.revision()} exported to {self.root / 'db'}\n")
-        self.assertEqual(done.stderr, "")
+        self.assertRegex(done.stderr, r"\ARestore it .* --initial-cluster-token=export-\d+.*\n\Z")
         self.etcd_snapshot("status", self.root / "db")  # runs bbolt's consistency check
         etcd = self.restore_in_etcd(self.root / "db")
         etcd.credentials = member.credentials

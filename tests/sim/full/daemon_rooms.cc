@@ -260,6 +260,8 @@ std::uint64_t DaemonRooms::StateHash() {
                                        storage::Family::kHistory, storage::Family::kRev}) {
     const std::unique_ptr<storage::Iterator> at = snapshot->NewIterator(family, "");
     for (at->Seek(""); at->Valid(); at->Next()) {
+      // Each member saves its own count, when its batches happen to end.
+      if (family == storage::Family::kMeta && at->key() == storage::kKeptBytesKey) continue;
       mix(at->key());
       mix(at->value());
     }
