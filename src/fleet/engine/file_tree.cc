@@ -52,8 +52,9 @@ Descriptor FileTree::Enter(const std::filesystem::path& path, const File* create
         creates_like != nullptr && mkdirat(directory.get(), name.c_str(), kDirectoryMode) == 0;
     directory = Descriptor(openat(directory.get(), name.c_str(), kOpenDirectory));
     if (!directory) return Descriptor();
-    if (is_new && !SetOwnerAndMode(directory.get(), *creates_like, kDirectoryMode))
+    if (is_new && !SetOwnerAndMode(directory.get(), *creates_like, kDirectoryMode)) {
       return Descriptor();
+    }
   }
   return directory;
 }

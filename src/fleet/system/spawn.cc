@@ -18,8 +18,9 @@ int Spawn(SpawnRequest request, pid_t* pid) {
   const Descriptor null(open("/dev/null", O_RDWR | O_CLOEXEC));
   std::vector<Descriptor> copies;  // above the numbers that they get, so that none is overwritten
   for (const int each : request.descriptors) {
-    if (!copies.emplace_back(fcntl(each < 0 ? null.get() : each, F_DUPFD_CLOEXEC, count)))
+    if (!copies.emplace_back(fcntl(each < 0 ? null.get() : each, F_DUPFD_CLOEXEC, count))) {
       return errno;
+    }
   }
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
@@ -34,8 +35,9 @@ int Spawn(SpawnRequest request, pid_t* pid) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   int number = 0;
-  for (const Descriptor& copy : copies)
+  for (const Descriptor& copy : copies) {
     posix_spawn_file_actions_adddup2(&files, copy.get(), number++);
+  }
   posix_spawn_file_actions_addclosefrom_np(&files, count);
   const int error =
       posix_spawnp(pid, request.program.c_str(), &files, &attributes, arguments.data(), environ);

@@ -47,8 +47,8 @@ std::vector<PeerAddress> OthersByFlags(const Options& options,
     // --join does not say who is where. A member refuses a link that is meant for another one, but
     // learns the caller's address from it.
     if (std::vector<std::string> urls = options.join_peer_urls; !urls.empty()) {
-      std::ranges::stable_partition(urls,
-                                    [&](const auto& url) { return HasPeerUrls(member, {url}); });
+      std::stable_partition(urls.begin(), urls.end(),
+                            [&](const auto& url) { return HasPeerUrls(member, {url}); });
       others.push_back({{member.id()}, std::move(urls)});
       continue;
     }
