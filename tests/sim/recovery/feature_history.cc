@@ -79,10 +79,12 @@ class FeatureHistory {
   // The leader, if it has just committed an entry.
   Machine* Current() {
     for (Machine* machine : site_.machines()) {
-      if (!machine->is_ready() || !machine->daemon()->member().replica().facts().is_leader)
+      if (!machine->is_ready() || !machine->daemon()->member().replica().facts().is_leader) {
         continue;
-      if (site_.Propose(machine, SettingCommand("probe", "")).ok() && machine->is_ready())
+      }
+      if (site_.Propose(machine, SettingCommand("probe", "")).ok() && machine->is_ready()) {
         return machine;
+      }
     }
     return nullptr;
   }
@@ -179,14 +181,16 @@ class FeatureHistory {
     std::int64_t limited = 0;
     for (const std::string& key : site_.ledger().CheckState(current->flags().name, *view)) {
       limited += key.starts_with('q') ? 1 : 0;
-      if (refused_.contains(key) || limited > kQuotaKeys)
+      if (refused_.contains(key) || limited > kQuotaKeys) {
         throw Violation("quota: " + key + " exists");
+      }
     }
     const stelepb::BackupProgress progress = ProgressAt(current);
     if (progress.newest_revision() == 0) return;
     std::set revisions = {progress.oldest_revision(), progress.newest_revision()};
-    if (progress.gaps() == 0)
+    if (progress.gaps() == 0) {
       revisions.insert(random_.Between(*revisions.begin(), *revisions.rbegin()));
+    }
     // What was reported earlier stays for as long as the archive keeps it.
     if (!clocks_jump_) reported_[progress.newest_time_ms()] = progress.newest_revision();
     const auto kept = reported_.lower_bound(site_.now() / kMillisecond - kKeepMs);

@@ -38,8 +38,9 @@ class SimBucket::Connection final : public archive::ObjectStorage {
   absl::StatusOr<std::vector<std::string>> ListFolders() override {
     std::set<std::string> folders;
     for (const auto& [name, bytes] : bucket_->objects_) {
-      if (const auto end = name.find('/'); end != std::string::npos)
+      if (const auto end = name.find('/'); end != std::string::npos) {
         folders.insert(name.substr(0, end));
+      }
     }
     return std::vector(folders.begin(), folders.end());
   }
