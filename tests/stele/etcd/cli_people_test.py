@@ -423,4 +423,6 @@ class CommandLine(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    # A shell starts a background job with SIGINT ignored, which the commands would inherit.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     unittest.main(verbosity=2)
