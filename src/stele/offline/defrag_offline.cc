@@ -4,12 +4,11 @@
 
 #include <atomic>
 #include <cstdio>
-#include <filesystem>
-#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "src/command/exit_status.h"
 #include "src/command/runner.h"
+#include "src/member/committed_log.h"
 #include "src/member/current_store.h"
 #include "src/member/data_dir.h"
 #include "src/storage/engine/rocks_engine.h"
@@ -18,22 +17,18 @@
 namespace stele::cli {
 namespace {
 
-// A clean stop writes the boot record last. Times of files are good enough for a warning.
-void WarnOfCrash(const server::DataDir& dir) {
-  std::error_code ignored;
-  const auto noted = std::filesystem::last_write_time(dir.member() + "/boot", ignored);
-  for (const auto& file : std::filesystem::directory_iterator(dir.wal(), ignored)) {
-    if (file.path().extension() != ".wal" || file.last_write_time(ignored) <= noted) continue;
-    return Warn(
-        "the member seems to have crashed, so its last deletes and compactions may be only in the "
-        "WAL. Their space is not freed; start the member, and run `stele defrag`");
-  }
-}
-
-// One that the member's stop has interrupted.
-absl::Status FinishCompaction(storage::Engine* engine) {
-  const auto store = storage::StateMachine::Open(engine, {});
+// Those that the member's stop has interrupted, and those that a crash has left in the WAL.
+absl::Status FinishCompactions(storage::FileSystem* fs, const server::DataDir& dir,
+                               storage::Engine* engine) {
+  auto store = storage::StateMachine::Open(engine, {});
   if (!store.ok()) return store.status();
+  // Start scripts run this command before the member, which can repair its WAL.
+  if (const absl::Status status = ApplyCommittedLog(fs, dir, store->get()); !status.ok()) {
+    Warn(absl::StrCat("the space of the latest deletes may not be freed: ", status.message(),
+                      ". Start the member, and run `stele defrag`"));
+    store = storage::StateMachine::Open(engine, {});
+    if (!store.ok()) return store.status();
+  }
   absl::StatusOr<bool> more = true;
   while (more.value_or(false)) more = (*store)->CompactStep();
   return more.status();
@@ -56,8 +51,9 @@ absl::Status ReclaimSpaceIn(const std::string& given) {
   }
   const auto engine = storage::OpenRocksEngine(store, {});
   if (!engine.ok()) return engine.status();
-  WarnOfCrash(**locked);
-  if (absl::Status status = FinishCompaction(engine->get()); !status.ok()) return status;
+  absl::Status status = FinishCompactions(&fs, **locked, engine->get());
+  if (status.ok()) status = (*engine)->Flush();
+  if (!status.ok()) return status;
   std::atomic<bool> cancelled = false;
   return (*engine)->ReclaimSpace(&cancelled);
 }

@@ -104,17 +104,31 @@ class SmallStoreTest(SpaceCase):
         self.client.call("Maintenance", "Defragment")
         self.assertLess(file_bytes(self.member), 5 * MIB)
 
-    def test_offline_defragment_frees_the_space_or_warns_of_a_crash(self):
+    def test_offline_defragment_frees_the_space_after_a_crash(self):
         self.start()
         self.write(range(100), MIB // 2)
+        self.member.fill("kept", 3)
         self.delete_and_compact(range(100), physical=False)
         self.member.end()
         defrag = ["defrag", f"--data-dir={self.member.data_dir}"]
-        self.assertIn("not freed", self.stele(*defrag).stderr)
-        start_all([self.member])
-        self.member.stop()
         self.assertRegex(self.stele(*defrag).stderr, "^finished")
         self.assertLess(file_bytes(self.member), MIB)
+        start_all([self.member])
+        self.assertEqual(self.member.count("kept"), 3)
+
+    def test_offline_defragment_applies_nothing_uncommitted(self):
+        members = self.bootstrap(3, ["--election-timeout=3000"])
+        members[0].fill("kept", 3)
+        leader, *others = sorted(members, key=lambda each: not each.leads())
+        for member in others:
+            member.end()
+        self.stele(f"--endpoints={leader.address}", "--command-timeout=1s", "del", "kept/0")
+        leader.end()
+        self.assertEqual(self.stele("defrag", f"--data-dir={leader.data_dir}").returncode, 0)
+        start_all(others)
+        start_all([leader])
+        self.assertEqual(leader.count("kept"), 3)
+        self.assertEqual(leader.set_aside(), [])
 
     def test_scattered_deletes_free_a_full_disk(self):
         disk = self.root / "disk"
