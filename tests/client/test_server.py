@@ -9,6 +9,7 @@ import tempfile
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/process/harness/python"))
+from member_process import MemberProcess  # noqa: E402
 from reserved_ports import free_ports  # noqa: E402
 
 START_SECONDS_MAX = 20
@@ -19,7 +20,7 @@ def clean_environment(**extra):
     return {**kept, "ETCDCTL_API": "3", **extra}
 
 
-class Server:
+class Server(MemberProcess):
     """The advertised peer address gives the member its ids and need not be real."""
 
     def __init__(self, program="etcd", identity=None, flags=()):
@@ -28,14 +29,14 @@ class Server:
         identity = identity or f"http://127.0.0.1:{peer}"
         self.port = str(client)
         self.endpoint = f"http://127.0.0.1:{client}"
-        self.log = open(os.path.join(self.directory, "log"), "wb")
-        self.process = subprocess.Popen(
+        super().__init__(os.path.join(self.directory, "log"))
+        self.launch(
             [program, "--name", "ref", "--data-dir", os.path.join(self.directory, "data"),
              "--listen-client-urls", self.endpoint, "--advertise-client-urls", self.endpoint,
              "--listen-peer-urls", f"http://127.0.0.1:{peer}",
              "--initial-advertise-peer-urls", identity, "--initial-cluster", f"ref={identity}",
              *(["--unsafe-no-fsync"] if program == "etcd" else []), *flags],
-            stdout=self.log, stderr=subprocess.STDOUT, env=clean_environment())
+            env=clean_environment())
 
     def wait_until_ready(self):
         deadline = time.monotonic() + START_SECONDS_MAX
@@ -45,12 +46,10 @@ class Server:
                 env=clean_environment(), capture_output=True, timeout=START_SECONDS_MAX)
             if probe.returncode == 0:
                 return self
-        raise RuntimeError("the server did not start; see " + self.log.name)
+        raise RuntimeError("the server did not start; see " + str(self.log_path))
 
     def stop(self):
-        self.process.kill()
-        self.process.wait()
-        self.log.close()
+        self.end()
         shutil.rmtree(self.directory)
 
 

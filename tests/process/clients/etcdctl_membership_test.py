@@ -7,7 +7,6 @@ leader and another are removed. Every put that etcdctl called a success is there
 
 import argparse
 import json
-import os
 import pathlib
 import subprocess
 import sys
@@ -15,39 +14,29 @@ import tempfile
 import threading
 import time
 
-from etcdctl_cluster import READY, dying_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import dying_with_parent, etcdctl_environment, free_ports
+from member_process import MemberProcess, plain_environment
 
 PATIENCE_S = 30
 EXIT_REMOVED = 3
 
 
-class Member:
+class Member(MemberProcess):
     """One server process with its ports and data."""
 
     def __init__(self, binary, directory, name):
         client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         self.name, self.client, self.peer = name, client.removeprefix("http://"), peer
-        self.log = pathlib.Path(directory) / f"{name}.log"
+        super().__init__(pathlib.Path(directory) / f"{name}.log")
         self.command = [binary, "--name", name, "--data-dir", f"{directory}/{name}",
                         "--listen-client-urls", client, "--advertise-client-urls", client,
                         "--listen-peer-urls", peer]
-        self.process = None
 
     def start(self, variables):
         """Starts with the variables that `member add` printed."""
-        environment = {k: v for k, v in os.environ.items() if not k.startswith("ETCD_")}
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                dying_with_parent(self.command), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                env={**environment, **variables})
+        self.launch(self.command, env={**plain_environment(), **variables})
 
-    def is_ready(self):
-        return READY in self.log.read_bytes()
-
-    def stop(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
+    stop = MemberProcess.end
 
 
 class Run:
@@ -189,7 +178,7 @@ def main():
                 member.stop()
         if run.problems:
             for member in run.everybody:
-                print(f"--- {member.log}\n{member.log.read_text()[-3000:]}")
+                print(f"--- {member.log_path}\n{member.log_path.read_text()[-3000:]}")
     print("\n".join(run.problems))
     return 1 if run.problems else 0
 

@@ -20,10 +20,10 @@ import shutil
 import struct
 import subprocess
 import tempfile
-import time
 import urllib.request
 
-from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, free_ports
+from member_process import MemberProcess
 
 GOLDEN = pathlib.Path(__file__).parent / "golden_data"
 ROOT = "root:secret"
@@ -31,22 +31,16 @@ ROOT = "root:secret"
 CHANGING = {"header", "raft_term", "ttl"}
 
 
-class Member:
+class Member(MemberProcess):
     def __init__(self, binary, directory, etcd=None):
         self.client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         self.stele = pathlib.Path(binary).parent / "stele"
-        self.log = pathlib.Path(f"{directory}.log")
+        super().__init__(f"{directory}.log")
         command = [etcd or binary, "--name=golden", f"--data-dir={directory}",
                    f"--listen-client-urls={self.client}", f"--advertise-client-urls={self.client}",
                    f"--listen-peer-urls={peer}", "--bcrypt-cost=4",
                    *([] if etcd else ["--disk-reserve-bytes=0", "--import-etcd-data"])]
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                dying_with_parent(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL)
-        deadline = time.monotonic() + PATIENCE_S
-        while READY not in self.log.read_bytes():
-            assert self.process.poll() is None and time.monotonic() < deadline, self.log.read_text()
-            time.sleep(0.02)
+        self.launch(command).ready()
 
     def run(self, *words, user=ROOT):
         environment = {k: v for k, v in os.environ.items()
@@ -67,13 +61,7 @@ class Member:
         with urllib.request.urlopen(posted, timeout=PATIENCE_S) as response:
             return json.load(response)
 
-    def stop(self):
-        self.process.terminate()
-        self.process.wait(timeout=PATIENCE_S)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
+    kill = MemberProcess.end
 
 
 def lasting(answer):

@@ -1,14 +1,13 @@
 """Runs the daemon and the command line in an empty directory, under any name."""
 
-import os
 import pathlib
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
-from etcdctl_cluster import dying_with_parent, free_ports
+from etcdctl_cluster import free_ports
+from member_process import MemberProcess, plain_environment
 from shards import ShardLoader
 
 TIMEOUT_S = 20
@@ -16,21 +15,19 @@ READY = "ready to serve client requests"
 
 
 def clean_environment(extra=None):
-    kept = {k: v for k, v in os.environ.items() if not k.startswith(("ETCD", "STELE_"))}
-    return {**kept, **(extra or {})}
+    return {**plain_environment(), **(extra or {})}
 
 
-class Daemon:
+class Daemon(MemberProcess):
     """A member on free ports. Flags are keywords, with _ for -; None leaves a flag out."""
 
     def __init__(self, directory, name):
+        super().__init__(directory / f"{name}.log")
         self.directory, self.name = directory, name
         self.port, self.peer_port = free_ports(2)
         self.address = f"127.0.0.1:{self.port}"
         self.url = f"http://{self.address}"
         self.peer_url = f"http://127.0.0.1:{self.peer_port}"
-        self.log_path = directory / f"{name}.log"
-        self.process = None
 
     def start(self, program=None, **flags):
         settings = {
@@ -38,34 +35,11 @@ class Daemon:
             "listen_peer_urls": self.peer_url, "initial_advertise_peer_urls": self.peer_url,
             "heartbeat_interval": 20, "election_timeout": 400, "disk_reserve_bytes": 0, **flags}
         words = [f"--{k.replace('_', '-')}={v}" for k, v in settings.items() if v is not None]
-        with open(self.log_path, "wb") as log:
-            self.process = subprocess.Popen(
-                dying_with_parent([program or DropInTest.steled, *words]), cwd=self.directory,
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=clean_environment())
-        return self
+        return self.launch([program or DropInTest.steled, *words], cwd=self.directory,
+                           env=clean_environment())
 
-    def log(self):
-        return self.log_path.read_text(errors="replace")
-
-    def wait_for_log(self, text=READY):
-        deadline = time.monotonic() + TIMEOUT_S
-        while text not in self.log():
-            assert self.process.poll() is None and time.monotonic() < deadline, \
-                f"{self.name} never logged '{text}':\n{self.log()}"
-            time.sleep(0.01)
-        return self
-
-    def exit_code(self):
-        return self.process.wait(timeout=TIMEOUT_S)
-
-    def stop(self):
-        self.process.terminate()
-        self.exit_code()
-
-    def kill(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
+    exit_code = MemberProcess.wait_for_exit
+    kill = MemberProcess.end
 
 
 class DropInTest(unittest.TestCase):

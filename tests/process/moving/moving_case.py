@@ -38,6 +38,8 @@ class Programs:
 class Member(members_module.Member):
     """Is called through gRPC."""
 
+    patience_s = PATIENCE_S
+
     def __init__(self, root, name, flags, scheme):
         super().__init__(None, root, name, [*QUICK, *flags], scheme)
         self.stele_as_etcd = root / "bin" / "etcd"
@@ -53,16 +55,6 @@ class Member(members_module.Member):
 
     def start_stele(self, *flags):
         return self.start_program(self.stele_as_etcd, *flags)
-
-    def wait_for_log(self, text):
-        deadline = time.monotonic() + PATIENCE_S
-        while True:
-            has_ended = self.process.poll() is not None
-            if text in self.log():
-                return
-            assert not has_ended and time.monotonic() < deadline, \
-                f"{self.name} never logged '{text}':\n{self.log()[-4000:]}"
-            time.sleep(0.01)
 
     def refusal(self):
         """The last line of a member that must not start."""

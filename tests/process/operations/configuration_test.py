@@ -15,32 +15,28 @@ import unittest
 import urllib.error
 import urllib.request
 
-from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, READY, free_ports
+from member_process import MemberProcess, plain_environment
 from tls_certificates import Authority
 from tls_member import command_line
 
 SERVER = None
 
 
-class Member:
+class Member(MemberProcess):
     """One steled, its error output in a file."""
 
     def __init__(self, directory, arguments=(), variables=None):
-        self.stderr_path = directory / "stderr"
+        super().__init__(directory / "stderr")
         self.stdout_path = directory / "stdout"
-        environment = {k: v for k, v in os.environ.items() if not k.startswith(("ETCD", "STELE_"))}
-        environment.update(variables or {})
-        with open(self.stderr_path, "ab") as stderr, open(self.stdout_path, "ab") as stdout:
-            self.process = subprocess.Popen(
-                dying_with_parent([SERVER, *arguments]), stdout=stdout, stderr=stderr,
-                stdin=subprocess.DEVNULL, cwd=directory, env=environment)
+        with open(self.stdout_path, "ab") as stdout:
+            self.launch([SERVER, *arguments], stdout=stdout, cwd=directory,
+                        env={**plain_environment(), **(variables or {})})
 
     def stderr(self):
-        return self.stderr_path.read_bytes()
+        return self.log_path.read_bytes()
 
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
+    stop = MemberProcess.end
 
 
 class ConfigurationTest(unittest.TestCase):
@@ -65,7 +61,7 @@ class ConfigurationTest(unittest.TestCase):
         lines = member.stderr().decode().splitlines()
         self.assertEqual(len(lines), 1, lines)
         self.assertLessEqual(set(self.directory.rglob("*")), before)
-        member.stderr_path.unlink()
+        member.log_path.unlink()
         return code, lines[0]
 
     def eventually(self, fact, member):
@@ -76,7 +72,7 @@ class ConfigurationTest(unittest.TestCase):
             time.sleep(0.02)
 
     def await_ready(self, member, log=None):
-        path = log or member.stderr_path
+        path = log or member.log_path
         self.eventually(lambda: path.exists() and READY in path.read_bytes(), member)
 
     def get(self, url):
@@ -125,7 +121,7 @@ class ConfigurationTest(unittest.TestCase):
             self.assert_works(self.client)
             self.assertEqual(self.get(self.metrics + "/health")[0], 200)
             member.stop()
-            member.stderr_path.unlink()
+            member.log_path.unlink()
 
     def test_kubeadm_with_tls(self):
         authority = Authority(self.directory, "pki")
@@ -252,7 +248,7 @@ client-transport-security:
                 self.assertIn(f", m, {listed}, ", run("member", "list"))
                 run("snapshot", "save", backup)
                 member.stop()
-                member.stderr_path.unlink()
+                member.log_path.unlink()
 
     def test_a_hangup_while_the_resolver_is_asked_does_not_end_the_member(self):
         # glibc reads this file before its first answer, so a pipe holds that up until it is closed.
@@ -418,7 +414,7 @@ client-transport-security:
         self.assertEqual((put["keys"], put["outcome"], put["revision"]),
                          ([{"access": "write", "key": "k"}], "OK", 2))
         member.stop()
-        member.stderr_path.unlink()
+        member.log_path.unlink()
         code, line = self.refusal([*self.own_arguments(), "--stele-audit-log=/does/not/exist"])
         self.assertEqual(code, 1)
         self.assertIn("--stele-audit-log: cannot open /does/not/exist", line)

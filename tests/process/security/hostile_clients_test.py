@@ -28,7 +28,8 @@ import urllib.request
 
 import attacks
 import tls_certificates
-from etcdctl_cluster import JUDGES_SPEED, PATIENCE_S, READY, SANITIZED, dying_with_parent, free_ports
+from etcdctl_cluster import JUDGES_SPEED, PATIENCE_S, SANITIZED, dying_with_parent, free_ports
+from member_process import MemberProcess
 from metrics_page import scrape
 
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -51,7 +52,7 @@ FORGIVEN_MS = 250
 LEAD, PAIRS_MAX = 7, 41
 
 
-class Member:
+class Member(MemberProcess):
     """A member alone that listens with and without TLS."""
 
     def __init__(self, binary, directory):
@@ -61,20 +62,12 @@ class Member:
         pair = tls_certificates.Authority(directory, "ca").issue("server", "server")
         clients = f"http://127.0.0.1:{self.port},https://127.0.0.1:{self.tls_port}"
         peer = f"http://127.0.0.1:{peer}"
-        self.log = directory / "log"
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                dying_with_parent(
-                    [binary, "--name=m", f"--data-dir={directory}/data", f"--listen-client-urls={clients}",
+        super().__init__(directory / "log")
+        self.launch([binary, "--name=m", f"--data-dir={directory}/data", f"--listen-client-urls={clients}",
                      f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}",
                      f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=m={peer}",
                      f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
-                     f"--cert-file={pair.certificate}", f"--key-file={pair.key}"]),
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
-        deadline = time.monotonic() + PATIENCE_S
-        while READY not in self.log.read_bytes():
-            assert self.process.poll() is None and time.monotonic() < deadline, self.log.read_text()
-            time.sleep(0.02)
+                     f"--cert-file={pair.certificate}", f"--key-file={pair.key}"]).ready()
 
     def memory(self):
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
@@ -339,7 +332,7 @@ def new_member(binary, failures):
             failures.expect(member.process.poll() is None, "the server has ended")
         finally:
             if len(failures) > failed_before:
-                print(member.log.read_text(errors="replace")[-3000:])
+                print(member.log_path.read_text(errors="replace")[-3000:])
             member.process.kill()
             member.process.wait()
 

@@ -3,24 +3,13 @@
 import os
 import pathlib
 import shutil
-import subprocess
 import time
 
+from member_process import PATIENCE_S, READY, MemberProcess, dying_with_parent  # noqa: F401
 from reserved_ports import free_ports
 
-READY = b"ready to serve client requests"
-PATIENCE_S = 30
 SANITIZED = "STELE_SANITIZED" in os.environ  # memory use and speed then mean nothing
 JUDGES_SPEED = "STELE_JUDGES_SPEED" in os.environ  # the test has the machine to itself
-
-
-def dying_with_parent(command):
-    """Returns a command that the kernel kills when this program ends in whatever way.
-
-    A preexec_fn could do that, but subprocess then calls fork(), and gRPC 1.51's fork handler
-    aborts the parent while a closed channel is being cleaned up, even with fork support off.
-    """
-    return ["/usr/bin/setpriv", "--pdeathsig=KILL", "--", *command]
 
 
 class Cluster:
@@ -72,10 +61,8 @@ class Cluster:
 
     def start_member(self, member):
         """Starts a member, for the first time or with the data it left."""
-        with open(self._log(member), "ab") as log:
-            self.processes[member] = subprocess.Popen(
-                dying_with_parent(self.commands[member]), stdout=log, stderr=log,
-                stdin=subprocess.DEVNULL)
+        started = MemberProcess(self._log(member)).launch(self.commands[member])
+        self.processes[member] = started.process
 
     def kill_member(self, member):
         self.processes[member].kill()

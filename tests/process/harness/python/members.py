@@ -4,22 +4,23 @@ import http.client
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, free_ports
 from gateway_client import GatewayClient, b64
+from member_process import MemberProcess
 from metrics_page import scrape
 
 # The log is released early, so that a member that is behind gets a snapshot.
 EARLY_SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"]
 
 
-class Member:
+class Member(MemberProcess):
     def __init__(self, binary, root, name, flags, scheme="http"):
+        super().__init__(root / f"{name}.log")
         self.binary = binary
         self.name = name
         self.flags = list(flags)
@@ -27,13 +28,9 @@ class Member:
         self.address = f"127.0.0.1:{self.client_port}"
         self.peer_url = f"{scheme}://127.0.0.1:{self.peer_port}"
         self.data_dir = root / name
-        self.log_path = root / f"{name}.log"
-        self.log_start = 0
         self.initial_cluster = f"{name}={self.peer_url}"
         self.state = "new"
-        self.wrap = list  # makes the whole command, for example to run it in a cgroup
         self.client = GatewayClient(self.address)
-        self.process = None
 
     def start(self, *more_flags, environment=None):
         command = [
@@ -44,42 +41,13 @@ class Member:
             f"--initial-advertise-peer-urls={self.peer_url}",
             f"--initial-cluster={self.initial_cluster}", f"--initial-cluster-state={self.state}",
             *self.flags, *more_flags]
-        with open(self.log_path, "ab") as log:
-            self.log_start = log.tell()
-            self.process = subprocess.Popen(
-                dying_with_parent(self.wrap(command)), stdout=log, stderr=log,
-                stdin=subprocess.DEVNULL,
-                # Not a flag, which etcd would refuse.
-                env={**os.environ, "STELE_DISK_RESERVE_BYTES": "0", **(environment or {})})
-
-    def end(self, signal_number=signal.SIGKILL):
-        if self.process is not None:
-            self.process.send_signal(signal_number)
-            self.process.wait(timeout=PATIENCE_S)
-
-    def stop(self):
-        self.end(signal.SIGTERM)
+        # Not a flag, which etcd would refuse.
+        return self.launch(
+            command, env={**os.environ, "STELE_DISK_RESERVE_BYTES": "0", **(environment or {})})
 
     def wipe(self):
         self.end()
         shutil.rmtree(self.data_dir)
-
-    def log(self):
-        """What it wrote since its last start."""
-        return self.log_path.read_bytes()[self.log_start:].decode(errors="replace")
-
-    def wait_until(self, what, condition):
-        deadline = time.monotonic() + PATIENCE_S
-        while not condition():
-            assert time.monotonic() < deadline, f"{self.name}: never {what}\n{self.log()[-3000:]}"
-            time.sleep(0.02)
-
-    def wait_for_log(self, text):
-        self.wait_until(f"logged '{text}'", lambda: text in self.log())
-
-    def wait_for_exit(self):
-        self.wait_until("exited", lambda: self.process.poll() is not None)
-        return self.process.returncode
 
     def try_call(self, path, **request):
         """The response, or None if the call failed."""

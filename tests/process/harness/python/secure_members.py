@@ -1,13 +1,13 @@
 """Members that are started with --init and --join, and the clients of such a cluster."""
 
 import json
-import os
 import pathlib
 import shlex
 import subprocess
 import threading
 
-from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, free_ports
+from member_process import plain_environment
 from members import Member, MembersTest
 
 
@@ -17,11 +17,6 @@ def free_address():
     while ports[-1] - ports[-4] != 3:
         ports += free_ports(1)
     return f"127.0.0.1:{ports[-4]}"
-
-
-def plain_environment():
-    return {name: value for name, value in os.environ.items()
-            if not name.startswith(("STELE_", "ETCDCTL_", "ETCD_"))}
 
 
 def variables_in(directory):
@@ -41,20 +36,7 @@ class SecureMember(Member):
         command = [self.binary, f"--name={self.name}", f"--data-dir={self.data_dir}",
                    f"--advertise={self.address}", "--disk-reserve-bytes=0", *self.flags,
                    *more_flags]
-        with open(self.log_path, "ab") as log:
-            self.log_start = log.tell()
-            self.process = subprocess.Popen(
-                dying_with_parent(self.wrap(command)), stdout=log, stderr=log,
-                stdin=subprocess.DEVNULL, env={**plain_environment(), **(environment or {})})
-        return self
-
-    def is_ready(self):
-        return READY.decode() in self.log()
-
-    def ready(self):
-        self.wait_until("ready", lambda: self.is_ready() or self.process.poll() is not None)
-        assert self.is_ready(), self.log()
-        return self
+        return self.launch(command, env={**plain_environment(), **(environment or {})})
 
 
 class Repeater(threading.Thread):

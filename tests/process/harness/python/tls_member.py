@@ -3,12 +3,12 @@
 import os
 import pathlib
 import subprocess
-import time
 
-from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent, free_ports
+from etcdctl_cluster import PATIENCE_S, free_ports
+from member_process import MemberProcess
 
 
-class TlsMember:
+class TlsMember(MemberProcess):
     """A member alone. The listeners are client, http, metrics and peer; all are `scheme`.
     With `sections`, YAML text, the flags go into a file in front of them."""
 
@@ -17,7 +17,7 @@ class TlsMember:
         self.directory.mkdir()
         self.urls = {name: f"{scheme}://127.0.0.1:{port}"
                      for name, port in zip(("client", "http", "metrics", "peer"), free_ports(4))}
-        self.log_path = self.directory / "log"
+        super().__init__(self.directory / "log")
         command = [binary, "--name=m", f"--data-dir={self.directory}/data",
                    f"--listen-client-urls={self.urls['client']}",
                    f"--advertise-client-urls={self.urls['client']}",
@@ -30,28 +30,11 @@ class TlsMember:
             file = self.directory / "steled.yaml"
             file.write_text("".join(f"{flag[2:].replace('=', ': ', 1)}\n" for flag in command[1:]) + sections)
             command = [binary, f"--config-file={file}"]
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(
-                dying_with_parent(command), stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        self.launch(command)
 
-    def log(self):
-        return self.log_path.read_text(errors="replace")
-
-    def await_log(self, text, count=1):
-        """Waits until the log has it so often."""
-        deadline = time.monotonic() + PATIENCE_S
-        while self.log().count(text) < count:
-            assert self.process.poll() is None, self.log()
-            assert time.monotonic() < deadline, (text, self.log())
-            time.sleep(0.02)
-
-    def await_ready(self):
-        self.await_log(READY.decode())
-        return self
-
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
+    await_log = MemberProcess.wait_for_log
+    await_ready = MemberProcess.ready
+    stop = MemberProcess.end
 
 
 def curl(url, *words, stdin=b""):
