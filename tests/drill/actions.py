@@ -149,6 +149,29 @@ def let_the_spare_replace_a_voter(drill, site):
 
 
 @action
+def force_a_survivor_and_start_the_others(drill, site):
+    drill.load.stop()
+    survivor = drill.any_member("leader")
+    lost = [each for each in site.members if each is not survivor]
+    for member in site.members:
+        member.end()
+    survivor.start("--force-new-cluster").ready()
+    for member in lost:
+        member.start()
+    wait_until("a member refuses or serves", lambda: any(
+        each.has_exited() or each.is_ready() for each in lost))
+    assert not any(each.is_ready() for each in lost), "the old cluster serves too"
+    for member in lost:
+        member.wipe()
+    survivor.stop()
+    survivor.start().ready()
+    site.members = [survivor]
+    for member in lost:
+        site.members.append(site.join(member))
+    drill.load.start()
+
+
+@action
 def move_to_new_addresses(drill, site):
     for member in site.members:
         member.stop()

@@ -123,6 +123,9 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
     return now >= removed_until || give_up();
   };
   const Admission::Verdict verdict = SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting);
+  if (ends_with.ok() && verdict == Admission::Verdict::kAdmitted && !admission.knows_leader()) {
+    ends_with = CheckHasNoSuccessor();
+  }
   return ends_with.ok() ? Conclude(verdict, admission) : ends_with;
 }
 
@@ -191,6 +194,24 @@ void ClusterJoin::TellOtherClusters() {
         list->has_history() ? fmt::to_string(list->history().revision()) : "unknown",
         replica_.View()->current_revision(), storage_.advice().KeepOrJoin());
   }
+}
+
+// A cluster with this one's CAs and another ID was made from it by --force-new-cluster or a
+// restore. At a member's address it is no practice copy, and clients cannot tell the two apart.
+absl::Status ClusterJoin::CheckHasNoSuccessor() const {
+  if (!options_.manages_certificates || options_.former != nullptr) return absl::OkStatus();
+  for (const std::string& url : UrlsOfOthers(boot_.members(), identity_.self)) {
+    const auto list = ListOfOtherCluster(url, network_, identity_.cluster_id);
+    // Only a cluster with a leader answers the second request.
+    if (!list || !FetchMembers({url}, network_, kListTimeout).ok()) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "data directory {}: the member at {} has continued as the new cluster {:x}, so this member "
+        "would serve old data beside it. To join the new cluster, move this directory away, and "
+        "start with --join and a token from `stele member invite`. To return to the old cluster "
+        "instead, stop the new one first",
+        options_.data_dir, url, list->cluster_id()));
+  }
+  return absl::OkStatus();
 }
 
 // The others say that this member was removed. If it never met them, that is the founder with
@@ -272,6 +293,15 @@ absl::Status ClusterJoin::AwaitVote(const std::function<bool()>& give_up) const 
     if (give_up()) return absl::CancelledError("asked to stop");
     host_.Sleep(kPollInterval);
   }
+}
+
+absl::Status ClusterJoin::AwaitApplyOutputs(const std::function<bool()>& give_up) const {
+  const Awaited<bool> answered(&host_);
+  replica_.apply_loop().Ask([answered] { answered.Set(true); });
+  while (!answered.WaitFor(kPollInterval)) {
+    if (give_up()) return absl::CancelledError("asked to stop");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace stele::server

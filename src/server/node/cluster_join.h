@@ -46,6 +46,9 @@ class ClusterJoin {
   // A member that was added as a voter serves clients once it is one, so that they never meet it as
   // a learner.
   absl::Status AwaitVote(const std::function<bool()>& give_up) const;
+  // The store shows an entry before the apply loop has told the member's parts of it, such as that
+  // this member is a learner or that a certificate is revoked. This waits until it has.
+  absl::Status AwaitApplyOutputs(const std::function<bool()>& give_up) const;
 
  private:
   Admission MakeAdmission(absl::Duration patience) const;
@@ -54,6 +57,7 @@ class ClusterJoin {
   absl::Status Conclude(Admission::Verdict verdict, const Admission& admission);
   std::optional<BootstrapPlan> PlanOfNewFounder() const;
   void TellOtherClusters();
+  absl::Status CheckHasNoSuccessor() const;
   absl::Status FindFormerSelf(std::vector<stelepb::MemberRecord> members);
   absl::Status OtherLifeError() const;
   bool IsAnnounced() const;

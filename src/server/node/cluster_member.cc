@@ -182,6 +182,7 @@ absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
 absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
   absl::Status status = join_->PublishAttributes(give_up);
   if (status.ok()) status = join_->AwaitVote(give_up);
+  if (status.ok()) status = join_->AwaitApplyOutputs(give_up);
   return status.ok() ? repair_->ConcludeRepair() : status;
 }
 

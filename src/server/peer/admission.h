@@ -90,6 +90,8 @@ class Admission {
   bool IsBestPlaced() const;
   // Of its voters: this member and those that have answered.
   std::size_t voters_satisfied() const;
+  // Whether a member that has responded has a leader.
+  bool knows_leader() const { return knows_leader_; }
 
  private:
   Verdict JudgeOlderCopy(absl::Duration now);

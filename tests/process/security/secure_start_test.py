@@ -211,6 +211,34 @@ class WipedHostTest(StartTest):
         second.end()
         self.check_kept(second.start().ready())
 
+    def test_the_old_majority_does_not_serve_beside_the_survivor(self):
+        survivor, *lost = self.cluster(3)
+        self.stele("put", "kept", "yes")
+        for member in survivor, *lost:
+            member.end()
+        survivor.start("--force-new-cluster").ready()
+        for member in lost:
+            member.start()
+        survivor.wait_until("a refusal", lambda: any(each.has_exited() for each in lost))
+        self.assertIn("has continued as the new cluster", "".join(each.log() for each in lost))
+        self.assertFalse(any(each.is_ready() for each in lost))
+        for member in survivor, *lost:
+            member.end()
+        for member in lost:
+            member.start()
+        self.check_kept(lost[0].ready())
+
+    def test_a_forced_copy_does_not_stop_its_origin(self):
+        members, copy = self.cluster(2), self.member()
+        self.stele("put", "kept", "yes")
+        for member in members:
+            member.stop()
+        shutil.copytree(self.first.data_dir, copy.data_dir, symlinks=True)
+        copy.start("--force-new-cluster").ready()
+        for member in members:
+            member.start()
+        self.check_kept(self.first.ready())
+
     def test_the_same_flags_on_all_hosts(self):
         hosts = first, second, third = [self.run_plainly(self.member()) for _ in range(3)]
         for host in hosts:
