@@ -31,14 +31,14 @@ void BlockSigpipeInThisThread() {
 
 Connection::Connection(int socket) : socket_(socket) {
   const int on = 1;
-  setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   // A response without a deadline must still end when the client's host is gone.
   const int idle_seconds = 60;
-  setsockopt(socket_, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  setsockopt(socket_, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof(idle_seconds));
+  setsockopt(socket_.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+  setsockopt(socket_.get(), IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof(idle_seconds));
 }
 
-Connection::~Connection() { close(socket_); }
+Connection::~Connection() = default;
 
 void Connection::WaitForClient(absl::Duration limit) {
   limit_ = limit;
@@ -54,7 +54,7 @@ absl::Duration Connection::TimeLeft() const {
   return waiting_since_.load() == kNotWaiting ? absl::InfiniteDuration() : limit_ - TimeWaited();
 }
 
-void Connection::Abort() const { shutdown(socket_, SHUT_RDWR); }
+void Connection::Abort() const { shutdown(socket_.get(), SHUT_RDWR); }
 
 bool Connection::AwaitRetry(ssize_t result, bool is_write) const {
   if (ssl_ != nullptr) {
@@ -65,7 +65,7 @@ bool Connection::AwaitRetry(ssize_t result, bool is_write) const {
   } else if (result == 0 || (errno != EAGAIN && errno != EINTR)) {
     return false;
   }
-  pollfd wanted = {.fd = socket_, .events = POLLIN, .revents = 0};
+  pollfd wanted = {.fd = socket_.get(), .events = POLLIN, .revents = 0};
   if (is_write) wanted.events = POLLOUT;
   while (TimeLeft() > absl::ZeroDuration()) {
     const timespec pause = absl::ToTimespec(std::min(TimeLeft(), absl::Hours(1)));
@@ -77,7 +77,7 @@ bool Connection::AwaitRetry(ssize_t result, bool is_write) const {
 bool Connection::StartTls(ServerTls& tls) {
   BlockSigpipeInThisThread();
   ssl_ = tls.NewSession();
-  if (ssl_ == nullptr || SSL_set_fd(ssl_.get(), socket_) != 1) return false;
+  if (ssl_ == nullptr || SSL_set_fd(ssl_.get(), socket_.get()) != 1) return false;
   while (true) {
     const int result = SSL_accept(ssl_.get());
     if (result == 1) return true;
@@ -89,7 +89,7 @@ ssize_t Connection::Read(char* data, std::size_t size) {
   size = std::min(size, kPieceBytes);
   while (TimeLeft() > absl::ZeroDuration()) {
     const ssize_t count = ssl_ != nullptr ? SSL_read(ssl_.get(), data, static_cast<int>(size))
-                                          : recv(socket_, data, size, 0);
+                                          : recv(socket_.get(), data, size, 0);
     if (count >= 0) return count;
     if (!AwaitRetry(count, /*is_write=*/false)) break;
   }
@@ -101,7 +101,7 @@ bool Connection::Write(std::string_view data) {
     const ssize_t count = ssl_ != nullptr
                               ? SSL_write(ssl_.get(), data.data(),
                                           static_cast<int>(std::min(data.size(), kPieceBytes)))
-                              : send(socket_, data.data(), data.size(), MSG_NOSIGNAL);
+                              : send(socket_.get(), data.data(), data.size(), MSG_NOSIGNAL);
     if (count > 0) {
       data.remove_prefix(static_cast<std::size_t>(count));
     } else if (!AwaitRetry(count, /*is_write=*/true)) {
@@ -112,7 +112,7 @@ bool Connection::Write(std::string_view data) {
 }
 
 bool Connection::HasClientLeft() const {
-  pollfd wanted = {.fd = socket_, .events = POLLRDHUP, .revents = 0};
+  pollfd wanted = {.fd = socket_.get(), .events = POLLRDHUP, .revents = 0};
   return poll(&wanted, 1, 0) > 0;
 }
 
@@ -120,7 +120,7 @@ void Connection::Finish() {
   if (ssl_ != nullptr && SSL_is_init_finished(ssl_.get()) == 1) SSL_shutdown(ssl_.get());
   ssl_.reset();
   ERR_clear_error();
-  shutdown(socket_, SHUT_WR);
+  shutdown(socket_.get(), SHUT_WR);
   // A client that has used up its time gets no more.
   if (TimeLeft() <= absl::ZeroDuration()) return;
   WaitForClient(kLingerTime);

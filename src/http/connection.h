@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "src/base/descriptor.h"
 #include "src/base/openssl_types.h"
 #include "src/http/server_tls.h"
 
@@ -44,7 +45,7 @@ class Connection {
   // connection, and the client would lose the response.
   void Finish();
 
-  int socket() const { return socket_; }
+  int socket() const { return socket_.get(); }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -54,7 +55,7 @@ class Connection {
   // Waits until the call that returned `result` can be repeated. False if it has failed for good.
   bool AwaitRetry(ssize_t result, bool is_write) const;
 
-  const int socket_;
+  const Descriptor socket_;
   server::SslPtr ssl_;
   std::atomic<Clock::time_point> waiting_since_ = kNotWaiting;
   absl::Duration limit_ = absl::ZeroDuration();

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
+#include "src/base/descriptor.h"
 #include "src/http/connection.h"
 #include "src/http/exchange.h"
 
@@ -24,8 +25,9 @@ constexpr absl::Duration kMinPatience = absl::Seconds(1);
 constexpr absl::Duration kAcceptPause = absl::Milliseconds(20);
 
 // Writes the bound port into `address`.
-absl::StatusOr<int> ListenOn(server::SocketAddress& address) {
-  const int listener = socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
+absl::StatusOr<Descriptor> ListenOn(server::SocketAddress& address) {
+  Descriptor owned(socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const int listener = owned.get();
   const int on = 1;
   const int off = 0;
   if (listener >= 0 && setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
@@ -33,29 +35,27 @@ absl::StatusOr<int> ListenOn(server::SocketAddress& address) {
        setsockopt(listener, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) == 0) &&
       bind(listener, address.address(), address.length) == 0 && listen(listener, SOMAXCONN) == 0 &&
       getsockname(listener, address.address(), &address.length) == 0) {
-    return listener;
+    return owned;
   }
   const std::string reason = std::generic_category().message(errno);
-  if (listener >= 0) close(listener);
   return absl::UnavailableError(
       absl::StrCat("cannot listen on ", address.ToString(), ": ", reason));
 }
 
 class ThreadedServer final : public Server {
  public:
-  ThreadedServer(ServerOptions options, std::unique_ptr<ServerTls> tls, int listener,
+  ThreadedServer(ServerOptions options, std::unique_ptr<ServerTls> tls, Descriptor listener,
                  const server::SocketAddress& address)
       : options_(std::move(options)),
         tls_(std::move(tls)),
-        listener_(listener),
+        listener_(std::move(listener)),
         address_(address),
         acceptor_([this] { Accept(); }) {}
 
   ~ThreadedServer() override {
     stopped_.Notify();
-    shutdown(listener_, SHUT_RDWR);
+    shutdown(listener_.get(), SHUT_RDWR);
     acceptor_.join();
-    close(listener_);
     const absl::MutexLock lock(&mutex_);
     for (Connection& connection : connections_) connection.Abort();
     while (!connections_.empty()) closed_.Wait(&mutex_);
@@ -66,7 +66,7 @@ class ThreadedServer final : public Server {
  private:
   void Accept() {
     while (!stopped_.HasBeenNotified()) {
-      const int socket = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
+      const int socket = accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
       if (socket >= 0) {
         Admit(socket);
       } else {
@@ -113,7 +113,7 @@ class ThreadedServer final : public Server {
 
   const ServerOptions options_;
   const std::unique_ptr<ServerTls> tls_;
-  const int listener_;
+  const Descriptor listener_;
   const server::SocketAddress address_;
   absl::Notification stopped_;
   absl::Mutex mutex_;
@@ -136,9 +136,10 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options) {
     if (absl::Status loaded = tls->Load(); !loaded.ok()) return loaded;
   }
   server::SocketAddress address = addresses->front();
-  const absl::StatusOr<int> listener = ListenOn(address);
+  absl::StatusOr<Descriptor> listener = ListenOn(address);
   if (!listener.ok()) return listener.status();
-  return std::make_unique<ThreadedServer>(std::move(options), std::move(tls), *listener, address);
+  return std::make_unique<ThreadedServer>(std::move(options), std::move(tls), *std::move(listener),
+                                          address);
 }
 
 }  // namespace stele::http

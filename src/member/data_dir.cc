@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/base/descriptor.h"
 #include "src/member/etcd_barrier.h"
 #include "src/member/etcd_dir.h"
 #include "src/member/import_switch.h"
@@ -37,11 +38,10 @@ absl::Status Unfit(const std::string& path, std::string_view why) {
 // Whose new files in `dir` are: storage on the network may give them to a user of its own choice.
 std::optional<uid_t> OwnerOfNewFiles(const std::string& dir) {
   std::string path = dir + "/owner-XXXXXX";
-  const int fd = mkostemp(path.data(), O_CLOEXEC);
-  if (fd < 0) return std::nullopt;
+  const Descriptor file(mkostemp(path.data(), O_CLOEXEC));
+  if (!file) return std::nullopt;
   struct stat facts {};
-  const bool known = fstat(fd, &facts) == 0;
-  close(fd);
+  const bool known = fstat(file.get(), &facts) == 0;
   unlink(path.c_str());
   return known ? std::optional(facts.st_uid) : std::nullopt;
 }

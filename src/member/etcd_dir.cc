@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "src/base/descriptor.h"
 #include "src/base/prefix.h"
 #include "src/storage/etcd/etcd_members.h"
 #include "src/storage/etcd/import_etcd.h"
@@ -114,13 +115,6 @@ absl::StatusOr<stelepb::EtcdFingerprint> TakeFingerprint(storage::FileSystem* fs
 
 class EtcdLocks final : public storage::FileLock {
  public:
-  EtcdLocks() = default;
-  EtcdLocks(const EtcdLocks&) = delete;
-  EtcdLocks& operator=(const EtcdLocks&) = delete;
-  ~EtcdLocks() override {
-    for (const int fd : fds_) close(fd);
-  }
-
   // bbolt uses flock. For its WAL, etcd uses open file description locks where Linux has them.
   absl::Status Add(const std::string& path) {
     const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -130,7 +124,7 @@ class EtcdLocks final : public storage::FileLock {
           fmt::format("{}: {}: the user of this process must be able to read etcd's files", path,
                       std::generic_category().message(errno)));
     }
-    fds_.push_back(fd);
+    fds_.emplace_back(fd);
     struct flock range {};
     range.l_type = F_RDLCK;
     const auto is_refused = [](int result) {
@@ -144,7 +138,7 @@ class EtcdLocks final : public storage::FileLock {
   }
 
  private:
-  std::vector<int> fds_;
+  std::vector<Descriptor> fds_;
 };
 
 }  // namespace

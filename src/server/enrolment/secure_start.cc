@@ -14,6 +14,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/descriptor.h"
 #include "src/base/prefix.h"
 #include "src/pki/authorities.h"
 #include "src/server/enrolment/former_flags.h"
@@ -93,11 +94,9 @@ Route RouteTo(const pki::Address& other) {
   if (getaddrinfo(other.host.c_str(), std::to_string(other.port).c_str(), &hints, &found) != 0) {
     return {};
   }
-  const int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  const absl::Cleanup cleanup = [fd, found] {
-    close(fd);
-    freeaddrinfo(found);
-  };
+  const absl::Cleanup cleanup = [found] { freeaddrinfo(found); };
+  const Descriptor probe(socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  const int fd = probe.get();
   sockaddr_storage own = {};
   socklen_t size = sizeof(own);
   auto* const address = reinterpret_cast<sockaddr*>(&own);

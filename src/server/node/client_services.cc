@@ -11,7 +11,6 @@
 #include "src/server/monitoring/member_report.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
-#include "src/server/runtime/awaited.h"
 #include "src/server/watch/watcher_list.h"
 #include "src/storage/posix_file_system.h"
 
@@ -21,10 +20,8 @@ namespace {
 // A member that was refused, or hangs, has a connection but is of no use to the quorum.
 void DropSilentPeers(const Common& common, Replica* replica, stelepb::ReportResponse* report) {
   if (!replica->facts().is_leader || report->connected_peers().empty()) return;
-  const Awaited<raft::Status> answer(&common.host);
-  replica->raft_loop().Post(
-      NodeInput{[answer](const raft::RawNode& raft) { answer.Set(raft.GetStatus()); }});
-  const raft::Status status = answer.WaitFor(absl::Milliseconds(100)).value_or(raft::Status());
+  const raft::Status status =
+      replica->AwaitRaftStatus(&common.host, absl::Milliseconds(100)).value_or(raft::Status());
   auto& ids = *report->mutable_connected_peers();
   for (const raft::Status::Peer& peer : status.peers) {
     if (peer.recently_active || peer.lately_active) continue;

@@ -7,7 +7,6 @@
 #include "src/server/api/member_rules.h"
 #include "src/server/membership/cluster_settings.h"
 #include "src/server/recovery/node_parts.h"
-#include "src/server/runtime/awaited.h"
 
 namespace stele::server {
 namespace {
@@ -80,10 +79,7 @@ void Leadership::TransferLeadership() {
   const absl::Duration deadline = host_.Now() + patience;
   raft::NodeId target = raft::kNoNode;
   while (replica_.facts().is_leader && host_.Now() < deadline) {
-    const Awaited<raft::Status> answer(&host_);
-    replica_.raft_loop().Post(
-        NodeInput{[answer](const raft::RawNode& raft) { answer.Set(raft.GetStatus()); }});
-    const std::optional<raft::Status> now = answer.WaitFor(patience);
+    const std::optional<raft::Status> now = replica_.AwaitRaftStatus(&host_, patience);
     if (!now || now->conf_state.voters.size() == 1) return;
     // Who is alive may just be being found out anew.
     const raft::NodeId best = PreferredSuccessor(ClusterSettings::Read(*replica_.View()), *now);

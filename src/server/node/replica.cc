@@ -8,6 +8,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/runtime/awaited.h"
 
 namespace stele::server {
 namespace {
@@ -151,6 +152,13 @@ void Replica::AskRooms(std::function<void()> answered) const {
   raft_loop_->Post(NodeInput{[this, answered = std::move(answered)](const raft::RawNode&) {
     apply_loop().Ask(answered);
   }});
+}
+
+std::optional<raft::Status> Replica::AwaitRaftStatus(Host* host, absl::Duration timeout) const {
+  const Awaited<raft::Status> answer(host);
+  raft_loop_->Post(
+      NodeInput{[answer](const raft::RawNode& raft) { answer.Set(raft.GetStatus()); }});
+  return answer.WaitFor(timeout);
 }
 
 std::string Replica::StatusLine() const {

@@ -71,6 +71,8 @@ class Replica final : public NodeFacts {
   // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
   // taken this question: proof that both go round.
   void AskRooms(std::function<void()> answered) const;
+  // Blocks until the Raft loop has responded, or for `timeout`.
+  std::optional<raft::Status> AwaitRaftStatus(Host* host, absl::Duration timeout) const;
   // What this member does, in a few words.
   std::string StatusLine() const;
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "src/server/front/socket_stream.h"
+#include "src/server/front/forwarding_stream.h"
 
 namespace stele::server {
 namespace {
@@ -27,7 +27,6 @@ constexpr std::size_t kHelloBytesMax = 4096;
 // Empty until enough of a connection's first bytes have arrived. The answer only selects the
 // transport that then verifies the caller, so a search for the name is exact enough.
 std::optional<bool> AsksForName(std::string_view bytes, std::string_view server_name) {
-  constexpr char kTlsHandshakeRecord = 0x16;
   constexpr std::size_t kHeaderBytes = 5;
   if (bytes.front() != kTlsHandshakeRecord) return false;
   if (bytes.find(server_name) != std::string_view::npos) return true;
@@ -38,14 +37,13 @@ std::optional<bool> AsksForName(std::string_view bytes, std::string_view server_
   return false;
 }
 
-class EitherStream final : public ByteStream {
+class EitherStream final : public ForwardingStream {
  public:
   // Unless Choose is called, the caller's first bytes choose the transport.
   EitherStream(Transports transports, std::unique_ptr<ByteStream> socket, std::string other,
                std::function<void()> on_first_read = nullptr)
-      : transports_(std::move(transports)),
-        stream_(std::move(socket)),
-        other_(std::move(other)),
+      : ForwardingStream(std::move(socket), std::move(other)),
+        transports_(std::move(transports)),
         on_first_read_(std::move(on_first_read)) {}
 
   // False if memory is out.
@@ -53,14 +51,11 @@ class EitherStream final : public ByteStream {
     is_chosen_ = true;
     is_former_ = is_former;
     const auto& layer = is_former ? transports_.layers.former : transports_.layers.managed;
-    if (layer != nullptr) stream_ = layer->Wrap(std::move(stream_), other_);
-    if (stream_ != nullptr) return true;
-    stream_ = std::make_unique<SocketStream>(-1);
-    return false;
+    return layer == nullptr || AddLayer(layer.get());
   }
 
   Outcome Handshake() override {
-    if (is_chosen_) return stream_->Handshake();
+    if (is_chosen_) return ForwardingStream::Handshake();
     std::array<char, kHelloBytesMax> bytes{};
     const ssize_t count = ::recv(fd(), bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
     if (count == 0) return Outcome::kEnd;
@@ -68,34 +63,25 @@ class EitherStream final : public ByteStream {
     const std::optional<bool> is_managed =
         AsksForName({bytes.data(), static_cast<std::size_t>(count)}, transports_.server_name);
     if (!is_managed) return Outcome::kWouldBlock;
-    return Choose(!*is_managed) ? stream_->Handshake() : Outcome::kError;
+    return Choose(!*is_managed) ? ForwardingStream::Handshake() : Outcome::kError;
   }
-  bool handshaking() const override { return !is_chosen_ || stream_->handshaking(); }
+  bool handshaking() const override { return !is_chosen_ || ForwardingStream::handshaking(); }
 
   Transfer Read(std::span<char> buffer) override {
     if (!IsUsable()) return {Outcome::kError};
-    const Transfer transfer = stream_->Read(buffer);
+    const Transfer transfer = ForwardingStream::Read(buffer);
     if (transfer.bytes > 0 && on_first_read_ && IsHttp2(buffer)) {
       std::exchange(on_first_read_, nullptr)();
     }
     return transfer;
   }
   Transfer Write(std::span<const iovec> pieces) override {
-    return IsUsable() ? stream_->Write(pieces) : Transfer{Outcome::kError};
+    return IsUsable() ? ForwardingStream::Write(pieces) : Transfer{Outcome::kError};
   }
   // Only a managed certificate entitles a caller to the keys of the CAs.
   std::string_view certificate_name() const override {
-    return is_former_ ? "" : stream_->certificate_name();
+    return is_former_ ? "" : ForwardingStream::certificate_name();
   }
-
-  void ShutdownWrite() override { stream_->ShutdownWrite(); }
-  int fd() const override { return stream_->fd(); }
-  bool short_read_means_empty() const override { return stream_->short_read_means_empty(); }
-  bool read_awaits_room() const override { return stream_->read_awaits_room(); }
-  void GiveUp(std::string_view cause) override { stream_->GiveUp(cause); }
-  std::string_view failure() const override { return stream_->failure(); }
-  bool secure() const override { return stream_->secure(); }
-  std::string_view application_protocol() const override { return stream_->application_protocol(); }
 
  private:
   bool IsUsable() const { return is_chosen_ && !(is_former_ && *transports_.is_closed); }
@@ -103,8 +89,6 @@ class EitherStream final : public ByteStream {
   static bool IsHttp2(std::span<const char> first_bytes) { return first_bytes.front() == 0; }
 
   const Transports transports_;
-  std::unique_ptr<ByteStream> stream_;
-  const std::string other_;
   std::function<void()> on_first_read_;
   bool is_chosen_ = false;
   bool is_former_ = false;

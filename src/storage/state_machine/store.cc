@@ -99,7 +99,6 @@ absl::Status Store::Load() {
     if (!state.ok()) return state.status();
     state_ = *state;
   }
-  flushed_rule_ = state_.finalized_rule;
   if (std::exchange(state_.has_partial_revision, false)) {
     absl::Status status = RollBackPartialRevision();
     batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
@@ -164,6 +163,7 @@ absl::Status Store::ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutpu
 absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries,
                                  std::size_t deletion_bytes_max, ApplyOutput* output) {
   STELE_CHECK(writes_ == nullptr);
+  const std::uint32_t former_rule = state_.finalized_rule;
   BeginPass(output);
   std::size_t deletion_bytes = 0;
   for (const raft::Entry& entry : entries) {
@@ -184,9 +184,8 @@ absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries,
   absl::Status committed = CommitPass();
   if (!committed.ok()) return committed;
   // After a crash, only the format on disk keeps an older release from ignoring a new setting.
-  if (output->settings_changed && flushed_rule_ != state_.finalized_rule) {
+  if (state_.finalized_rule != former_rule) {
     if (absl::Status flushed = engine_->Flush(); !flushed.ok()) return flushed;
-    flushed_rule_ = state_.finalized_rule;
   }
   output->applied_index = state_.applied.index;
   output->current_revision = state_.current_revision;

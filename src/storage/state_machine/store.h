@@ -69,7 +69,6 @@ class Store : public StateMachine {
   const StateMachineOptions options_;
 
   StoredState state_;
-  std::uint32_t flushed_rule_ = 0;  // the finalized rule that is known to be on disk
   LeaseTable leases_;
   MemberMap members_;
   std::uint64_t history_id_ = 0;
