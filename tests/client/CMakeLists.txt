@@ -13,6 +13,7 @@ stele_test(stele_client_test
 stele_unity_group(auth_test.cc)
 stele_test(stele_client_clock_test
   SOURCES clock_steps_test.cc
+  LONG_CASES ClockStepsTest.StepsBackHideNoLossAndMakeNoCallLonger
   LIBS stele_client_servers TIMEOUT 120 WAITS)
 # One server for all cases of a suite, etcd and then steled.
 stele_test(stele_client_keys_test
@@ -20,7 +21,8 @@ stele_test(stele_client_keys_test
   LIBS stele_client_servers TIMEOUT 120 WHOLE)
 stele_test(stele_client_coordination_test
   SOURCES coordination_test.cc
-  LIBS stele_client_servers TIMEOUT 120 WHOLE SCHEDULE SHARDS 4)
+  LIBS stele_client_servers TIMEOUT 120 WHOLE SCHEDULE SHARDS 4
+  SHORT_ARGS --gtest_filter=-SessionWithoutServer.IsOverAfterATtlOfSilence)
 if(TARGET steled)
   add_dependencies(stele_client_keys_test steled)
   add_dependencies(stele_client_coordination_test steled)

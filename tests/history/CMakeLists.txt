@@ -15,6 +15,7 @@ stele_test(stele_history_test OPTIMIZED
   SOURCES corrupted_history_test.cc good_history.cc linearizable_test.cc
     nested_test.cc speed_test.cc
   LIBS stele_history
+  LONG_CASES SpeedTest.*
   LABELS history)
 
 # Random requests, for the same two.

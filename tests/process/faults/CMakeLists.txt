@@ -1,7 +1,7 @@
 # Kills, pauses, partitions, power cuts, full disks and corrupt files.
 stele_process_test(stele_kill_leader_test TIMEOUT 300 SERIAL SHORT_SCALE 0.25 SOURCES kill_leader_test.cc)
 stele_process_test(stele_kill_test TIMEOUT 180 SERIAL SHORT_SCALE 0.25 SOURCES kill_test.cc)
-stele_process_test(stele_pause_test TIMEOUT 120 SHORT_SCALE 0.25 SOURCES pause_test.cc)
+stele_process_test(stele_pause_test TIMEOUT 120 SERIAL WEIGHT 1 SHORT_SCALE 0.25 SOURCES pause_test.cc)
 stele_process_test(stele_damage_test TIMEOUT 600 SHORT_SCALE 0.15 SOURCES damage.cc damage_test.cc)
 stele_process_test(stele_power_cut_test TIMEOUT 400 SERIAL SHORT_SCALE 0.25 SOURCES power_cut_test.cc)
 stele_process_test(stele_disk_full_test SERIAL TIMEOUT 300 WEIGHT 2 SHORT_SCALE 0.25 SOURCES disk_full_test.cc)

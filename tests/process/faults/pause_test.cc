@@ -110,7 +110,7 @@ TEST(PauseTest, ALeaderWhoseDiskHangsSaysSo) {
   for (const absl::Status& status : {written, read, renewal}) {
     EXPECT_TRUE(absl::IsUnavailable(status)) << status;
   }
-  EXPECT_LT(took, absl::Seconds(10));
+  EXPECT_LT(took, SpeedLimit(absl::Seconds(10)));
   cluster.WaitUntilAllServe();
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "src/server/auth/password.h"
+#include <ctime>
 
 namespace stele::server {
 namespace {
@@ -15,11 +16,11 @@ constexpr int kCost = 12;  // a comparison takes longer than a thousand digests
 TEST(CheckedPasswordsTest, OnesThatWereRightAMomentAgoCostNothing) {
   const std::string hash = HashPassword("secret", kCost).value();
   CheckedPasswords passwords;
-  const absl::Time began = absl::Now();
+  const std::clock_t began = std::clock();
   EXPECT_TRUE(passwords.Matches("secret", hash, kCost, kNow));
-  const absl::Time compared = absl::Now();
+  const std::clock_t compared = std::clock();
   for (int i = 0; i < 100; ++i) EXPECT_TRUE(passwords.Matches("secret", hash, kCost, kNow));
-  EXPECT_LT(absl::Now() - compared, compared - began);
+  EXPECT_LT(std::clock() - compared, compared - began);
 }
 
 TEST(CheckedPasswordsTest, OnlyThisPasswordWithThisHashIsKnown) {

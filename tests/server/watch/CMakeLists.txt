@@ -14,4 +14,5 @@ stele_test(stele_watch_test
     watch_service_test.cc
     watch_threads_test.cc
   LIBS stele_watch
+  LONG_CASES KeyRangeMapTest.TenThousandRangesDoNotMakeLookUpsSlow
   TIMEOUT 120)
