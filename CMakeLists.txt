@@ -29,7 +29,7 @@ else()
 endif()
 
 # Debian's gRPC library is not instrumented, so the thread sanitizer sees false races in whatever
-# links it: the client side is left out then (./dev test --preset tsan says what is run instead).
+# links it: such tests are left out then, and tools/sanitizers.sh runs those of the release build.
 if(STELE_SANITIZE STREQUAL "thread")
   set(STELE_WITHOUT_GRPC ON)
 endif()

@@ -7,20 +7,15 @@ add_subdirectory(pki)
 add_subdirectory(member)
 add_subdirectory(archive)
 add_subdirectory(server)
-if(NOT STELE_WITHOUT_GRPC)
-  add_subdirectory(client)
-  add_subdirectory(command)
-  add_subdirectory(http)
-  add_subdirectory(fleet)
-  add_subdirectory(stele)
-endif()
+add_subdirectory(client)
+add_subdirectory(command)
+add_subdirectory(http)
+add_subdirectory(fleet)
+add_subdirectory(stele)
 
 stele_share_headers(
   stele_store stele_backup_state stele_member stele_rpc stele_front stele_tls stele_gateway stele_auth
   stele_audit stele_api stele_replication stele_watch stele_lease stele_membership stele_maintenance
   stele_peer stele_monitoring stele_flags stele_recovery stele_enrolment stele_node steled
-  stele_archive stele_server_backup stele_quota)
-if(NOT STELE_WITHOUT_GRPC)
-  stele_share_headers(stele_command stele_cli stele_offline stele_fleet_client stele_history_plans
-                      stele_extensions stele)
-endif()
+  stele_archive stele_server_backup stele_quota
+  stele_command stele_cli stele_offline stele_fleet_client stele_history_plans stele_extensions stele)

@@ -34,6 +34,10 @@ bench() {
 # fuzz [TARGET...] [--seconds N]; `--build` alone only builds. tests/fuzz/run has the other options.
 fuzz() {
   bootstrap
-  preset=fuzz build
+  local word targets=()
+  for word in "$@"; do
+    [[ ! -f tests/fuzz/${word}_fuzz.cc ]] || targets+=("${word}_fuzz")
+  done
+  preset=fuzz build "${targets[@]}"
   [[ ${1:-} == --build ]] || exec tests/fuzz/run "$@"
 }

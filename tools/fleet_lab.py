@@ -185,6 +185,7 @@ class Host:
                               "/usr/sbin:/usr/bin:/sbin:/bin"]),
             "LD_LIBRARY_PATH": ":".join(
                 f"{root}/usr/lib/{sysconfig.get_config_var('MULTIARCH')}" for root in roots),
+            **{name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")},
             "HOME": str(self.directory)}
         for variable, text in [("CONTAINERS_CONF", CONTAINERS_CONF),
                                ("CONTAINERS_REGISTRIES_CONF", REGISTRIES_CONF),

@@ -1,25 +1,7 @@
 # shellcheck shell=bash
 # ./dev test: builds everything and runs ctest. Sourced by ./dev.
 
-# What links the gRPC library says nothing under tsan, so the daemon alone is instrumented, and the
-# release build's tests do it harm.
-daemon_under_tsan() {
-  local reports=$PWD/build/tsan/reports
-  preset=release build steled stele_{kill,pause,snapshot,lease,startup}_test
-  rm -rf "$reports" && mkdir -p "$reports"
-  say "Testing the tsan build's daemon with the release build's tests"
-  STELE_SANITIZED=1 STELE_SERVER_BINARY=$PWD/build/tsan/bin/steled \
-    TSAN_OPTIONS="$TSAN_OPTIONS log_path=$reports/steled" \
-    ctest --test-dir build/release --output-on-failure \
-    -R '^stele_(kill|pause|snapshot|lease|startup)_test$' || return
-  if [[ -n $(ls "$reports") ]]; then
-    cat "$reports"/*
-    echo "the thread sanitizer has found something" >&2
-    return 1
-  fi
-}
-
-long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core" }' tools/long_parts.txt; }
+long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core asan tsan" }' tools/long_parts.txt; }
 
 # long_part_options PART: ctest's options for that part, one a line.
 long_part_options() {
@@ -51,7 +33,8 @@ run_tests() {
         shift
         [[ " $(long_parts) " == *" $part "* ]] ||
           fail "the long tier has no part '$part'; its parts are: $(long_parts)"
-        mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part")
+        [[ $part == ?san ]] ||
+          mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part")
         ;;
       # With two of these options, ctest would exclude only the tests that match both.
       -LE | --label-exclude) excluded+="|${2:-}"; shift 2 || fail "$1 needs a pattern" ;;
@@ -60,7 +43,11 @@ run_tests() {
   done
   bootstrap_with_references
   bootstrap_engine
-  if [[ $tier == long ]]; then
+  if [[ $part == ?san ]]; then
+    build
+    sanitizer_part "$part" "${arguments[@]}"
+    return
+  elif [[ $tier == long ]]; then
     bootstrap_long_tests "$part"
     if [[ -z $part || $part == core ]]; then build all stele_benchmarks; else build; fi
     excluded="^short\$$excluded"
@@ -68,8 +55,7 @@ run_tests() {
     build
     excluded="^long\$$excluded"
   fi
-  export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
-  export LSAN_OPTIONS="suppressions=$PWD/tests/lsan.supp print_suppressions=0 ${LSAN_OPTIONS:-}"
+  sanitizer_options
   report=$PWD/build/$preset/test-report.xml
   rm -f "$report"
   start=$SECONDS
@@ -78,7 +64,7 @@ run_tests() {
   ctest --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
     --output-on-failure --output-junit "$report" --test-output-size-passed 1000000 \
     "${arguments[@]}" || code=$?
-  if [[ $preset == tsan ]]; then daemon_under_tsan || code=$?; fi
+  if [[ $preset == tsan ]]; then preset=release build && sanitizer_part tsan || code=$?; fi
   say "Tested in $((SECONDS - start)) s"
   [[ -s $report ]] || fail "the test tool left no report"
   python3 -B tools/summarize_tests.py "$report" "$code" "$tier"
