@@ -3,7 +3,7 @@ stele_library(stele_client
   SOURCES boot_time.cc client.cc client_auth.cc client_cluster.cc client_ranges.cc client_snapshot.cc connections.cc credentials.cc
           election.cc endpoints.cc
           keep_alive.cc keep_alive_stream.cc key_prefix.cc local_copy.cc lock.cc member_follower.cc queue_place.cc
-          requests.cc retry.cc session.cc stop_signal.cc tls_credentials.cc txn_builder.cc watch_cursor.cc watcher.cc
+          requests.cc resumption.cc retry.cc session.cc stop_signal.cc tls_credentials.cc txn_builder.cc watch_cursor.cc watcher.cc
           blocking_connection.cc tls_files.cc tls_host_name.cc tls_system_authorities.cc
   LIBS stele_base stele_grpc_stubs absl::status absl::statusor absl::strings absl::synchronization absl::time)
 stele_unity_group(watcher.cc)

@@ -48,21 +48,20 @@ auto SuppressSigpipe() {
   });
 }
 
-absl::StatusOr<int> ConnectSocket(const Endpoint& endpoint, absl::Duration timeout) {
+absl::StatusOr<Descriptor> ConnectSocket(const Endpoint& endpoint, absl::Duration timeout) {
   const absl::StatusOr<std::vector<server::SocketAddress>> addresses = server::ParseSocketAddress(
       endpoint.socket_path.empty() ? endpoint.authority : "unix:" + endpoint.socket_path);
   if (!addresses.ok()) return absl::UnavailableError(addresses.status().message());
   absl::Status failure;
   for (const server::SocketAddress& address : *addresses) {
-    const int fd = socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
+    Descriptor fd(socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
     const timeval limit = absl::ToTimeval(timeout);
-    if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) == 0 &&
-        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
-        connect(fd, address.address(), address.length) == 0) {
+    if (fd && setsockopt(fd.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) == 0 &&
+        setsockopt(fd.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+        connect(fd.get(), address.address(), address.length) == 0) {
       return fd;
     }
     failure = SocketFailure();
-    if (fd >= 0) close(fd);
   }
   return failure;
 }
@@ -84,17 +83,15 @@ int RunServerCheck(X509_STORE_CTX* context, void* data) {
 
 absl::StatusOr<std::unique_ptr<BlockingConnection>> BlockingConnection::Open(
     const Endpoint& endpoint, const TlsFiles* tls, absl::Duration timeout) {
-  const absl::StatusOr<int> fd = ConnectSocket(endpoint, timeout);
+  absl::StatusOr<Descriptor> fd = ConnectSocket(endpoint, timeout);
   if (!fd.ok()) return fd.status();
-  std::unique_ptr<BlockingConnection> connection(new BlockingConnection(*fd));
+  std::unique_ptr<BlockingConnection> connection(new BlockingConnection(*std::move(fd)));
   if (tls == nullptr) return connection;
   if (absl::Status status = connection->StartTls(*tls, endpoint.Host()); !status.ok()) {
     return status;
   }
   return connection;
 }
-
-BlockingConnection::~BlockingConnection() { close(fd_); }
 
 absl::Status BlockingConnection::StartTls(const TlsFiles& tls, const std::string& host) {
   const auto no_sigpipe = SuppressSigpipe();
@@ -108,7 +105,7 @@ absl::Status BlockingConnection::StartTls(const TlsFiles& tls, const std::string
   const bool is_address = host.find_first_not_of("0123456789.") == std::string::npos ||
                           host.find(':') != std::string::npos;
   if (!is_address) SSL_set_tlsext_host_name(ssl_.get(), host.c_str());
-  SSL_set_fd(ssl_.get(), fd_);
+  SSL_set_fd(ssl_.get(), fd_.get());
   ERR_clear_error();
   if (SSL_connect(ssl_.get()) == 1) return absl::OkStatus();
   const absl::Status failure = TlsFailure();
@@ -126,7 +123,8 @@ absl::Status BlockingConnection::Send(const std::string& bytes) {
     const bool sent = SSL_write(ssl_.get(), bytes.data(), static_cast<int>(bytes.size())) > 0;
     return sent ? absl::OkStatus() : TlsFailure();
   }
-  const bool sent = send(fd_, bytes.data(), bytes.size(), 0) == static_cast<ssize_t>(bytes.size());
+  const bool sent =
+      send(fd_.get(), bytes.data(), bytes.size(), 0) == static_cast<ssize_t>(bytes.size());
   return sent ? absl::OkStatus() : SocketFailure();
 }
 
@@ -135,7 +133,7 @@ absl::StatusOr<std::string> BlockingConnection::Receive() {
   const auto no_sigpipe = SuppressSigpipe();
   std::string piece(kPieceBytes, '\0');
   const ssize_t length = ssl_ != nullptr ? SSL_read(ssl_.get(), piece.data(), kPieceBytes)
-                                         : recv(fd_, piece.data(), piece.size(), 0);
+                                         : recv(fd_.get(), piece.data(), piece.size(), 0);
   if (length > 0) {
     piece.resize(static_cast<std::size_t>(length));
     return piece;

@@ -3,9 +3,11 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/base/descriptor.h"
 #include "src/base/openssl_types.h"
 #include "src/client/endpoints.h"
 #include "src/client/tls_files.h"
@@ -23,7 +25,7 @@ class BlockingConnection {
   BlockingConnection& operator=(const BlockingConnection&) = delete;
   BlockingConnection(BlockingConnection&&) = delete;
   BlockingConnection& operator=(BlockingConnection&&) = delete;
-  ~BlockingConnection();
+  ~BlockingConnection() = default;
 
   absl::Status Send(const std::string& bytes);
   // The next bytes; empty at the end. With TLS 1.3, this is where a client learns that the server
@@ -31,10 +33,10 @@ class BlockingConnection {
   absl::StatusOr<std::string> Receive();
 
  private:
-  explicit BlockingConnection(int fd) : fd_(fd) {}
+  explicit BlockingConnection(Descriptor fd) : fd_(std::move(fd)) {}
   absl::Status StartTls(const TlsFiles& tls, const std::string& host);
 
-  const int fd_;
+  const Descriptor fd_;
   server::SslPtr ssl_;
 };
 

@@ -1,7 +1,10 @@
 #include "src/client/election.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "src/client/resumption.h"
+#include "src/client/retry.h"
 #include "src/client/txn_builder.h"
 
 namespace stele::client {
@@ -58,14 +61,16 @@ void LeaderObserver::Cancel() {
 }
 
 absl::StatusOr<Leader> LeaderObserver::Next(absl::Time deadline) {
+  const TimeLimit limit(deadline);
   while (true) {
     if (watcher_ == nullptr) {
-      absl::Status loaded = Load();
+      absl::Status loaded = LoadWithin(limit);
       if (!loaded.ok()) return loaded;
       if (auto news = News(unread_.header()); news.has_value()) return *std::move(news);
     }
     while (next_event_ < unread_.events_size()) {
       const mvccpb::Event& event = unread_.events(next_event_++);
+      revision_ = event.kv().mod_revision();
       if (event.type() == mvccpb::Event::PUT) {
         candidates_[event.kv().create_revision()] = event.kv();
       } else {
@@ -75,10 +80,9 @@ absl::StatusOr<Leader> LeaderObserver::Next(absl::Time deadline) {
       }
       if (auto news = News(unread_.header()); news.has_value()) return *std::move(news);
     }
-    auto response = watcher_->Next(deadline);
-    if (!response.ok()) return response.status();
-    if (response->canceled()) {
-      // The history that was missed is gone: the present is read anew.
+    auto response = NextOnSameConnection(*watcher_, limit);
+    if (!response.ok() && !absl::IsUnavailable(response.status())) return response.status();
+    if (!response.ok() || response->canceled()) {
       absl::MutexLock lock(&mutex_);
       watcher_.reset();
       continue;
@@ -88,16 +92,37 @@ absl::StatusOr<Leader> LeaderObserver::Next(absl::Time deadline) {
   }
 }
 
-absl::Status LeaderObserver::Load() {
-  auto answer = client_.Get(keys_);
-  if (!answer.ok()) return answer.status();
-  candidates_.clear();
-  for (const auto& kv : answer->kvs()) candidates_[kv.create_revision()] = kv;
-  unread_.Clear();
-  *unread_.mutable_header() = answer->header();
-  next_event_ = 0;
+absl::Status LeaderObserver::LoadWithin(const TimeLimit& limit) {
+  if (revision_ == 0) return Load({});
+  for (int attempt = 1;; ++attempt) {
+    absl::Status loaded = Load({std::clamp(limit.Left(), absl::Seconds(1), absl::Seconds(5))});
+    if (!IsOutage(loaded)) return loaded;
+    if (limit.IsOver()) return absl::DeadlineExceededError(loaded.message());
+    absl::MutexLock lock(&mutex_);
+    if (mutex_.AwaitWithTimeout(absl::Condition(&cancelled_), RetryPause(attempt))) {
+      return absl::CancelledError("the watch was cancelled");
+    }
+  }
+}
+
+absl::Status LeaderObserver::Load(CallOptions options) {
+  std::map<std::string, mvccpb::KeyValue> known;
+  for (const auto& [created, kv] : candidates_) known[kv.key()] = kv;
+  const absl::StatusOr<bool> resumes =
+      revision_ == 0 ? false : CanResume(client_, keys_, revision_, known, options);
+  if (!resumes.ok()) return resumes.status();
+  if (!*resumes) {
+    auto answer = client_.Range(GetOf(keys_), options);
+    if (!answer.ok()) return answer.status();
+    candidates_.clear();
+    for (const auto& kv : answer->kvs()) candidates_[kv.create_revision()] = kv;
+    unread_.Clear();
+    *unread_.mutable_header() = answer->header();
+    next_event_ = 0;
+    revision_ = answer->header().revision();
+  }
   absl::MutexLock lock(&mutex_);
-  watcher_ = std::make_unique<Watcher>(client_, WatchOf(keys_, answer->header().revision() + 1));
+  watcher_ = std::make_unique<Watcher>(client_, WatchOf(keys_, revision_ + 1));
   if (cancelled_) watcher_->Cancel();
   return absl::OkStatus();
 }
@@ -105,8 +130,8 @@ absl::Status LeaderObserver::Load() {
 std::optional<Leader> LeaderObserver::News(const etcdserverpb::ResponseHeader& header) {
   if (candidates_.empty()) return std::nullopt;
   const mvccpb::KeyValue& leader = candidates_.begin()->second;
-  if (leader.mod_revision() == told_mod_revision_) return std::nullopt;
-  told_mod_revision_ = leader.mod_revision();
+  if (IsSameVersion(leader, told_)) return std::nullopt;
+  told_ = leader;
   return Leader{header, leader};
 }
 

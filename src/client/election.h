@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/rpc.pb.h"
+#include "src/client/boot_time.h"
 #include "src/client/queue_place.h"
 #include "src/client/session.h"
 #include "src/client/watcher.h"
@@ -67,7 +68,8 @@ struct Leader {
 // Who leads the election of that name. NotFound (`election: no leader`) when nobody does.
 absl::StatusOr<Leader> LeaderOf(Client& client, const std::string& name);
 
-// Tells of every leader and every value it proclaims, from the present one on.
+// Tells of every leader and every value it proclaims, from the present one on. After a restore of
+// the store, it goes on with the leader there.
 class LeaderObserver {
  public:
   LeaderObserver(Client& client, const std::string& name);
@@ -80,14 +82,18 @@ class LeaderObserver {
   void Cancel();
 
  private:
-  absl::Status Load();
+  // Opens the watch behind what is known, or reads the candidates again if that is not possible.
+  absl::Status Load(CallOptions options);
+  // The same; once it has succeeded, it outlasts an outage.
+  absl::Status LoadWithin(const TimeLimit& limit);
   // The leader among the candidates, if it has not been told yet.
   std::optional<Leader> News(const etcdserverpb::ResponseHeader& header);
 
   Client& client_;
   const KeyRange keys_;
   std::map<int64_t, mvccpb::KeyValue> candidates_;  // by create revision
-  int64_t told_mod_revision_ = 0;
+  int64_t revision_ = 0;                            // of the candidates
+  mvccpb::KeyValue told_;
   etcdserverpb::WatchResponse unread_;  // events that came with one that was told
   int next_event_ = 0;
   absl::Mutex mutex_;

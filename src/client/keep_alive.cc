@@ -66,7 +66,8 @@ absl::Status KeepAlive::RenewUntilLost() {
     if (response.ok()) {
       // Counted from the question, the earliest moment at which the server's clock for it started.
       lost_at = asked_at + absl::Seconds(response->ttl());
-      due = asked_at + RenewalPause(response->ttl());
+      due = asked_at + absl::Seconds(response->ttl()) / std::max(3, options_.renewals_per_ttl);
+      if (options_.on_extended) options_.on_extended(lost_at);
       patience_max = std::min(call_timeout_, RenewalPause(response->ttl()));
       if (options_.on_renewed) options_.on_renewed(*response);
       refusal = absl::OkStatus();

@@ -37,6 +37,11 @@ struct KeepAliveOptions {
   // Called once, by the object's own thread, when the lease is lost. It must not destroy the
   // object.
   std::function<void(const absl::Status&)> on_lost;
+
+  // How often the lease is renewed within one TTL; at least 3.
+  int renewals_per_ttl = 3;
+  // Called by the object's own thread after each renewal, with the new `certain_until`.
+  std::function<void(absl::Duration)> on_extended = nullptr;
 };
 
 class KeepAlive {

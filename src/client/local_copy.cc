@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "src/client/boot_time.h"
+#include "src/client/resumption.h"
 #include "src/client/retry.h"
 
 namespace stele::client {
@@ -98,7 +99,7 @@ absl::StatusOr<std::vector<mvccpb::Event>> LocalCopy::Load() {
   }
   for (const auto& [key, kv] : pairs) {
     const auto known = pairs_.find(key);
-    if (known == pairs_.end() || known->second.mod_revision() != kv.mod_revision()) {
+    if (known == pairs_.end() || !IsSameVersion(known->second, kv)) {
       differences.push_back(PutEvent(kv));
     }
   }
@@ -125,7 +126,7 @@ void LocalCopy::Run() {
 
 absl::Status LocalCopy::Follow() {
   for (int attempt = 1;; ++attempt) {
-    auto response = watcher_->Next();
+    auto response = NextOnSameConnection(*watcher_, TimeLimit(absl::InfiniteDuration()));
     if (response.ok() && !response->canceled()) {
       attempt = 0;
       Take(*response);
@@ -135,13 +136,23 @@ absl::Status LocalCopy::Follow() {
       return absl::FailedPreconditionError(response->cancel_reason());
     }
     // A watch that was never confirmed gives up when nobody answers; this one does not.
-    if (!response.ok() && !MayReopenStream(response.status())) return response.status();
+    if (!response.ok() && !IsOutage(response.status())) return response.status();
     if (!response.ok() && !stop_.PauseUntil(BootTime() + RetryPause(attempt))) {
       return NoLongerWanted();
     }
-    absl::Status reloaded = response.ok() ? Reload() : absl::OkStatus();
+    absl::Status reloaded = response.ok() ? Reload() : Resume();
     if (!reloaded.ok()) return reloaded;
     if (!OpenWatch(revision() + 1)) return NoLongerWanted();
+  }
+}
+
+absl::Status LocalCopy::Resume() {
+  const std::map<std::string, mvccpb::KeyValue> pairs = All();
+  for (int attempt = 1;; ++attempt) {
+    const absl::StatusOr<bool> is_same = CanResume(client_, range_, revision(), pairs);
+    if (is_same.ok()) return *is_same ? absl::OkStatus() : Reload();
+    if (!IsOutage(is_same.status())) return is_same.status();
+    if (!stop_.PauseUntil(BootTime() + RetryPause(attempt))) return NoLongerWanted();
   }
 }
 

@@ -8,8 +8,9 @@
 //   std::optional<std::string> level = (*copy)->Value("config/level");
 //
 // It is read once and then fed by a watch that survives the loss of members. When the history that
-// a long absence would need has been compacted, the range is read anew and the callback hears of
-// the differences. The copy is never older than the last event the callback has got.
+// a long absence would need has been compacted, or the store was restored, the range is read anew
+// and the callback hears of the differences. The copy is never older than the last event the
+// callback has got.
 //
 // Thread-safe. The client must outlive it.
 #pragma once
@@ -75,6 +76,8 @@ class LocalCopy {
   absl::Status Follow();
   // Reads the range anew, however long that takes, and tells the callback what is different.
   absl::Status Reload();
+  // After a lost connection: reads the range anew unless the store has the history of the copy.
+  absl::Status Resume();
   void Take(const etcdserverpb::WatchResponse& response);
   // False after the destructor has begun.
   bool OpenWatch(int64_t start_revision);

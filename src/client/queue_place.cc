@@ -1,6 +1,7 @@
 #include "src/client/queue_place.h"
 
 #include "absl/strings/str_cat.h"
+#include "src/client/resumption.h"
 #include "src/client/txn_builder.h"
 #include "src/client/watcher.h"
 
@@ -46,12 +47,17 @@ absl::StatusOr<bool> QueuePlace::Enter(const std::string& value) {
 }
 
 absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
-  while (true) {
+  const TimeLimit limit(deadline);
+  for (bool has_waited = false;; has_waited = true) {
     // Waiting for the next one in front wakes one waiter a turn, not all.
     auto in_front = session_.client().Get(queue_, {.limit = 1,
                                                    .order = RangeRequest::DESCEND,
                                                    .sort_by = RangeRequest::CREATE,
                                                    .max_create_revision = create_revision_ - 1});
+    if (has_waited && IsOutage(in_front.status()) && !limit.IsOver() &&
+        !session_.WaitUntilOver(absl::Now() + absl::Milliseconds(100))) {
+      continue;
+    }
     if (!in_front.ok()) return Explained(in_front.status());
     turn_revision_ = in_front->header().revision();
     if (in_front->kvs().empty()) break;
@@ -69,12 +75,29 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
   return Explained(own.status());
 }
 
+absl::Status QueuePlace::WaitUntilLost() {
+  // The key is also read now and then, because the watch may be on a connection that has stalled.
+  constexpr absl::Duration kReadInterval = absl::Seconds(10);
+  for (int64_t revision = turn_revision_;;) {
+    const absl::Status waited = WaitForDeletion(key_, revision, absl::Now() + kReadInterval);
+    if (absl::Status over = session_.Failure(); !over.ok()) return over;
+    const auto own = session_.client().Get(KeyRange::One(key_));
+    if (own.ok() && (own->kvs().empty() || own->kvs(0).create_revision() != create_revision_)) {
+      return absl::NotFoundError("the key of this session was deleted");
+    }
+    if (own.ok()) revision = own->header().revision();
+    if (!absl::IsDeadlineExceeded(waited)) session_.WaitUntilOver(absl::Now() + absl::Seconds(1));
+  }
+}
+
 absl::Status QueuePlace::WaitForDeletion(const std::string& key, int64_t revision,
                                          absl::Time deadline) {
   Watcher watcher(session_.client(), WatchOf(KeyRange::One(key), revision + 1));
   const Session::OverNotice stop(session_, [&watcher] { watcher.Cancel(); });
   while (true) {
-    auto response = watcher.Next(deadline);
+    auto response = NextOnSameConnection(watcher, TimeLimit(deadline));
+    // The store may have been restored to a state without the key.
+    if (absl::IsUnavailable(response.status())) return session_.Failure();
     if (!response.ok()) return Explained(response.status());
     // A compaction has passed the watch by: whoever asked looks again who is in front.
     if (response->canceled()) return absl::OkStatus();

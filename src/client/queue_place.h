@@ -1,4 +1,4 @@
-// A place in a queue of sessions: what locks and elections have in common. Internal to src/client.
+// A place in a queue of sessions: what locks and elections have in common. Not a public interface.
 //
 // Whoever queues has the key `<name>/<lease id in hexadecimal>`, which hangs on its session's
 // lease; the keys' create revisions are the order, and the oldest key's owner has the turn. Other
@@ -32,6 +32,9 @@ class QueuePlace {
   // taken away.
   absl::Status WaitForTurn(absl::Time deadline);
 
+  // Waits until the place is deleted or the session is over, and returns which.
+  absl::Status WaitUntilLost();
+
   // Gives the place back; no error when it is gone.
   absl::Status Leave();
 
@@ -47,7 +50,7 @@ class QueuePlace {
   static KeyRange KeysOf(const std::string& name);
 
  private:
-  // Waits until `key`, which existed at `revision`, is deleted.
+  // Waits until `key`, which existed at `revision`, may have been deleted.
   absl::Status WaitForDeletion(const std::string& key, int64_t revision, absl::Time deadline);
   // The reason of a wait's end, when that is the session's.
   absl::Status Explained(const absl::Status& status) const;

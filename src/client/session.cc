@@ -9,24 +9,30 @@ namespace stele::client {
 absl::StatusOr<std::unique_ptr<Session>> Session::Create(Client& client, SessionOptions options) {
   // Counted from before the question: the server's clock for the lease starts later.
   const absl::Duration asked_at = BootTime();
-  int64_t ttl_seconds = options.ttl_seconds;
-  int64_t lease_id = options.lease_id;
-  if (lease_id == 0) {
+  if (options.lease_id == 0) {
     auto granted = client.LeaseGrant(options.ttl_seconds);
     if (!granted.ok()) return granted.status();
-    lease_id = granted->id();
-    ttl_seconds = granted->ttl();
+    options.lease_id = granted->id();
+    options.ttl_seconds = granted->ttl();
   }
-  return std::unique_ptr<Session>(new Session(client, lease_id, ttl_seconds, asked_at));
+  return std::unique_ptr<Session>(new Session(client, options, asked_at));
 }
 
-Session::Session(Client& client, int64_t lease_id, int64_t ttl_seconds, absl::Duration granted_at)
-    : client_(client), lease_id_(lease_id) {
+Session::Session(Client& client, const SessionOptions& granted, absl::Duration granted_at)
+    : client_(client), lease_id_(granted.lease_id) {
   KeepAliveOptions options;
-  options.certain_until = granted_at + absl::Seconds(ttl_seconds);
+  options.certain_until = granted_at + absl::Seconds(granted.ttl_seconds);
+  options.renewals_per_ttl = granted.renewals_per_ttl;
+  options.on_extended = [this, on_renewed = granted.on_renewed](absl::Duration until) {
+    {
+      absl::MutexLock lock(&mutex_);
+      certain_until_ = until;
+    }
+    if (on_renewed) on_renewed();
+  };
   options.on_lost = [this](const absl::Status& reason) { End(reason); };
   absl::MutexLock lock(&keep_alive_mutex_);
-  keep_alive_ = std::make_unique<KeepAlive>(client, lease_id, std::move(options));
+  keep_alive_ = std::make_unique<KeepAlive>(client, lease_id_, std::move(options));
 }
 
 Session::~Session() { Close().IgnoreError(); }
@@ -34,6 +40,11 @@ Session::~Session() { Close().IgnoreError(); }
 absl::Status Session::Failure() const {
   absl::MutexLock lock(&mutex_);
   return failure_;
+}
+
+absl::Duration Session::certain_until() const {
+  absl::MutexLock lock(&mutex_);
+  return certain_until_;
 }
 
 bool Session::WaitUntilOver(absl::Time deadline) const {

@@ -30,6 +30,10 @@ struct SessionOptions {
   int64_t ttl_seconds = 60;
   // A lease that exists already; 0: a new one is granted. `ttl_seconds` must then be its TTL.
   int64_t lease_id = 0;
+  // How often the lease is renewed within one TTL; at least 3.
+  int renewals_per_ttl = 3;
+  // Called from another thread when `certain_until` has moved. It must not close the session.
+  std::function<void()> on_renewed = nullptr;
 };
 
 class Session {
@@ -49,6 +53,10 @@ class Session {
   // OK while the session lives. NotFound when its lease is gone, DeadlineExceeded or Unavailable
   // when nobody could be reached for a whole TTL, Cancelled after Close.
   absl::Status Failure() const;
+
+  // The lease cannot expire before this time, by BootTime. It can still be revoked. Zero until the
+  // first renewal, which is sent at once.
+  absl::Duration certain_until() const;
 
   // True once the session has failed or was closed; false at `deadline`.
   bool WaitUntilOver(absl::Time deadline = absl::InfiniteFuture()) const;
@@ -76,7 +84,7 @@ class Session {
   };
 
  private:
-  Session(Client& client, int64_t lease_id, int64_t ttl_seconds, absl::Duration granted_at);
+  Session(Client& client, const SessionOptions& granted, absl::Duration granted_at);
 
   // The first reason stays. False when there was one before.
   bool End(const absl::Status& reason);
@@ -85,6 +93,7 @@ class Session {
   const int64_t lease_id_;
   mutable absl::Mutex mutex_;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
+  absl::Duration certain_until_ ABSL_GUARDED_BY(mutex_);
   mutable std::map<int64_t, std::function<void()>> notices_ ABSL_GUARDED_BY(mutex_);
   mutable int64_t next_notice_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Mutex keep_alive_mutex_;
