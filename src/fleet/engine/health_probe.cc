@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/engine/url_probe.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet {
@@ -19,18 +20,14 @@ absl::Status Probe(const DockerEngine& engine, const std::string& host_address,
       container.address.empty()
           ? HostAndPort(port->address.empty() ? host_address : port->address, port->host)
           : HostAndPort(container.address, port->container);
-  HttpCall call = {.url = absl::StrCat("http://", target, check.http_path)};
-  call.connect_only = check.http_path.empty();
-  call.timeout = call.connect_only ? absl::Seconds(2) : check.timeout;
-  call.on_data = [](std::string_view data) { return data.empty(); };  // the body does not matter
-  const absl::StatusOr<HttpResponse> response = Perform(call);
-  if (response.ok() && response->code < 400) return absl::OkStatus();
-  if (call.connect_only) {
+  const bool connect_only = check.http_path.empty();
+  absl::Status status = ProbeUrl(absl::StrCat("http://", target, check.http_path), connect_only,
+                                 connect_only ? absl::Seconds(2) : check.timeout);
+  if (status.ok()) return status;
+  if (connect_only) {
     return absl::UnknownError(absl::StrCat("port ", port->container, " accepts no connections"));
   }
-  return absl::UnknownError(absl::StrCat("GET ", check.http_path, ": ",
-                                         response.ok() ? absl::StrCat("status ", response->code)
-                                                       : std::string(response.status().message())));
+  return absl::UnknownError(absl::StrCat("GET ", check.http_path, ": ", status.message()));
 }
 
 }  // namespace stele::fleet

@@ -4,6 +4,9 @@
 
 #include <memory>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "src/curl/client.h"
 
 namespace stele::fleet {
@@ -44,9 +47,15 @@ absl::StatusOr<HttpResponse> Perform(const HttpCall& call) {
 }
 
 std::string UrlEscaped(const std::string& text) {
-  const std::unique_ptr<char, decltype(&curl_free)> escaped(
-      curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())), curl_free);
-  return escaped == nullptr ? "" : escaped.get();
+  std::string escaped;
+  for (const char c : text) {
+    if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("-._~", c)) {
+      escaped += c;
+    } else {
+      escaped += "%" + absl::AsciiStrToUpper(absl::BytesToHexString({&c, 1}));
+    }
+  }
+  return escaped;
 }
 
 }  // namespace stele::fleet

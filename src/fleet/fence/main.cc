@@ -4,13 +4,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
 
+#include "src/base/descriptor.h"
+#include "src/fleet/fence/deadline.h"
 #include "src/fleet/fence/protocol.h"
 
 namespace {
@@ -20,8 +21,6 @@ namespace fence = stele::fleet::fence;
 constexpr int kUsageExit = 2;
 constexpr int kCannotRunExit = 127;
 constexpr int kSignalExitBase = 128;
-// Waits do not count the time that the host is suspended, so they are kept short.
-constexpr int64_t kMaxWaitMs = 200;
 
 int64_t NowMs() {
   timespec now = {};
@@ -31,11 +30,10 @@ int64_t NowMs() {
 
 // 0 if the file cannot be read.
 int64_t ReadDeadline(const char* path) {
-  const int file = open(path, O_RDONLY | O_CLOEXEC);
-  if (file < 0) return 0;
+  const stele::Descriptor file(open(path, O_RDONLY | O_CLOEXEC));
+  if (!file) return 0;
   std::array<char, 32> text = {};
-  const ssize_t size = read(file, text.data(), text.size() - 1);
-  close(file);
+  const ssize_t size = read(file.get(), text.data(), text.size() - 1);
   return size > 0 ? std::strtoll(text.data(), nullptr, 10) : 0;
 }
 
@@ -46,22 +44,21 @@ int Fenced() {
 
 // Passes signals on and reaps orphans until the command ends or the time is over.
 int Supervise(const char* path, int64_t deadline, pid_t child, const sigset_t& signals) {
-  bool is_stopping = false;
+  fence::Countdown countdown({deadline - fence::kGraceMs, deadline});
   while (true) {
     int status = 0;
     for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
       if (ended != child) continue;
-      if (is_stopping) return Fenced();
+      if (countdown.is_stopping()) return Fenced();
       return WIFSIGNALED(status) ? kSignalExitBase + WTERMSIG(status) : WEXITSTATUS(status);
     }
-    if (!is_stopping) {
-      if (const int64_t written = ReadDeadline(path); written != 0) deadline = written;
-      is_stopping = NowMs() >= deadline - fence::kGraceMs;
-      if (is_stopping) kill(child, SIGTERM);
+    if (const int64_t written = ReadDeadline(path); written != 0 && !countdown.is_stopping()) {
+      countdown.Move({written - fence::kGraceMs, written});
     }
-    const int64_t left = deadline - NowMs();
-    if (left <= 0) return Fenced();
-    const timespec wait = {0, std::min(left, kMaxWaitMs) * 1'000'000};
+    const fence::Countdown::Step step = countdown.Advance(NowMs());
+    if (step == fence::Countdown::Step::kKill) return Fenced();
+    if (step == fence::Countdown::Step::kTerminate) kill(child, SIGTERM);
+    const timespec wait = {0, countdown.WaitMs(NowMs()) * 1'000'000};
     const int signal = sigtimedwait(&signals, nullptr, &wait);
     if (signal > 0 && signal != SIGCHLD) kill(child, signal);
   }

@@ -1,0 +1,14 @@
+// One health check over HTTP or TCP.
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+
+namespace stele::fleet {
+
+// OK for a status below 400, or with `connect_only` for an accepted connection. Otherwise Unknown.
+absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration timeout);
+
+}  // namespace stele::fleet
