@@ -81,17 +81,21 @@ absl::Status ChildProgram::Wait() const {
   int ended = 0;
   while (waitpid(pid_, &ended, 0) < 0 && errno == EINTR) {
   }
+  return StatusOfEnd(ended);
+}
+
+absl::Status StatusOfEnd(int ended) {
   if (WIFSIGNALED(ended)) {
     constexpr int kShellSignalBase = 128;
     const int signal = WTERMSIG(ended);
+    const char* const name = sigdescr_np(signal);  // null for a real-time signal
     return Failure(static_cast<ExitCode>(kShellSignalBase + signal),
-                   absl::StrCat("signal: ", absl::AsciiStrToLower(sigdescr_np(signal))));
+                   absl::StrCat("signal: ", name == nullptr ? absl::StrCat(signal)
+                                                            : absl::AsciiStrToLower(name)));
   }
   const int code = WEXITSTATUS(ended);
   if (code == 0) return absl::OkStatus();
   return Failure(static_cast<ExitCode>(code), absl::StrCat("exit status ", code));
 }
-
-void ChildProgram::Terminate() const { kill(pid_, SIGTERM); }
 
 }  // namespace stele::cli

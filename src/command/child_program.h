@@ -29,14 +29,14 @@ class ChildProgram {
   // exit code (exit_status.h) that a shell would give.
   absl::Status Wait() const;
 
-  // Asks it to end.
-  void Terminate() const;
-
   pid_t pid() const { return pid_; }
 
  private:
   explicit ChildProgram(pid_t pid) : pid_(pid) {}
   pid_t pid_;
 };
+
+// What Wait returns for this status from waitpid.
+absl::Status StatusOfEnd(int ended);
 
 }  // namespace stele::cli

@@ -87,7 +87,8 @@ void FlagSet::Add(const std::string& name, absl::Duration* target, const std::st
     if (value.ok()) *target = *value;
     return value.status();
   };
-  flags_.push_back({name, '\0', false, DurationText(*target), description, set});
+  const std::string shown = *target == absl::InfiniteDuration() ? "" : DurationText(*target);
+  flags_.push_back({name, '\0', false, shown, description, set});
 }
 
 void FlagSet::AddDuration(const std::string& name, absl::Duration* target,

@@ -17,8 +17,7 @@ using Arguments = std::vector<std::string>;
 // Makes the runner of a command that has `Register(flags)` and `Run(session, caller, arguments)`.
 // Errors without an exit code are reported as failed calls.
 template <class Runnable>
-Runner Prepare(FlagSet& flags) {
-  auto command = std::make_shared<Runnable>();
+Runner PrepareGiven(const std::shared_ptr<Runnable>& command, FlagSet& flags) {
   command->Register(flags);
   return [command](Session& session, const Arguments& arguments) {
     for (const Format format : {Format::kFields, Format::kProtobuf}) {
@@ -32,6 +31,11 @@ Runner Prepare(FlagSet& flags) {
         status.ok() || ExitCodeOf(status) != kExitError || status.message().empty();
     return is_final ? status : CallFailure(session, status);
   };
+}
+
+template <class Runnable>
+Runner Prepare(FlagSet& flags) {
+  return PrepareGiven(std::make_shared<Runnable>(), flags);
 }
 
 // Gives an error in the value of a flag the flag's name and the exit code for bad arguments.

@@ -15,17 +15,16 @@ namespace stele::cli {
 
 std::vector<Command> ExtensionCommands() {
   std::vector<Command> commands;
-  for (auto* group : {history::HistoryCommands, history::UndoCommands,
-                      history::FileCommands,    history::EditCommands,
-                      delivery::ExecCommands,   delivery::RenderCommands,
-                      status::StatusCommands,   status::TopCommands,
-                      status::ListCommands,     console::Commands,
-                      fleet::Commands,          backup::Commands,
-                      quota::Commands,          cluster::InviteCommands,
-                      cluster::CertCommands,    cluster::RenewCommands,
-                      cluster::RevokeCommands,  cluster::RotateCommands,
-                      cluster::PolicyCommands,  cluster::ClusterAuthCommands,
-                      cluster::FinalizeCommands}) {
+  auto* const file_commands = +[] { return history::FileCommands(delivery::AwaitRollouts); };
+  for (auto* group :
+       {history::HistoryCommands,  history::UndoCommands,   file_commands,
+        history::EditCommands,     delivery::ExecCommands,  delivery::RenderCommands,
+        delivery::RolloutCommands, status::StatusCommands,  status::TopCommands,
+        status::ListCommands,      console::Commands,       fleet::Commands,
+        backup::Commands,          quota::Commands,         cluster::InviteCommands,
+        cluster::CertCommands,     cluster::RenewCommands,  cluster::RevokeCommands,
+        cluster::RotateCommands,   cluster::PolicyCommands, cluster::ClusterAuthCommands,
+        cluster::FinalizeCommands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "src/text/printable.h"
 
 namespace stele::text {
@@ -110,6 +114,26 @@ std::optional<Pitfall> PitfallOfMissingValue(std::string_view source, const std:
 Pitfall PitfallOfUnusedAnchor(const std::string& value) {
   return {value.empty(), "& starts an anchor, so the value is " + Quoted(value) +
                              "; put a value that starts with & in quotes"};
+}
+
+std::string WithoutValues(const std::string& messages, const std::string& mask) {
+  constexpr auto kSurroundings = std::to_array<std::pair<std::string_view, std::string_view>>({
+      {"so the value is \"", "\"; put "},
+      {"are joined into \"", "\"; check "},
+      {": \"", "\" is read as one text"},
+      {": \"", "\" has no value; write"},
+      {": \"", "\" is not base64"},
+  });
+  std::vector<std::string> lines = absl::StrSplit(messages, '\n');
+  for (std::string& line : lines) {
+    for (const auto& [before, after] : kSurroundings) {
+      const size_t start = line.find(before);
+      const size_t end = line.rfind(after);
+      if (start == std::string::npos || end == std::string::npos) continue;
+      if (const size_t at = start + before.size(); at < end) line.replace(at, end - at, mask);
+    }
+  }
+  return absl::StrJoin(lines, "\n");
 }
 
 }  // namespace stele::text

@@ -26,4 +26,8 @@ std::optional<Pitfall> PitfallOfMissingValue(std::string_view source, const std:
 // For an anchor to which no alias refers, on a scalar with this value.
 Pitfall PitfallOfUnusedAnchor(const std::string& value);
 
+// The lines of a report with `mask` in place of the values that they quote. It covers all values,
+// because in a mistyped line it is not known which name a text belongs to.
+std::string WithoutValues(const std::string& messages, const std::string& mask);
+
 }  // namespace stele::text

@@ -2,6 +2,7 @@
 add_subdirectory(values)
 add_subdirectory(history)
 add_subdirectory(status)
+add_subdirectory(supervisor)
 add_subdirectory(etcd)
 add_subdirectory(delivery)
 add_subdirectory(console)

@@ -1,8 +1,12 @@
-# `stele exec` and `stele render`: keys and services as a program's environment and as files.
+# `stele exec`, `render` and `rollout`: keys and services as a program's environment and as files.
 find_path(MUSTACHE_INCLUDE_DIR kainjow/mustache.hpp REQUIRED)
+# This build of Lua raises errors as exceptions, so destructors run.
+pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4-c++)
 stele_library(stele_delivery
-  SOURCES environment.cc exec_command.cc feed.cc output_file.cc render_command.cc
-          supervised_program.cc template.cc wakeups.cc
-  LIBS stele_fleet_catalog stele_fleet_client stele_fleet_system stele_history_commands)
+  SOURCES environment.cc exec_command.cc expressions.cc feed.cc output_file.cc render_command.cc
+          renderer.cc replica.cc rollout.cc rollout_commands.cc rollout_store.cc snapshot.cc
+          template.cc template_syntax.cc
+  LIBS stele_fleet_catalog stele_fleet_client stele_fleet_system stele_status stele_supervisor)
+target_link_libraries(stele_delivery PRIVATE PkgConfig::LUA)
 target_include_directories(stele_delivery SYSTEM PRIVATE ${MUSTACHE_INCLUDE_DIR})
 stele_optimize(0 stele_delivery)

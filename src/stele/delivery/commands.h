@@ -3,11 +3,16 @@
 
 #include <vector>
 
-#include "src/command/command.h"
+#include "src/command/runner.h"
+#include "src/stele/history/commands.h"
 
 namespace stele::delivery {
 
-std::vector<cli::Command> ExecCommands();    // exec
-std::vector<cli::Command> RenderCommands();  // render
+std::vector<cli::Command> ExecCommands();     // exec
+std::vector<cli::Command> RenderCommands();   // render
+std::vector<cli::Command> RolloutCommands();  // rollout ...
+
+// Prints the progress until the replicas have taken or refused the present keys.
+absl::Status AwaitRollouts(const client::Caller& caller, const history::AwaitedRollouts& awaited);
 
 }  // namespace stele::delivery

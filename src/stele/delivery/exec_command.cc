@@ -1,6 +1,4 @@
 // stele exec.
-#include <unistd.h>
-
 #include <csignal>
 #include <cstring>
 #include <utility>
@@ -8,11 +6,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "src/client/boot_time.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/environment.h"
-#include "src/stele/delivery/feed.h"
-#include "src/stele/delivery/supervised_program.h"
+#include "src/stele/delivery/replica.h"
+#include "src/stele/supervisor/supervisor.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {
@@ -29,40 +26,32 @@ int SignalNamed(const std::string& name) {
 }
 
 struct ExecOptions {
-  text::Words command;
+  supervisor::Options program = {.policy = {.stop_timeout = supervisor::kDefaultStopTimeout}};
   bool keeps_case = false;
   int signal = 0;  // 0: restart
-  absl::Duration stop_timeout = absl::Seconds(10);
 };
 
 // Keeps a program running with the newest valid environment.
 class Execution {
  public:
   Execution(ExecOptions options, const Wakeups& wakeups)
-      : options_(std::move(options)), wakeups_(wakeups) {}
+      : options_(std::move(options)), supervisor_(options_.program, wakeups, nullptr) {}
 
   // Returns when the program has ended, with its exit code.
-  absl::Status Run(Feed& feed, const Snapshot& first) {
+  absl::Status Run(Replica& replica, const Snapshot& first) {
     const absl::StatusOr<text::Words> variables = VariablesOf(first);
     if (!variables.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(variables.status().message()));
     }
     variables_ = *variables;
-    program_ = SupervisedProgram::Start(options_.command, variables_);
-    while (program_.ok() && !is_stopping_ && !program_->Poll()) {
-      if (const std::optional<Snapshot> snapshot = feed.Take()) {
-        Update(*snapshot);
-      } else {
-        Pass(wakeups_.Wait(absl::InfiniteDuration()));
-      }
-    }
-    if (!program_.ok()) {
-      return cli::Failure(cli::kExitError,
-                          text::Printable(std::string(program_.status().message())));
-    }
-    if (!is_stopping_ && !program_->IsGone()) program_->SignalAll(SIGTERM);
-    AwaitEnd();
-    return program_->Poll().value_or(absl::OkStatus());
+    const auto follow = [&] {
+      const Condition condition =
+          invalid_.empty() ? supervisor_.condition() : Condition{Health::kFailing, invalid_};
+      if (const std::optional<Snapshot> snapshot = replica.Step(condition)) Update(*snapshot);
+    };
+    const supervisor::Outcome outcome = supervisor_.Run({[this] { return variables_; }, follow});
+    if (outcome.cause != supervisor::Cause::kCancelled) return outcome.status;
+    return cli::Failure(cli::kExitInterrupted, "interrupted while the program was not running");
   }
 
  private:
@@ -79,50 +68,24 @@ class Execution {
 
   void Update(const Snapshot& snapshot) {
     absl::StatusOr<text::Words> variables = VariablesOf(snapshot);
+    invalid_ = std::string(variables.status().message());
     if (!variables.ok()) {
       return Log(absl::StrCat("keeping the last configuration: ", variables.status().message()));
     }
     if (*variables == variables_) return;
     variables_ = *std::move(variables);
     Log(absl::StrCat("revision ", snapshot.revision, ": ",
-                     options_.signal == 0 ? "restarting " : "signaling ", options_.command[0]));
-    if (options_.signal != 0) return program_->Signal(options_.signal);
-    program_->SignalAll(SIGTERM);
-    AwaitEnd();
-    if (!is_stopping_) program_ = SupervisedProgram::Start(options_.command, variables_);
-  }
-
-  // Gives the program a signal that this process has received.
-  void Pass(int signal) {
-    if (signal == 0 || signal == SIGCHLD) return;
-    if (!IsStopSignal(signal)) return program_->Signal(signal);
-    // A terminal sends its signals to the whole foreground group. A program that it is attached to
-    // may take Ctrl-C as input, and go on.
-    if (signal != SIGTERM && tcgetpgrp(STDIN_FILENO) == getpgrp()) return;
-    is_stopping_ = true;
-    program_->SignalAll(signal);
-  }
-
-  void AwaitEnd() {
-    const client::TimeLimit limit(options_.stop_timeout);
-    bool is_killed = false;
-    while (!program_->IsGone()) {
-      if (limit.IsOver() && !std::exchange(is_killed, true)) {
-        Log(options_.command[0] + " has not stopped within --stop-timeout; killing it");
-        program_->SignalAll(SIGKILL);
-      }
-      const int signal = wakeups_.Wait(absl::Milliseconds(50));
-      Pass(signal);
-      is_stopping_ |= IsStopSignal(signal);
-    }
+                     options_.signal == 0 ? "restarting " : "signaling ",
+                     options_.program.command[0]));
+    if (options_.signal != 0) return supervisor_.SignalProgram(options_.signal);
+    supervisor_.Restart();
   }
 
   const ExecOptions options_;
-  const Wakeups& wakeups_;
-  absl::StatusOr<SupervisedProgram> program_;
+  supervisor::Supervisor supervisor_;
   text::Words variables_;
   text::Words left_out_;
-  bool is_stopping_ = false;
+  std::string invalid_;  // why the last snapshot gives no environment
 };
 
 class ExecCommand {
@@ -132,8 +95,9 @@ class ExecCommand {
     flags.Add("keep-case", &options_.keeps_case, "Do not put the names of variables in upper case");
     flags.Add("signal", &signal_,
               "On a change, send this signal, such as HUP, instead of restarting");
-    flags.AddDuration("stop-timeout", &options_.stop_timeout,
-                      "How long the program may take to stop before it is killed");
+    flags.Add("check", &options_.program.program_check,
+              "With --rollout: a URL (http, https, tcp) or command that the program must pass");
+    options_.program.Register(flags);
   }
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
@@ -145,16 +109,25 @@ class ExecCommand {
     }
     if (absl::Status valid = feed_.Check(); !valid.ok()) return valid;
     ExecOptions options = options_;
-    options.command = arguments;
+    options.program.command = arguments;
     options.signal = SignalNamed(signal_);
     if (!signal_.empty() && options.signal == 0) {
       return cli::Failure(cli::kExitBadArguments, "--signal must be a name such as HUP or USR1");
     }
+    if (feed_.rollout.empty() ? !options.program.program_check.empty() : options.signal != 0) {
+      return cli::Failure(cli::kExitBadArguments,
+                          "--check needs --rollout NAME, and --rollout excludes --signal");
+    }
+    if (!feed_.rollout.empty()) {
+      options.program.policy.repeats = options.program.policy.ends_leftovers = true;
+      options.program.timing.min_healthy = feed_.min_healthy;
+    }
+    if (absl::Status valid = options.program.Validate(); !valid.ok()) return valid;
     const Wakeups wakeups;
-    Feed feed(caller, feed_, wakeups);
-    const absl::StatusOr<Snapshot> first = feed.Start();
+    Replica replica(caller, feed_, wakeups);
+    const absl::StatusOr<Snapshot> first = replica.Start();
     if (!first.ok()) return first.status();
-    return Execution(std::move(options), wakeups).Run(feed, *first);
+    return Execution(std::move(options), wakeups).Run(replica, *first);
   }
 
  private:
@@ -170,8 +143,9 @@ std::vector<cli::Command> ExecCommands() {
       {"exec", "--prefix <prefix> -- <command...>", "Runs a program with keys as its environment",
        "  stele exec --prefix /config/shop/ -- ./server     /config/shop/db/host is $DB_HOST\n\n"
        "Restarts the program when a variable changes, and leaves it running while the store is\n"
-       "down. Its exit code is passed on.\n",
-       PrepareWithWakeups<ExecCommand>}};
+       "down. Its exit code is passed on. With --rollout, replicas restart one at a time, and\n"
+       "a change that makes the program exit or fail --check is refused.\n",
+       supervisor::PrepareWithWakeups<ExecCommand>}};
 }
 
 }  // namespace stele::delivery

@@ -1,12 +1,13 @@
 #include "src/stele/delivery/feed.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/client/resumption.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/model/service.h"
+#include "src/stele/delivery/rollout_store.h"
 #include "src/stele/history/command_parts.h"
 #include "src/text/printable.h"
 
@@ -15,50 +16,39 @@ namespace {
 
 constexpr absl::Duration kReadRetryPause = absl::Milliseconds(500);
 
-bool IsOutage(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
-}
-
-// Revision 0 is the newest.
-absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
-                                          std::int64_t revision) {
-  constexpr std::size_t kBytesMax = std::size_t{64} << 20U;
-  fleet::Changes keys{.is_snapshot = true};
-  client::RangeReader reader(caller, client::KeyRange::Prefix(prefix), revision);
-  std::size_t bytes = 0;
-  for (mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr; reader.Next(), kv = reader.Peek()) {
-    bytes += kv->ByteSizeLong();
-    if (bytes > kBytesMax) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "the keys under ", text::Quoted(prefix), " have more than 64 MiB; use a longer prefix"));
-    }
-    keys.entries.push_back({kv->key(), std::move(*kv->mutable_value())});
-  }
-  if (absl::IsPermissionDenied(reader.status())) {
-    return absl::PermissionDeniedError("the user needs permission to read the prefix " +
-                                       text::Quoted(prefix));
-  }
-  if (!reader.status().ok()) return reader.status();
-  keys.revision = reader.revision();
-  return keys;
-}
+using client::IsOutage;
 
 }  // namespace
 
-void Log(const std::string& message) {
-  std::fprintf(stderr, "stele: %s\n", text::Printable(message).c_str());
-}
-
 void FeedOptions::Register(cli::FlagSet& flags) {
-  flags.AddRepeated("prefix", &prefix, "The prefix of the keys");
+  flags.AddRepeated("prefix", &prefix,
+                    "The prefix of the keys; if repeated, a later one overrides an earlier one");
+  flags.Add("rollout", &rollout,
+            "Replicas with this name take a change one at a time, and refuse a bad one");
+  flags.AddDuration("min-healthy", &min_healthy,
+                    "With --rollout: how long a change must work before the next replica takes it");
   flags.Add("allow-empty", &allows_empty, "Go on if there are no keys under the prefix");
   flags.Add("once", &is_once, "Do not follow changes, and do not wait for a store that is down");
   flags.AddDuration("wait", &wait, "How long to collect further changes after one");
 }
 
 absl::Status FeedOptions::Check() const {
-  if (prefix.size() > 1) return cli::Failure(cli::kExitBadArguments, "give --prefix only once");
-  return prefix.empty() ? absl::OkStatus() : history::RefuseOpenPrefix(prefix[0]);
+  for (const std::string& each : prefix) {
+    if (absl::Status closed = history::RefuseOpenPrefix(each); !closed.ok()) return closed;
+  }
+  if (rollout.empty()) return absl::OkStatus();
+  if (prefix.empty() || is_once) {
+    return cli::Failure(cli::kExitBadArguments, "--rollout needs --prefix, and excludes --once");
+  }
+  return ValidateRolloutName(rollout);
+}
+
+absl::Status FeedOptions::RefuseEmpty(const Snapshot& snapshot) const {
+  if (allows_empty || snapshot.empty_prefixes.empty() || snapshot.empty_prefixes[0] != prefix[0]) {
+    return absl::OkStatus();
+  }
+  return absl::NotFoundError(absl::StrCat("there are no keys under ", text::Quoted(prefix[0]),
+                                          "; if that is right, add --allow-empty"));
 }
 
 Feed::Feed(const client::Caller& caller, FeedOptions options, const Wakeups& wakeups)
@@ -81,7 +71,7 @@ absl::StatusOr<Snapshot> Feed::Start() {
     Log(absl::StrCat("waiting for the store: ", first.status().message()));
   }
   for (; IsOutage(first.status()); first = Read()) {
-    if (IsStopSignal(wakeups_.Wait(kReadRetryPause))) {
+    if (supervisor::IsStopSignal(wakeups_.Wait(kReadRetryPause))) {
       return cli::Failure(cli::kExitInterrupted, "interrupted while waiting for the store");
     }
   }
@@ -89,6 +79,7 @@ absl::StatusOr<Snapshot> Feed::Start() {
   // Two watches do not advance together, so they only say when to read again.
   std::vector<std::string> prefixes = options_.prefix;
   if (!options_.domain.empty()) prefixes.push_back(fleet::ServicePrefix(options_.domain));
+  if (!options_.rollout.empty()) prefixes.push_back(RolloutPrefix(options_.rollout));
   const auto on_changes = [this](const fleet::Changes& /*changes*/) {
     const std::lock_guard lock(mutex_);
     is_stale_ = true;
@@ -109,17 +100,20 @@ std::optional<Snapshot> Feed::Take() {
 }
 
 absl::StatusOr<Snapshot> Feed::Read() {
-  Snapshot snapshot;
-  for (const std::string& prefix : options_.prefix) {
-    absl::StatusOr<fleet::Changes> keys = ReadPrefix(caller_, prefix, 0);
-    if (!keys.ok()) return keys.status();
-    if (keys->entries.empty() && !options_.allows_empty) {
-      return absl::NotFoundError(absl::StrCat("there are no keys under ", text::Quoted(prefix),
-                                              "; if that is right, add --allow-empty"));
-    }
-    snapshot.revision = keys->revision;
-    for (fleet::Entry& entry : keys->entries) {
-      snapshot.keys.emplace(entry.key.substr(prefix.size()), std::move(entry.value).value_or(""));
+  absl::StatusOr<Snapshot> keys = ReadKeys(caller_, options_.prefix, 0);
+  if (!keys.ok()) return keys;
+  Snapshot snapshot = *std::move(keys);
+  if (!options_.rollout.empty()) {
+    auto records = ReadPrefix(caller_, RolloutPrefix(options_.rollout), snapshot.revision);
+    if (!records.ok()) return records.status();
+    snapshot.rollout = *std::move(records);
+  } else if (absl::Status filled = options_.RefuseEmpty(snapshot); !filled.ok()) {
+    return filled;
+  }
+  if (std::exchange(empty_prefixes_, snapshot.empty_prefixes) != snapshot.empty_prefixes) {
+    for (const std::string& prefix : empty_prefixes_) {
+      if (options_.allows_empty || prefix == options_.prefix[0]) continue;
+      Log(text::Quoted(prefix) + " has no keys, so it overrides nothing");
     }
   }
   if (options_.domain.empty()) return snapshot;
@@ -127,11 +121,11 @@ absl::StatusOr<Snapshot> Feed::Read() {
       ReadPrefix(caller_, fleet::ServicePrefix(options_.domain), snapshot.revision);
   if (!records.ok()) return records.status();
   fleet::Catalog catalog(options_.domain);
-  text::Words problems = catalog.Apply(*records);
+  const text::Words problems = catalog.Apply(*records);
   for (const std::string& problem : problems) {
-    if (std::ranges::count(malformed_, problem) == 0) Log(problem);
+    if (!malformed_.contains(problem)) Log(problem);
   }
-  malformed_ = std::move(problems);
+  malformed_ = std::set(problems.begin(), problems.end());
   snapshot.revision = records->revision;
   snapshot.services = catalog.Find({});
   return snapshot;

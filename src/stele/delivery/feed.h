@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -13,13 +14,19 @@
 #include "src/command/runner.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/stele/delivery/snapshot.h"
-#include "src/stele/delivery/wakeups.h"
+#include "src/stele/supervisor/notice.h"
+#include "src/stele/supervisor/wakeups.h"
 
 namespace stele::delivery {
 
+using supervisor::Log;
+using supervisor::Wakeups;
+
 struct FeedOptions {
-  std::vector<std::string> prefix;  // at most one; "" is all keys
+  std::vector<std::string> prefix;  // the layers; "" is all keys
   std::string domain;               // of the services; empty: they are not read
+  std::string rollout;              // its name; empty: there is none
+  absl::Duration min_healthy = absl::Seconds(5);
   bool allows_empty = false;
   bool is_once = false;
   absl::Duration wait = absl::Milliseconds(100);
@@ -27,10 +34,11 @@ struct FeedOptions {
   // All but the domain.
   void Register(cli::FlagSet& flags);
   absl::Status Check() const;
+  // A first prefix without keys counts as a failure, unless that is allowed: it is usually a typing
+  // error, an accidental delete or the wrong store.
+  absl::Status RefuseEmpty(const Snapshot& snapshot) const;
 };
 
-// A prefix without keys counts as a failure, unless that is allowed: it is usually a typing error,
-// an accidental delete or the wrong store.
 class Feed {
  public:
   // `wakeups` must outlive the feed.
@@ -54,7 +62,8 @@ class Feed {
   const client::Caller caller_;
   const FeedOptions options_;
   const Wakeups& wakeups_;
-  text::Words malformed_;  // the problems of service records that have been logged
+  std::set<std::string> malformed_;  // the problems of service records that have been logged
+  text::Words empty_prefixes_;       // that have been logged
 
   std::mutex mutex_;  // for the next members
   std::condition_variable changed_;
@@ -66,8 +75,5 @@ class Feed {
   std::thread thread_;
   std::vector<std::unique_ptr<fleet::Follower>> followers_;
 };
-
-// Writes a line to the standard error, which the delivered program may share.
-void Log(const std::string& message);
 
 }  // namespace stele::delivery

@@ -31,7 +31,8 @@ absl::Status WriteFailure(const fs::path& path, int error) {
 
 }  // namespace
 
-absl::StatusOr<OutputFile> OutputFile::At(const std::string& path, std::optional<mode_t> mode) {
+absl::StatusOr<OutputFile> OutputFile::At(const std::string& path, std::optional<mode_t> mode,
+                                          bool is_in_place) {
   std::error_code error;
   const fs::path resolved = fs::weakly_canonical(fs::absolute(path, error), error);
   if (error) return WriteFailure(path, error.value());
@@ -44,7 +45,10 @@ absl::StatusOr<OutputFile> OutputFile::At(const std::string& path, std::optional
     return absl::InvalidArgumentError(
         text::Printable(path) + " is not a regular file; --dry-run prints the result instead");
   }
-  return OutputFile(resolved, mode);
+  struct statx about = {};
+  const bool is_mounted = statx(AT_FDCWD, resolved.c_str(), 0, 0, &about) == 0 &&
+                          (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  return OutputFile(resolved, mode, is_in_place || is_mounted);
 }
 
 bool OutputFile::Holds(const std::string& content) const {
@@ -55,7 +59,7 @@ bool OutputFile::Holds(const std::string& content) const {
 
 absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content) const {
   struct stat old = {};
-  const bool exists = stat(path_.c_str(), &old) == 0;
+  const bool exists = !is_in_place_ && stat(path_.c_str(), &old) == 0;
   std::string staged = Hidden("XXXXXX").string();
   FileOptions options;
   if (exists) options = {old.st_mode & kModeBits, FileOptions::Owner{old.st_uid, old.st_gid}};
@@ -65,9 +69,26 @@ absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content) const {
   return fs::path(staged);
 }
 
-absl::Status OutputFile::Install(const fs::path& staged) const {
-  const bool is_installed = std::rename(staged.c_str(), path_.c_str()) == 0 && SyncParent(path_);
-  return is_installed ? absl::OkStatus() : WriteFailure(path_, errno);
+absl::Status OutputFile::Install(const fs::path& staged, const std::string& content) const {
+  if (is_in_place_ && access(path_.c_str(), F_OK) == 0) return Overwrite(content);
+  if (std::rename(staged.c_str(), path_.c_str()) == 0 && SyncParent(path_)) return absl::OkStatus();
+  // Kernels before 5.8 do not say that a file is a mount point.
+  return errno == EBUSY ? Overwrite(content) : WriteFailure(path_, errno);
+}
+
+absl::Status OutputFile::Overwrite(const std::string& content) const {
+  const Descriptor file(open(path_.c_str(), O_WRONLY | O_NOFOLLOW | O_CLOEXEC));
+  const off_t size = std::ssize(content);
+  // A full disk must fail before the old content is touched.
+  if (!file || (mode_ && fchmod(file.get(), *mode_) != 0) ||
+      (fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, size) != 0 &&
+       (errno == ENOSPC || errno == EDQUOT))) {
+    return WriteFailure(path_, errno);
+  }
+  errno = ENOSPC;  // for a short write
+  const bool is_written = write(file.get(), content.data(), content.size()) == size &&
+                          ftruncate(file.get(), size) == 0 && fsync(file.get()) == 0;
+  return is_written ? absl::OkStatus() : WriteFailure(path_, errno);
 }
 
 absl::Status OutputFile::MarkReloadDue() const {
@@ -82,6 +103,11 @@ bool OutputFile::IsReloadDue() const { return access(Hidden(kReloadSuffix).c_str
 void OutputFile::ClearReloadDue() const { unlink(Hidden(kReloadSuffix).c_str()); }
 
 fs::path OutputFile::Hidden(const std::string& suffix) const {
+  if (is_in_place_ && access(path_.parent_path().c_str(), W_OK) != 0) {
+    std::error_code ignored;
+    return fs::temp_directory_path(ignored) /
+           absl::StrCat(".stele-", absl::Hex(fs::hash_value(path_)), "-", suffix);
+  }
   return path_.parent_path() / absl::StrCat(".", path_.filename().string(), ".stele-", suffix);
 }
 

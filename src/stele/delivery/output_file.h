@@ -15,8 +15,10 @@ namespace stele::delivery {
 class OutputFile {
  public:
   // Follows a symbolic link. The directory must exist. Without `mode`, a file keeps its own, and a
-  // new one gets 0600, because it may hold secrets. A file keeps its owner.
-  static absl::StatusOr<OutputFile> At(const std::string& path, std::optional<mode_t> mode);
+  // new one gets 0600, because it may hold secrets. A file keeps its owner and its ACL.
+  // With `is_in_place`, and if it is a mount point, it is overwritten, which is not atomic.
+  static absl::StatusOr<OutputFile> At(const std::string& path, std::optional<mode_t> mode,
+                                       bool is_in_place);
 
   const std::filesystem::path& path() const { return path_; }
 
@@ -26,7 +28,7 @@ class OutputFile {
   // Writes and syncs a hidden file in the same directory, and returns its path. The caller removes
   // or installs it.
   absl::StatusOr<std::filesystem::path> Stage(const std::string& content) const;
-  absl::Status Install(const std::filesystem::path& staged) const;
+  absl::Status Install(const std::filesystem::path& staged, const std::string& content) const;
 
   // A hidden file beside it records that its reader has yet to be reloaded. That outlives a crash
   // between the two steps.
@@ -35,13 +37,16 @@ class OutputFile {
   void ClearReloadDue() const;
 
  private:
-  OutputFile(std::filesystem::path path, std::optional<mode_t> mode)
-      : path_(std::move(path)), mode_(mode) {}
+  OutputFile(std::filesystem::path path, std::optional<mode_t> mode, bool is_in_place)
+      : path_(std::move(path)), mode_(mode), is_in_place_(is_in_place) {}
 
+  absl::Status Overwrite(const std::string& content) const;
+  // Beside the file. For a file that is overwritten in a read-only directory, in $TMPDIR.
   std::filesystem::path Hidden(const std::string& suffix) const;
 
   std::filesystem::path path_;
   std::optional<mode_t> mode_;
+  bool is_in_place_;
 };
 
 }  // namespace stele::delivery

@@ -9,118 +9,27 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/model/service.h"
-#include "src/fleet/system/program.h"
 #include "src/stele/delivery/commands.h"
-#include "src/stele/delivery/feed.h"
-#include "src/stele/delivery/output_file.h"
-#include "src/stele/delivery/template.h"
+#include "src/stele/delivery/renderer.h"
+#include "src/stele/delivery/replica.h"
+#include "src/stele/supervisor/health_monitor.h"
+#include "src/stele/supervisor/process_tree.h"
 #include "src/text/printable.h"
 #include "src/text/text_file.h"
 
 namespace stele::delivery {
 namespace {
 
-struct Target {
-  Template source;
-  OutputFile file;
-};
-
-struct Hooks {
-  std::string check;
-  std::string reload;
-  absl::Duration timeout = absl::Seconds(30);
-};
-
-// Brings the files, and the program that reads them, in line with a snapshot.
-class Renderer {
- public:
-  Renderer(std::vector<Target> targets, Hooks hooks)
-      : targets_(std::move(targets)), hooks_(std::move(hooks)) {}
-
-  // Fails if any template does.
-  absl::StatusOr<text::Words> Render(const Snapshot& snapshot) const {
-    text::Words contents;
-    for (const Target& target : targets_) {
-      absl::StatusOr<std::string> content = target.source.Render(snapshot);
-      if (!content.ok()) return content.status();
-      contents.push_back(*std::move(content));
-    }
-    return contents;
-  }
-
-  // May be repeated after a failure.
-  absl::Status Deliver(const Snapshot& snapshot) const {
-    const absl::StatusOr<text::Words> contents = Render(snapshot);
-    const absl::Status written =
-        contents.ok() ? Write(*contents, snapshot.revision) : contents.status();
-    return written.ok() ? Reload() : written;
-  }
-
- private:
-  // The command is the user's own text. File names are its arguments, and values are not in it.
-  absl::Status RunHook(const std::string& flag, const std::string& command,
-                       const text::Words& files) const {
-    text::Words words = {"sh", "-c", command, "sh"};
-    words.insert(words.end(), files.begin(), files.end());
-    absl::Status status = fleet::RunProgram(std::move(words), hooks_.timeout).status();
-    if (status.ok()) return status;
-    std::string message(status.message());
-    // The staged files have other names each time, which would make each failure look new.
-    for (std::size_t i = 0; i < files.size(); ++i) {
-      absl::StrReplaceAll({{files[i], targets_[i].file.path().string()}, {"\n", "; "}}, &message);
-    }
-    return absl::UnknownError(absl::StrCat(flag, " failed: ", text::Printable(message)));
-  }
-
-  absl::Status Write(const text::Words& contents, std::int64_t revision) const {
-    std::vector<std::size_t> changed;
-    for (std::size_t i = 0; i < targets_.size(); ++i) {
-      if (!targets_[i].file.Holds(contents[i])) changed.push_back(i);
-    }
-    if (changed.empty()) return absl::OkStatus();
-    text::Words staged;
-    const absl::Cleanup remove_staged = [&staged] {
-      std::error_code ignored;
-      for (const std::string& path : staged) std::filesystem::remove(path, ignored);
-    };
-    for (std::size_t i = 0; i < targets_.size(); ++i) {
-      const absl::StatusOr<std::filesystem::path> path = targets_[i].file.Stage(contents[i]);
-      if (!path.ok()) return path.status();
-      staged.push_back(path->string());
-    }
-    absl::Status status =
-        hooks_.check.empty() ? absl::OkStatus() : RunHook("--check", hooks_.check, staged);
-    if (status.ok() && !hooks_.reload.empty()) status = targets_[0].file.MarkReloadDue();
-    if (!status.ok()) return status;
-    for (const std::size_t i : changed) {
-      if (status = targets_[i].file.Install(staged[i]); !status.ok()) return status;
-      Log(absl::StrCat("revision ", revision, ": wrote ", targets_[i].file.path().string()));
-    }
-    return absl::OkStatus();
-  }
-
-  absl::Status Reload() const {
-    if (hooks_.reload.empty() || !targets_[0].file.IsReloadDue()) return absl::OkStatus();
-    text::Words files;
-    for (const Target& target : targets_) files.push_back(target.file.path().string());
-    absl::Status status = RunHook("--reload", hooks_.reload, files);
-    if (status.ok()) targets_[0].file.ClearReloadDue();
-    return status;
-  }
-
-  const std::vector<Target> targets_;
-  const Hooks hooks_;
-};
-
 // A failure is tried again, because a check or a reload may depend on more than the files.
-void Follow(const Renderer& renderer, Feed& feed, const Wakeups& wakeups, Snapshot snapshot) {
+void Follow(const Renderer& renderer, Replica& replica, supervisor::HealthMonitor& monitor,
+            const Wakeups& wakeups, Snapshot snapshot) {
   absl::Status logged;
+  std::optional<text::StringMap> monitored;  // the keys that the checks are about
   absl::Duration pause = absl::Seconds(1);
   while (true) {
     const absl::Status status = renderer.Deliver(snapshot);
@@ -130,12 +39,18 @@ void Follow(const Renderer& renderer, Feed& feed, const Wakeups& wakeups, Snapsh
       pause = absl::Seconds(1);
     }
     logged = status;
+    if (!status.ok()) monitored.reset();
+    if (status.ok() && std::exchange(monitored, snapshot.keys) != snapshot.keys) monitor.Start();
     const client::TimeLimit retry(status.ok() ? absl::InfiniteDuration() : pause);
     pause = std::min(2 * pause, absl::Seconds(30));
     std::optional<Snapshot> newer;
-    for (int signal = 0; !newer && signal != SIGHUP && !retry.IsOver(); newer = feed.Take()) {
-      signal = wakeups.Wait(retry.Left());
-      if (IsStopSignal(signal)) return;
+    for (int signal = 0; !newer && signal != SIGHUP && !retry.IsOver();) {
+      signal = wakeups.Wait(std::min(retry.Left(), absl::Seconds(1)));
+      if (supervisor::IsStopSignal(signal)) return;
+      supervisor::ReapOrphans();
+      newer =
+          replica.Step(status.ok() ? monitor.condition()
+                                   : Condition{Health::kFailing, std::string(status.message())});
     }
     if (newer) snapshot = *std::move(newer);
   }
@@ -149,6 +64,13 @@ class RenderCommand {
               "A shell command that must accept the new files, which are $1, $2 and so on");
     flags.Add("reload", &hooks_.reload, "A shell command to run after files have changed");
     flags.AddDuration("hook-timeout", &hooks_.timeout, "How long --check and --reload may take");
+    flags.Add(
+        "program-check", &program_check_,
+        "With --rollout: a URL (http, https, tcp) or command that must pass after the reload");
+    timing_.Register(flags);
+    flags.Add("in-place", &is_in_place_,
+              "Overwrite the files instead of replacing them, for files that a container mounts");
+    flags.Add("crlf", &has_crlf_, "End the lines of the templates with CR LF instead of LF");
     flags.Add("mode", &mode_, "The files' mode, such as 644; by default their present one, or 600");
     flags.Add("domain", &domain_, "DNS domain of the services");
     flags.Add("dry-run", &is_dry_run_, "Print the result once, and write nothing");
@@ -157,7 +79,12 @@ class RenderCommand {
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
     FeedOptions options = feed_;
+    if (!program_check_.empty() && options.rollout.empty()) {
+      return Usage("--program-check needs --rollout NAME");
+    }
+    if (absl::Status valid = timing_.Validate(program_check_); !valid.ok()) return valid;
     options.is_once |= is_dry_run_;
+    if (is_dry_run_) options.rollout.clear();
     if (absl::Status valid = options.Check(); !valid.ok()) return valid;
     absl::StatusOr<std::vector<Target>> targets = ReadTargets(arguments);
     if (!targets.ok()) return targets.status();
@@ -169,8 +96,8 @@ class RenderCommand {
     }
     const Renderer renderer(*std::move(targets), hooks_);
     const Wakeups wakeups;
-    Feed feed(caller, options, wakeups);
-    absl::StatusOr<Snapshot> first = feed.Start();
+    Replica replica(caller, options, wakeups);
+    absl::StatusOr<Snapshot> first = replica.Start();
     if (!first.ok()) return first.status();
     if (is_dry_run_) {
       const absl::StatusOr<text::Words> contents = renderer.Render(*first);
@@ -180,7 +107,10 @@ class RenderCommand {
       return contents.status();
     }
     if (options.is_once) return renderer.Deliver(*first);
-    Follow(renderer, feed, wakeups, *std::move(first));
+    supervisor::CheckTiming timing = timing_;
+    timing.min_healthy = options.min_healthy;
+    supervisor::HealthMonitor monitor(program_check_, timing, wakeups);
+    Follow(renderer, replica, monitor, wakeups, *std::move(first));
     return absl::OkStatus();
   }
 
@@ -189,7 +119,7 @@ class RenderCommand {
     return cli::Failure(cli::kExitBadArguments, message);
   }
 
-  static absl::StatusOr<Template> ReadTemplate(const std::string& path) {
+  absl::StatusOr<Template> ReadTemplate(const std::string& path) const {
     const std::string name = text::Printable(path);
     absl::StatusOr<std::string> text = text::ReadTextFile(path);
     // An empty file is usually one that a failed copy has left.
@@ -200,7 +130,8 @@ class RenderCommand {
     if (!text.ok()) {
       return absl::InvalidArgumentError(absl::StrCat(name, " ", text.status().message()));
     }
-    return Template::Parse(*std::move(text), name);
+    if (has_crlf_) absl::StrReplaceAll({{"\n", "\r\n"}}, &*text);
+    return Template::Parse(*text, name);
   }
 
   absl::StatusOr<std::vector<Target>> ReadTargets(const cli::Arguments& arguments) const {
@@ -223,8 +154,8 @@ class RenderCommand {
       const text::Words paths = absl::StrSplit(argument, ':');
       if (paths.size() != 2 || paths[0].empty() || paths[1].empty()) return usage;
       absl::StatusOr<Template> source = ReadTemplate(paths[0]);
-      absl::StatusOr<OutputFile> file =
-          OutputFile::At(paths[1], mode_.empty() ? std::nullopt : std::optional(mode));
+      absl::StatusOr<OutputFile> file = OutputFile::At(
+          paths[1], mode_.empty() ? std::nullopt : std::optional(mode), is_in_place_);
       if (const absl::Status status = source.ok() ? file.status() : source.status(); !status.ok()) {
         return cli::Failure(cli::kExitInvalidInput, std::string(status.message()));
       }
@@ -247,6 +178,11 @@ class RenderCommand {
   Hooks hooks_;
   std::string mode_;
   std::string domain_ = std::string(fleet::kDefaultDomain);
+  std::string program_check_;
+  // The program serves while it reloads, so a failure must be noticed soon.
+  supervisor::CheckTiming timing_ = {.start_period = absl::ZeroDuration()};
+  bool is_in_place_ = false;
+  bool has_crlf_ = false;
   bool is_dry_run_ = false;
 };
 
@@ -262,9 +198,10 @@ std::vector<cli::Command> RenderCommands() {
        "  {{#has NAME}}  {{#enabled NAME}}            conditions; ^ in place of # negates\n"
        "  {{#keys FOLDER}}{{name}} {{value}}{{/keys FOLDER}}\n"
        "  {{#folders FOLDER}}{{name}} {{key ./port}}{{/folders FOLDER}}\n"
-       "  {{#service web}}{{address}} {{host}} {{port}}{{/service web}}\n\n"
+       "  {{#service web}}{{address}} {{host}} {{port}}{{/service web}}\n"
+       "  {{lua json(keys.db).port}}  {{#lua keys.tier == 'prod'}}...{{/lua}}     expressions\n\n"
        "The files stay as they are while the store is down, a key is missing or --check fails.\n",
-       PrepareWithWakeups<RenderCommand>}};
+       supervisor::PrepareWithWakeups<RenderCommand>}};
 }
 
 }  // namespace stele::delivery

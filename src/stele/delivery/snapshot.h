@@ -2,18 +2,37 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "src/fleet/discovery/service_record.h"
+#include "src/fleet/store/store.h"
 #include "src/text/words.h"
 
+namespace stele::client {
+struct Caller;
+}
+
 namespace stele::delivery {
+
+inline constexpr char kRolloutsRoot[] = "/stele/rollouts/";
 
 // All of it is from one revision.
 struct Snapshot {
   std::int64_t revision = 0;
-  text::StringMap keys = {};  // by name, which is the key without the prefix
+  text::StringMap keys = {};  // by name, which is the key without its prefix
   std::vector<fleet::ServiceRecord> services = {};
+  text::StringMap queue_keys = {};  // of locks and elections, which are not among `keys`
+  std::int64_t last_put = 0;        // the highest revision of `keys`
+  text::Words empty_prefixes = {};
+  fleet::Changes rollout = {};  // its records
 };
+
+// Revision 0 is the newest. These two fail for more than 64 MiB under a prefix.
+absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
+                                          std::int64_t revision);
+// A name under a later prefix replaces the same name under an earlier one.
+absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Words& prefixes,
+                                  std::int64_t revision);
 
 }  // namespace stele::delivery

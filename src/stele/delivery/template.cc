@@ -2,35 +2,29 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstddef>
-#include <deque>
-#include <kainjow/mustache.hpp>
-#include <set>
+#include <map>
 #include <string_view>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "src/stele/delivery/expressions.h"
 #include "src/stele/values/json_text.h"
 #include "src/text/printable.h"
-#include "src/text/report.h"
 
 namespace stele::delivery {
 namespace {
 
-namespace mustache = kainjow::mustache;
-using Data = mustache::data;
+using text::Json;
 
-// A tag such as `key db/host`, or the field of an item, such as `port`.
-struct Tag {
-  explicit Tag(const std::string& name)
-      : word(name.substr(0, name.find_first_of(" \t"))),
-        argument(absl::StripAsciiWhitespace(name.substr(word.size()))) {}
-
-  std::string word;
-  std::string argument;
-};
+constexpr std::size_t kOutputBytesMax = std::size_t{64} << 20U;
+// Nested loops could take for ever.
+constexpr std::size_t kWorkMax = 2'000'000;
 
 struct TagRule {
   enum class Argument { kNone, kOptional, kRequired };
@@ -58,6 +52,8 @@ const TagRule* RuleOf(const std::string& word) {
       {"instances", true, kNone, kItem},
       {"first", true, kNone, kItem},
       {"last", true, kNone, kItem},
+      {"item", false, kNone, kItem},
+      {"index", false, kNone, kItem},
       {"name", false, kNone, kItem},
       {"value", false, kNone, kItem},
       {"instance", false, kNone, kItem},
@@ -72,125 +68,211 @@ const TagRule* RuleOf(const std::string& word) {
 }
 
 // Empty if the tag is right.
-std::string ProblemOf(const mustache::mstch_tag<std::string>& written) {
-  const Tag tag(written.name);
-  const TagRule* const rule = RuleOf(tag.word);
-  if (rule == nullptr || written.type == mustache::tag_type::partial) {
-    return absl::StrCat("unknown tag ", text::Quoted(written.name),
+std::string ProblemOf(const Piece& tag, const TagRule* rule) {
+  if (rule == nullptr) {
+    return absl::StrCat("unknown tag ", text::Quoted(tag.text),
                         "; write {{key NAME}} for a key, or see `stele help render`");
   }
-  if (rule->is_section != written.is_section_begin()) {
+  if (rule->is_section == (tag.kind == Piece::Kind::kValue)) {
     return rule->is_section
-               ? absl::StrCat("`", tag.word, "` is a section: {{#...}} and {{/...}}")
-               : absl::StrCat("`", tag.word, "` is not a section; {{#has NAME}} tests for a key");
+               ? absl::StrCat("`", tag.text, "` is a section: {{#...}} and {{/...}}")
+               : absl::StrCat("`", tag.text, "` is not a section; {{#has NAME}} tests for a key");
   }
   if (rule->argument ==
       (tag.argument.empty() ? TagRule::Argument::kRequired : TagRule::Argument::kNone)) {
-    return absl::StrCat("`", tag.word, tag.argument.empty() ? "` needs a name" : "` takes no name");
+    return absl::StrCat("`", tag.text, tag.argument.empty() ? "` needs a name" : "` takes no name");
+  }
+  if (tag.text == "service" && tag.argument != "." && !tag.argument.starts_with("./") &&
+      fleet::DnsLabel(tag.argument) != absl::AsciiStrToLower(tag.argument)) {
+    return absl::StrCat("`", text::Printable(tag.argument),
+                        "` cannot be a service; write its name without quotes, tags or domain");
   }
   return "";
 }
 
-int LineAt(const std::string& text, std::size_t position) {
-  return 1 + static_cast<int>(std::ranges::count(std::string_view(text).substr(0, position), '\n'));
-}
-
-// The library recurses into sections.
-bool IsNestedTooDeeply(const std::string& text) {
-  constexpr int kDepthMax = 64;
-  int depth = 0;
-  for (std::size_t at = text.find("{{"); at != std::string::npos && depth <= kDepthMax;
-       at = text.find("{{", at + 2)) {
-    const char mark = text[std::min(text.find_first_not_of(' ', at + 2), text.size())];
-    if (mark == '#' || mark == '^') ++depth;
-    if (mark == '/') --depth;
+// Whether the expression has the word, other than as a field or a part of a name.
+bool MentionsVariable(const std::string& expression, const std::string& name) {
+  const std::string padded = absl::StrCat("  ", expression, " ");
+  const auto joins = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '"' || c == '\'';
+  };
+  for (std::size_t at = padded.find(name); at != std::string::npos;
+       at = padded.find(name, at + 1)) {
+    const bool is_field = padded[at - 1] == '.' && padded[at - 2] != '.';
+    const char next = padded[at + name.size()];
+    if (!is_field && !joins(padded[at - 1]) && !joins(next) && next != '/') return true;
   }
-  return depth > kDepthMax;
+  return false;
 }
 
-Data ListOf(mustache::list items) {
-  for (Data& item : items) {
-    item.set("first", &item == &items.front());
-    item.set("last", &item == &items.back());
-  }
-  return items;
-}
-
-// Looks up the tags of one rendering.
-class Lookup final : public mustache::basic_context<std::string> {
- public:
-  explicit Lookup(const Snapshot& snapshot) : snapshot_(snapshot) {}
-
-  void push(const Data* data) override { items_.push_back(data); }
-  void pop() override { items_.pop_back(); }
-  const Data* get_partial(const std::string& /*name*/) const override { return nullptr; }
-
-  const Data* get(const std::string& name) const override {
-    // Nested loops could take for ever.
-    constexpr std::size_t kWorkMax = 1'000'000;
-    if (++work_ > kWorkMax) Fail("the template makes more than a million lookups");
-    if (!problem_.empty()) return nullptr;
-    const Tag tag(name);
-    if (RuleOf(tag.word)->source == TagRule::Source::kItem) {
-      const Data* const field = FieldOfItem(name);
-      if (field == nullptr) {
-        Fail(absl::StrCat("`", name, "` is not in a section whose items have it"));
-      }
-      return field;
+// Sorts as the name does, but with the numbers between slashes by their value.
+std::string ListOrderOf(const std::string& name) {
+  constexpr std::size_t kDigits = 20;
+  text::Words parts = absl::StrSplit(name, '/');
+  for (std::string& part : parts) {
+    if (!part.empty() && part.size() < kDigits && std::ranges::all_of(part, absl::ascii_isdigit)) {
+      part.insert(0, kDigits - part.size(), '0');
     }
-    // A result is needed only until the next tag at its depth.
-    results_.resize(items_.size() + 1);
-    results_.back() = Evaluate(tag);
-    work_ += results_.back().is_list() ? results_.back().list_value().size() : 0;
-    return &results_.back();
+  }
+  return absl::StrJoin(parts, "/");
+}
+
+bool HasKeyUnder(const text::StringMap& keys, const std::string& start) {
+  const auto next = keys.lower_bound(start);
+  return next != keys.end() && next->first.starts_with(start);
+}
+
+// The value of a section is true, false, or a list of items, which are objects.
+class Rendering {
+ public:
+  Rendering(const std::vector<Piece>& pieces, const std::string& file, const Snapshot& snapshot)
+      : pieces_(pieces), file_(file), snapshot_(snapshot) {
+    for (const fleet::ServiceRecord& record : snapshot.services) {
+      Json& instance = services_[record.service()].emplace_back();
+      instance["instance"] = record.Instance();
+      instance["address"] = record.Address();
+      instance["host"] = record.host;
+      instance["port"] = record.port;
+      instance["priority"] = record.priority;
+      instance["weight"] = record.weight;
+    }
   }
 
-  const std::string& problem() const { return problem_; }
+  absl::StatusOr<std::string> Run() {
+    Write(0, pieces_.size());
+    if (!problem_.ok()) return problem_;
+    return std::move(output_);
+  }
 
  private:
-  void Fail(const std::string& problem) const {
-    if (problem_.empty()) problem_ = problem;
+  Json Fail(const std::string& problem) {
+    problem_.Update(TemplateError(file_, line_, problem));
+    return false;
   }
 
-  const Data* FieldOfItem(const std::string& name) const {
+  void Write(std::size_t first, std::size_t end) {
+    for (std::size_t i = first; i < end && problem_.ok(); ++i) {
+      const Piece& piece = pieces_[i];
+      line_ = piece.line;
+      if (piece.kind == Piece::Kind::kText) {
+        output_ += piece.text;
+      } else if (piece.kind == Piece::Kind::kValue) {
+        Print(Evaluate(piece));
+      } else if (piece.kind != Piece::Kind::kSilent) {
+        WriteSection(i);
+        i = piece.end;
+      }
+      if (output_.size() > kOutputBytesMax) Fail("the result has more than 64 MiB");
+      if (work_ > kWorkMax) Fail("the template makes more than two million lookups");
+    }
+  }
+
+  void Print(const Json& value) {
+    if (value.is_null()) Fail("the expression gives nil; add a default with `or`");
+    if (value.is_structured()) Fail("the value is a table; use a section, or tojson()");
+    if (value.is_number_float() && !std::isfinite(value.get<double>())) Fail("division by zero");
+    if (problem_.ok()) output_ += value.is_string() ? value.get<std::string>() : value.dump();
+  }
+
+  void WriteSection(std::size_t index) {
+    const Piece& section = pieces_[index];
+    Json value = Evaluate(section);
+    const bool is_inverted = section.kind == Piece::Kind::kInverted;
+    work_ += value.size();
+    if ((value == false || value.empty()) != is_inverted) return;
+    if (is_inverted || value.is_boolean()) return Write(index + 1, section.end);
+    if (!value.is_array()) return WriteItem(index, ItemOf(std::move(value)));
+    for (std::size_t i = 0; i < value.size() && problem_.ok(); ++i) {
+      Json item = section.text == "lua" ? ItemOf(std::move(value[i])) : std::move(value[i]);
+      item["first"] = i == 0;
+      item["last"] = i + 1 == value.size();
+      item["index"] = i;
+      WriteItem(index, item);
+    }
+  }
+
+  // Its fields stay inside `item`, so that data cannot hide the fields of the sections around it.
+  static Json ItemOf(Json value) {
+    Json item;
+    item["item"] = std::move(value);
+    return item;
+  }
+
+  void WriteItem(std::size_t section, const Json& item) {
+    items_.push_back(&item);
+    Write(section + 1, pieces_[section].end);
+    items_.pop_back();
+  }
+
+  const Json* FieldOfItem(const std::string& name) const {
     for (std::size_t i = items_.size(); i-- > 0;) {
-      if (const Data* field = items_[i]->get(name)) return field;
+      if (const auto field = items_[i]->find(name); field != items_[i]->end()) return &*field;
     }
     return nullptr;
   }
 
   // `./x` is x in the current folder, and `.` is the current key.
-  std::string Resolved(const std::string& name) const {
+  std::string Resolved(const std::string& name) {
     if (name != "." && !name.starts_with("./")) return name;
-    const Data* const path = FieldOfItem(name == "." ? "key" : "folder");
-    if (path != nullptr) return path->string_value() + name.substr(name == "." ? 1 : 2);
+    const Json* const path = FieldOfItem(name == "." ? "key" : "folder");
+    if (path != nullptr) return path->get<std::string>() + name.substr(name == "." ? 1 : 2);
     Fail(absl::StrCat(text::Quoted(name), " needs a section `", name == "." ? "keys" : "folders",
                       "` around it"));
     return "";
   }
 
-  Data Evaluate(const Tag& tag) const {
-    if (tag.word == "services") return Services();
-    if (tag.word == "service" && !tag.argument.starts_with('.')) return Instances(tag.argument);
-    const std::string name = Resolved(tag.argument);
-    if (tag.word == "keys" || tag.word == "folders") return Children(name, tag.word == "folders");
-    const auto found = snapshot_.keys.find(name);
-    const bool exists = found != snapshot_.keys.end();
-    if (tag.word == "has") return exists;
-    if (tag.word == "enabled") return exists && IsEnabled(name, found->second);
-    if (!exists) {
-      Fail(absl::StrCat("there is no key ", text::Quoted(name), " under the prefix"));
-      return false;
-    }
-    if (tag.word == "service") return Instances(found->second);
-    if (tag.word == "key") return found->second;
-    if (!text::IsUtf8(found->second)) {
-      Fail(absl::StrCat("the value of ", text::Quoted(name), " is not text"));
-    }
-    return values::JsonString(found->second);
+  Json Evaluate(const Piece& tag) {
+    ++work_;
+    if (tag.text == "lua") return Compute(tag.argument);
+    if (tag.text == "services") return Services();
+    if (tag.text == "service" && !tag.argument.starts_with('.')) return Instances(tag.argument);
+    if (RuleOf(tag.text)->source != TagRule::Source::kItem) return FromKeys(tag);
+    if (const Json* const field = FieldOfItem(tag.text)) return *field;
+    return Fail(absl::StrCat("`", tag.text, "` is not in a section whose items have it"));
   }
 
-  bool IsEnabled(const std::string& name, const std::string& value) const {
+  Json Compute(const std::string& expression) {
+    if (!std::exchange(has_globals_, true)) {
+      problem_.Update(expressions_.Define("keys", snapshot_.keys));
+      problem_.Update(expressions_.Define("services", services_));
+    }
+    absl::StatusOr<Json> value = expressions_.Evaluate(expression);
+    return value.ok() ? *std::move(value) : Fail(std::string(value.status().message()));
+  }
+
+  // The spellings of other template languages would otherwise be keys that do not exist.
+  bool IsMisspelled(const std::string& written, const std::string& name) const {
+    if (HasKeyUnder(snapshot_.keys, name)) return false;
+    return written.find_first_of("\"'`*|$()") != std::string::npos || written.starts_with("../") ||
+           (written.find(' ') != std::string::npos &&
+            written.find_first_of("=<>&") != std::string::npos) ||
+           (written.starts_with('/') && !HasKeyUnder(snapshot_.keys, "/"));
+  }
+
+  Json FromKeys(const Piece& tag) {
+    const std::string name = Resolved(tag.argument);
+    const auto& keys = snapshot_.queue_keys.contains(name) ? snapshot_.queue_keys : snapshot_.keys;
+    if (IsMisspelled(tag.argument, name)) {
+      return Fail(absl::StrCat(
+          "`", text::Printable(tag.argument),
+          "` names no key; write the name below the prefix, without quotes, a leading slash or a "
+          "star, and use {{#lua ...}} for expressions"));
+    }
+    if (tag.text == "keys" || tag.text == "folders") return Children(name, tag.text == "folders");
+    const auto found = keys.find(name);
+    const bool exists = found != keys.end();
+    if (tag.text == "has") return exists;
+    if (tag.text == "enabled") return exists && IsEnabled(name, found->second);
+    if (!exists) {
+      return Fail(absl::StrCat("there is no key ", text::Quoted(name), " under the prefix"));
+    }
+    if (tag.text == "service") return Instances(found->second);
+    if (tag.text == "key") return found->second;
+    if (text::IsUtf8(found->second)) return values::JsonString(found->second);
+    return Fail(absl::StrCat("the value of ", text::Quoted(name), " is not text"));
+  }
+
+  bool IsEnabled(const std::string& name, const std::string& value) {
     const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(value));
     bool is_enabled = word == "on";
     if (!is_enabled && word != "off" && !word.empty() && !absl::SimpleAtob(word, &is_enabled)) {
@@ -200,111 +282,86 @@ class Lookup final : public mustache::basic_context<std::string> {
   }
 
   // All keys in the folder and below it, or the folders directly in it.
-  Data Children(std::string folder, bool lists_folders) const {
+  Json Children(std::string folder, bool lists_folders) const {
     if (!folder.empty() && !folder.ends_with('/')) folder += '/';
-    mustache::list items;
+    // A template gets the candidates of an election only by naming it.
+    const bool is_queue = !lists_folders && !HasKeyUnder(snapshot_.keys, folder);
+    const text::StringMap& keys = is_queue ? snapshot_.queue_keys : snapshot_.keys;
+    std::multimap<std::string, Json> items;
     std::string previous;
-    for (auto key = snapshot_.keys.upper_bound(folder);
-         key != snapshot_.keys.end() && key->first.starts_with(folder); ++key) {
+    for (auto key = keys.upper_bound(folder); key != keys.end() && key->first.starts_with(folder);
+         ++key) {
       const std::string name = key->first.substr(folder.size());
       const std::size_t slash = name.find('/');
-      if (!lists_folders) {
-        items.emplace_back(
-            mustache::object{{"name", name}, {"value", key->second}, {"key", key->first}});
-      } else if (slash != std::string::npos && (previous.empty() || !name.starts_with(previous))) {
+      if (!lists_folders && (!is_queue || slash == std::string::npos)) {
+        items.emplace(ListOrderOf(name),
+                      text::StringMap{{"name", name}, {"value", key->second}, {"key", key->first}});
+      } else if (lists_folders && slash != std::string::npos &&
+                 (previous.empty() || !name.starts_with(previous))) {
         previous = name.substr(0, slash + 1);
-        items.emplace_back(
-            mustache::object{{"name", name.substr(0, slash)}, {"folder", folder + previous}});
+        items.emplace(ListOrderOf(previous), text::StringMap{{"name", name.substr(0, slash)},
+                                                             {"folder", folder + previous}});
       }
     }
-    return ListOf(std::move(items));
+    Json list = Json::array();
+    for (auto& [order, item] : items) list.push_back(std::move(item));
+    return list;
   }
 
-  Data Instances(const std::string& service) const {
-    const std::string wanted = absl::AsciiStrToLower(absl::StripAsciiWhitespace(service));
-    mustache::list items;
-    for (const fleet::ServiceRecord& record : snapshot_.services) {
-      if (record.service() != wanted) continue;
-      items.emplace_back(mustache::object{{"instance", record.Instance()},
-                                          {"address", record.Address()},
-                                          {"host", record.host},
-                                          {"port", absl::StrCat(record.port)},
-                                          {"priority", absl::StrCat(record.priority)},
-                                          {"weight", absl::StrCat(record.weight)}});
+  Json Instances(const std::string& service) const {
+    return services_.value(absl::AsciiStrToLower(absl::StripAsciiWhitespace(service)),
+                           Json::array());
+  }
+
+  Json Services() {
+    work_ += snapshot_.services.size();
+    Json list = Json::array();
+    for (auto service = services_.begin(); service != services_.end(); ++service) {
+      Json& item = list.emplace_back();
+      item["name"] = service.key();
+      item["instances"] = *service;
     }
-    return ListOf(std::move(items));
+    return list;
   }
 
-  Data Services() const {
-    std::set<std::string> names;
-    for (const fleet::ServiceRecord& record : snapshot_.services) names.insert(record.service());
-    mustache::list items;
-    for (const std::string& name : names) {
-      items.emplace_back(mustache::object{{"name", name}, {"instances", Instances(name)}});
-    }
-    return ListOf(std::move(items));
-  }
-
+  const std::vector<Piece>& pieces_;
+  const std::string& file_;
   const Snapshot& snapshot_;
-  std::vector<const Data*> items_;  // of the sections around the tag, outermost first
-  // The library's lookup is const.
-  mutable std::deque<Data> results_;  // by depth
-  mutable std::size_t work_ = 0;
-  mutable std::string problem_;
+  Json services_ = Json::object();  // the instances of each
+  std::vector<const Json*> items_;  // of the sections around the tag, outermost first
+  Expressions expressions_{[this](const std::string& name) { return FieldOfItem(name); }};
+  bool has_globals_ = false;
+  std::size_t work_ = 0;
+  int line_ = 0;
+  absl::Status problem_;
+  std::string output_;
 };
 
 }  // namespace
 
-absl::StatusOr<Template> Template::Parse(std::string text, std::string file) {
-  using Component = mustache::component<std::string>;
-  Template parsed(std::move(text), std::move(file));
-  if (IsNestedTooDeeply(parsed.text_)) {
-    return absl::InvalidArgumentError(parsed.file_ +
-                                      " has more than 64 open sections; close them with {{/...}}");
+absl::StatusOr<Template> Template::Parse(const std::string& text, const std::string& file) {
+  absl::StatusOr<std::vector<Piece>> pieces = ParsePieces(text, file);
+  if (!pieces.ok()) return pieces.status();
+  Template parsed(*std::move(pieces), file);
+  Expressions expressions(nullptr);
+  for (const Piece& tag : parsed.pieces_) {
+    if (tag.kind == Piece::Kind::kText || tag.kind == Piece::Kind::kSilent) continue;
+    const TagRule* const rule = RuleOf(tag.text);
+    const std::string problem = tag.text == "lua"
+                                    ? std::string(expressions.CheckSyntax(tag.argument).message())
+                                    : ProblemOf(tag, rule);
+    if (!problem.empty()) return TemplateError(file, tag.line, problem);
+    const auto uses = [&](TagRule::Source source, const char* variable) {
+      return rule == nullptr ? MentionsVariable(tag.argument, variable) : rule->source == source;
+    };
+    parsed.uses_keys_ |= uses(TagRule::Source::kKeys, "keys");
+    parsed.uses_services_ |= uses(TagRule::Source::kServices, "services");
   }
-  mustache::context<std::string> no_data;
-  mustache::context_internal<std::string> context(no_data);
-  Component root;
-  std::string error;
-  const mustache::parser<std::string> parser(parsed.text_, context, root, error);
-  text::Report report;
-  if (!error.empty()) {
-    // Its messages end in "at OFFSET".
-    const std::size_t at = error.rfind(" at ");
-    std::size_t position = 0;
-    const bool has_position =
-        at != std::string::npos && absl::SimpleAtoi(error.substr(at + 4), &position);
-    report.Error(
-        {parsed.file_, has_position ? LineAt(parsed.text_, position) : 0},
-        text::Printable(error.substr(0, at)) + "; a section ends with the same words as it begins");
-    return report.status();
-  }
-  root.walk_children([&](const Component& component) {
-    const auto type = component.tag.type;
-    if (component.is_text() || type == mustache::tag_type::comment ||
-        type == mustache::tag_type::set_delimiter) {
-      return Component::walk_control::walk;
-    }
-    if (const std::string problem = ProblemOf(component.tag); !problem.empty()) {
-      report.Error({parsed.file_, LineAt(parsed.text_, component.position)}, problem);
-      return Component::walk_control::stop;
-    }
-    const TagRule::Source source = RuleOf(Tag(component.tag.name).word)->source;
-    parsed.uses_keys_ |= source == TagRule::Source::kKeys;
-    parsed.uses_services_ |= source == TagRule::Source::kServices;
-    return Component::walk_control::walk;
-  });
-  if (!report.status().ok()) return report.status();
   return parsed;
 }
 
 absl::StatusOr<std::string> Template::Render(const Snapshot& snapshot) const {
-  mustache::mustache engine(text_);
-  engine.set_custom_escape([](const std::string& value) { return value; });
-  Lookup lookup(snapshot);
-  std::string output = engine.render(lookup);
-  if (lookup.problem().empty()) return output;
-  return absl::InvalidArgumentError(absl::StrCat(file_, ": ", lookup.problem()));
+  return Rendering(pieces_, file_, snapshot).Run();
 }
 
 }  // namespace stele::delivery

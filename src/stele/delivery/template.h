@@ -1,4 +1,4 @@
-// Mustache templates over keys and services (docs/delivery.md lists the tags). Pure.
+// Mustache templates over keys and services (docs/delivery.md lists the tags).
 #pragma once
 
 #include <string>
@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/stele/delivery/snapshot.h"
+#include "src/stele/delivery/template_syntax.h"
 
 namespace stele::delivery {
 
@@ -13,18 +14,20 @@ namespace stele::delivery {
 class Template {
  public:
   // Errors name `file` and the line.
-  static absl::StatusOr<Template> Parse(std::string text, std::string file);
+  static absl::StatusOr<Template> Parse(const std::string& text, const std::string& file);
 
   bool uses_keys() const { return uses_keys_; }
   bool uses_services() const { return uses_services_; }
 
-  // Fails if a key that the template prints does not exist. Values are never read as templates.
+  // Fails if a key that the template prints does not exist, or if the result has more than 64 MiB.
+  // Values are never read as templates.
   absl::StatusOr<std::string> Render(const Snapshot& snapshot) const;
 
  private:
-  Template(std::string text, std::string file) : text_(std::move(text)), file_(std::move(file)) {}
+  Template(std::vector<Piece> pieces, std::string file)
+      : pieces_(std::move(pieces)), file_(std::move(file)) {}
 
-  std::string text_;
+  std::vector<Piece> pieces_;
   std::string file_;
   bool uses_keys_ = false;
   bool uses_services_ = false;

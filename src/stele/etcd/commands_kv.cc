@@ -9,7 +9,9 @@
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
 #include "src/stele/etcd/kv_requests.h"
+#include "src/stele/history/command_parts.h"
 #include "src/stele/history/point.h"
+#include "src/stele/values/secrets.h"
 
 namespace stele::cli {
 namespace {
@@ -31,12 +33,37 @@ absl::StatusOr<etcdserverpb::RangeResponse> StreamRange(client::Client& client,
   return all;
 }
 
-absl::Status Get(const GetFlags& flags, Session& session, const Arguments& arguments) {
+struct DecodeFlags {
+  bool decodes = false;
+  bool shows_secrets = false;
+  std::string descriptors;
+};
+
+absl::Status DecodeValues(const DecodeFlags& flags, etcdserverpb::RangeResponse& response) {
+  if (!flags.decodes) return absl::OkStatus();
+  const auto schema = history::LoadSchema(flags.descriptors);
+  if (!schema.ok()) return schema.status();
+  values::ViewOptions options = {.decodes = true, .masks = !flags.shows_secrets, .schema = *schema};
+  for (const mvccpb::KeyValue& kv : response.kvs()) {
+    options.secret_keys.merge(values::SecretsNamedBy(kv.key(), kv.value()));
+  }
+  for (mvccpb::KeyValue& kv : *response.mutable_kvs()) {
+    kv.set_value(values::ViewOf(kv.key(), kv.value(), options).Text());
+    if (kv.value().ends_with('\n')) kv.mutable_value()->pop_back();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Get(const GetFlags& flags, const DecodeFlags& decoding, Session& session,
+                 const Arguments& arguments) {
   if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
   auto request = BuildRange(flags, arguments);
   if (!request.ok()) return request.status();
   if (flags.values_only && session.format() != Format::kSimple) {
     return Failure(kExitBadArguments, "print-value-only is only for `--write-out=simple`");
+  }
+  if (decoding.decodes && session.format() != Format::kSimple) {
+    return Failure(kExitBadArguments, "--decode is only for `--write-out=simple`");
   }
   if (flags.count_only && session.format() == Format::kSimple) {
     return Failure(kExitBadArguments, "--count-only is only for `--write-out=fields`");
@@ -63,6 +90,7 @@ absl::Status Get(const GetFlags& flags, Session& session, const Arguments& argum
                                             request->revision(), response.status());
   }
   if (!response.ok()) return CallFailure(session, response.status());
+  if (absl::Status decoded = DecodeValues(decoding, *response); !decoded.ok()) return decoded;
   Session::Write(session.MakePrinter(flags.values_only)->Range(*response));
   return absl::OkStatus();
 }
@@ -122,8 +150,13 @@ Runner PrepareGet(FlagSet& set) {
   auto flags = std::make_shared<GetFlags>();
   flags->Register(set);
   set.Add("at", &flags->at, "Read at a time (\"2026-12-24 14:00\") or a time ago (10m)");
-  return [flags](Session& session, const Arguments& arguments) {
-    return Get(*flags, session, arguments);
+  auto decoding = std::make_shared<DecodeFlags>();
+  set.Add("decode", &decoding->decodes,
+          "Show JSON and Kubernetes objects field by field, and mask secrets");
+  set.Add("show-secrets", &decoding->shows_secrets, "With --decode: do not mask secrets");
+  history::RegisterDescriptors(set, &decoding->descriptors);
+  return [flags, decoding](Session& session, const Arguments& arguments) {
+    return Get(*flags, *decoding, session, arguments);
   };
 }
 

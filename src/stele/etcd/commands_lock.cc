@@ -1,66 +1,54 @@
 // lock and elect.
-#include <csignal>
+#include <algorithm>
 #include <memory>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "src/client/election.h"
-#include "src/client/lock.h"
-#include "src/client/session.h"
-#include "src/command/child_program.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
+#include "src/command/go_text.h"
 #include "src/command/interrupt.h"
 #include "src/stele/etcd/kv_requests.h"
+#include "src/stele/supervisor/queue_claim.h"
+#include "src/stele/supervisor/supervisor.h"
+#include "src/text/time_text.h"
 
 namespace stele::cli {
 namespace {
 
-constexpr int64_t kElectTtlSeconds = 60;
+constexpr int64_t kSessionTtlSeconds = 60;
+constexpr int64_t kProgramTtlSeconds = 10;
 
-// What a signal ends: the wait and the holding, by closing the session; or the program that runs,
-// if one does.
-class Stopper {
- public:
-  // Whether the process may end with the next signal: not while the program still runs, which then
-  // would do so without the lock.
-  bool Stop(int signal) {
-    absl::MutexLock lock(&mutex_);
-    stopped_ = true;
-    if (child_ != nullptr) {
-      // A terminal sends Ctrl-C to the program, too; nobody else sends it a SIGTERM.
-      if (signal == SIGTERM) child_->Terminate();
-      return false;
-    }
-    if (session_ != nullptr) session_->Close().IgnoreError();
-    return true;
+// What lock and elect share.
+struct HolderFlags {
+  void Register(FlagSet& set) {
+    flags = &set;
+    set.AddDuration("grace", &grace,
+                    "From SIGTERM to SIGKILL when the lease runs out; by default a fifth of --ttl");
+    set.Add("check", &options.precondition,
+            "A URL (http, https, tcp) or command that must pass before and while this one holds");
+    set.Add("program-check", &options.program_check,
+            "The same for the program itself, which starts without it");
+    options.Register(set);
   }
 
-  // Null: there is none any more.
-  void SetSession(client::Session* session) {
-    absl::MutexLock lock(&mutex_);
-    session_ = session;
-    if (stopped_ && session != nullptr) session->Close().IgnoreError();
-  }
-
-  void SetChild(const ChildProgram* child) {
-    absl::MutexLock lock(&mutex_);
-    child_ = child;
-  }
-
- private:
-  absl::Mutex mutex_;
-  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  client::Session* session_ ABSL_GUARDED_BY(mutex_) = nullptr;
-  const ChildProgram* child_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  const FlagSet* flags = nullptr;
+  supervisor::Options options;
+  std::string ttl;
+  absl::Duration grace = absl::InfiniteDuration();  // until it is given
+  bool listens = false;
 };
 
-// What a wait that failed comes to: Ctrl-C is no fault of the cluster's.
-absl::Status WaitFailure(const Session& session, const Interrupt& interrupt,
-                         const absl::Status& status) {
-  if (interrupt.raised()) return Failure(kExitError, "context canceled");
-  return CallFailure(session, status);
+// Seconds as in etcdctl, or a duration.
+absl::StatusOr<int64_t> HolderTtl(const std::string& text) {
+  if (const auto seconds = ParseInt(text, 0); seconds.ok()) {
+    return *seconds > 0 ? *seconds : kSessionTtlSeconds;
+  }
+  const absl::StatusOr<absl::Duration> ttl = text::ParseDuration(text);
+  if (ttl.ok() && *ttl >= absl::Seconds(1)) return absl::ToInt64Seconds(*ttl);
+  return Failure(kExitError, absl::StrCat("invalid argument ", Quote(text), " for \"--ttl\" flag: ",
+                                          ParseInt(text, 0).status().message(),
+                                          "\nGive seconds, or a duration of at least 1s."));
 }
 
 // Prints the key that stands for what is held.
@@ -72,70 +60,63 @@ absl::Status PrintHeld(const Session& session, client::Client& client, const std
   return absl::OkStatus();
 }
 
-// Runs the program while the lock is held. When the lock is lost, the program is asked to end.
-absl::Status RunLocked(const client::Session& held, const client::Lock& lock,
-                       const std::vector<std::string>& program, Stopper& stopper) {
-  auto child = ChildProgram::Start(program, {absl::StrCat("ETCD_LOCK_KEY=", lock.key()),
-                                             absl::StrCat("ETCD_LOCK_REV=", lock.turn_revision())});
-  if (!child.ok()) return Failure(kExitError, std::string(child.status().message()));
-  const client::Session::OverNotice notice(held, [&child] { child->Terminate(); });
-  stopper.SetChild(&*child);
-  absl::Status end = child->Wait();
-  stopper.SetChild(nullptr);
-  if (held.Failure().ok()) return end;
-  return Failure(kExitError, "session expired: the lock was lost while the program ran");
+// Waits for the turn, and keeps it while the program runs or until a signal comes. `loss` is the
+// error if it is lost.
+absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& name,
+                      const std::string& value, const std::string& loss) {
+  const absl::StatusOr<int64_t> ttl = HolderTtl(flags.ttl);
+  if (!ttl.ok()) return ttl.status();
+  if (flags.flags->IsGiven("grace")) {
+    if (flags.grace < absl::ZeroDuration() || flags.grace > absl::Seconds(*ttl) / 2) {
+      return Failure(kExitBadArguments, "--grace can be at most half of --ttl; raise --ttl");
+    }
+    flags.options.policy.grace = flags.grace;
+  }
+  if (absl::Status valid = flags.options.Validate(); !valid.ok()) return valid;
+  const bool has_program = !flags.options.command.empty();
+  if (has_program) {
+    supervisor::Wakeups::BlockSignals();
+  } else {
+    if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
+    supervisor::Wakeups::BlockStopSignals();
+    flags.options.policy.role = supervisor::Role::kHold;
+  }
+  auto client = session.client();
+  if (!client.ok()) return client.status();
+  const supervisor::Wakeups wakeups;
+  supervisor::QueueClaim claim(**client, {name, value, *ttl}, wakeups);
+  const auto prepare = [&]() -> absl::StatusOr<text::Words> {
+    const supervisor::QueueClaim::Turn turn = claim.turn();
+    absl::Status printed = has_program ? absl::OkStatus() : PrintHeld(session, **client, turn.key);
+    if (!printed.ok()) return printed;
+    return text::Words{"ETCD_LOCK_KEY=" + turn.key, absl::StrCat("ETCD_LOCK_REV=", turn.revision),
+                       absl::StrCat("STELE_FENCING_TOKEN=", turn.create_revision)};
+  };
+  const auto outcome = supervisor::Supervisor(flags.options, wakeups, &claim).Run({prepare});
+  switch (outcome.cause) {
+    case supervisor::Cause::kCancelled:
+      // For a service manager, stopping a standby is no failure.
+      if (flags.options.policy.role == supervisor::Role::kElect) return absl::OkStatus();
+      return Failure(kExitError, "context canceled");
+    case supervisor::Cause::kNotAcquired:
+      return CallFailure(session, outcome.status);
+    case supervisor::Cause::kLost:
+      return Failure(kExitError, loss);
+    default:
+      return outcome.status;
+  }
 }
 
-absl::Status RunLock(int64_t ttl_seconds, Session& session, const Arguments& arguments) {
+absl::Status RunLock(HolderFlags flags, Session& session, const Arguments& arguments) {
   if (arguments.empty()) {
     return Failure(kExitBadArguments,
                    "lock takes a lock name argument and an optional command to execute");
   }
-  const std::vector<std::string> program(arguments.begin() + 1, arguments.end());
-  if (program.empty()) {
-    if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
-  }
-  Interrupt::Block();
-  auto client = session.client();
-  if (!client.ok()) return client.status();
-  Stopper stopper;
-  const Interrupt interrupt([&stopper](int signal) { return stopper.Stop(signal); });
-  auto held = client::Session::Create(**client, {.ttl_seconds = ttl_seconds});
-  if (!held.ok()) return CallFailure(session, held.status());
-  stopper.SetSession(held->get());
-  client::Lock lock(**held, arguments[0]);
-  absl::Status status = lock.Acquire();
-  if (!status.ok()) {
-    status = WaitFailure(session, interrupt, status);
-  } else if (!program.empty()) {
-    status = RunLocked(**held, lock, program, stopper);
-  } else if (status = PrintHeld(session, **client, lock.key()); status.ok()) {
-    (*held)->WaitUntilOver();
-    if (!interrupt.raised()) status = Failure(kExitError, "session expired");
-  }
-  stopper.SetSession(nullptr);
-  return status;
-}
-
-absl::Status Campaign(Session& session, const Arguments& arguments) {
-  Interrupt::Block();
-  auto client = session.client();
-  if (!client.ok()) return client.status();
-  Stopper stopper;
-  const Interrupt interrupt([&stopper](int signal) { return stopper.Stop(signal); });
-  auto held = client::Session::Create(**client, {.ttl_seconds = kElectTtlSeconds});
-  if (!held.ok()) return CallFailure(session, held.status());
-  stopper.SetSession(held->get());
-  client::Election election(**held, arguments[0]);
-  absl::Status status = election.Campaign(arguments[1]);
-  if (!status.ok()) {
-    status = WaitFailure(session, interrupt, status);
-  } else if (status = PrintHeld(session, **client, election.key()); status.ok()) {
-    (*held)->WaitUntilOver();
-    if (!interrupt.raised()) status = Failure(kExitError, "elect: session expired");
-  }
-  stopper.SetSession(nullptr);
-  return status;
+  flags.options.command.assign(arguments.begin() + 1, arguments.end());
+  return HoldTurn(session, flags, arguments[0], "",
+                  arguments.size() == 1
+                      ? "session expired"
+                      : "session expired: the lock was lost while the program ran");
 }
 
 absl::Status Listen(Session& session, const std::string& name) {
@@ -160,7 +141,31 @@ absl::Status Listen(Session& session, const std::string& name) {
   }
 }
 
-absl::Status RunElect(bool listen, Session& session, const Arguments& arguments) {
+// Moves the words behind `--` out of the arguments if they are a program. To etcdctl, the one word
+// in `elect NAME -- WORD` is the proposal, so it is a program only beside a flag that etcdctl
+// lacks.
+Arguments TakeProgram(const HolderFlags& flags, Arguments& arguments) {
+  const size_t before = flags.flags->arguments_before_dash().value_or(0);
+  if (before == 0 || before == arguments.size() || flags.listens) return {};
+  FlagSet own;
+  HolderFlags unused;
+  unused.Register(own);
+  const bool has_own_flag =
+      !flags.ttl.empty() || flags.options.policy.repeats ||
+      std::ranges::any_of(own.flags(), [&](const Flag& f) { return flags.flags->IsGiven(f.name); });
+  if (arguments.size() == 2 && !has_own_flag) {
+    Warn(Quote(arguments[1]) + " is the proposal, as in etcdctl; to run it, add --ttl 10s");
+    return {};
+  }
+  Arguments program(arguments.begin() + static_cast<std::ptrdiff_t>(before), arguments.end());
+  arguments.resize(before);
+  if (before == 1) arguments.push_back(supervisor::HostName());
+  return program;
+}
+
+absl::Status RunElect(HolderFlags flags, Session& session, Arguments arguments) {
+  const bool listen = flags.listens;
+  flags.options.command = TakeProgram(flags, arguments);
   if (arguments.empty() || arguments.size() > 2) {
     return Failure(kExitBadArguments,
                    "elect takes one election name argument and an optional proposal argument");
@@ -171,26 +176,45 @@ absl::Status RunElect(bool listen, Session& session, const Arguments& arguments)
   if (!listen && arguments.size() == 1) {
     return Failure(kExitBadArguments, "no proposal argument but -l not set");
   }
-  if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
-  return listen ? Listen(session, arguments[0]) : Campaign(session, arguments);
+  if (listen) {
+    absl::Status refused = session.Refuse(Format::kTable);
+    return refused.ok() ? Listen(session, arguments[0]) : refused;
+  }
+  const bool has_program = !flags.options.command.empty();
+  if (flags.ttl.empty()) {
+    flags.ttl = absl::StrCat(has_program ? kProgramTtlSeconds : kSessionTtlSeconds);
+  }
+  return HoldTurn(session, flags, arguments[0], arguments[1],
+                  has_program ? "elect: the leadership was lost while the program ran"
+                              : "elect: session expired");
 }
 
 Runner PrepareLock(FlagSet& set) {
-  auto ttl_seconds = std::make_shared<int64_t>(10);
-  set.Add("ttl", ttl_seconds.get(),
+  auto flags = std::make_shared<HolderFlags>();
+  flags->ttl = absl::StrCat(kProgramTtlSeconds);
+  // Scripts under `etcdctl lock` call etcdctl with the credentials that they inherit.
+  flags->options = {.policy = {.role = supervisor::Role::kLock}, .passes_credentials = true};
+  set.Add("ttl", &flags->ttl,
           "TTL of the session in seconds; the lock is released when it expires");
-  return [ttl_seconds](Session& session, const Arguments& arguments) {
-    constexpr int64_t kDefaultTtlSeconds = 60;
-    return RunLock(*ttl_seconds > 0 ? *ttl_seconds : kDefaultTtlSeconds, session, arguments);
+  flags->Register(set);
+  return [flags](Session& session, const Arguments& arguments) {
+    return RunLock(*flags, session, arguments);
   };
 }
 
 Runner PrepareElect(FlagSet& set) {
-  auto listen = std::make_shared<bool>(false);
-  set.Add("listen", listen.get(), "Observe the election instead of campaigning");
+  auto flags = std::make_shared<HolderFlags>();
+  flags->options.policy = {.role = supervisor::Role::kElect,
+                           .stop_timeout = supervisor::kDefaultStopTimeout,
+                           .ends_leftovers = true};
+  set.Add("listen", &flags->listens, "Observe the election instead of campaigning");
   set.Shorthand('l');
-  return [listen](Session& session, const Arguments& arguments) {
-    return RunElect(*listen, session, arguments);
+  set.Add("ttl", &flags->ttl, "TTL of the session; by default 10s with a program, otherwise 60s");
+  set.Add("again", &flags->options.policy.repeats,
+          "Campaign again when the leadership is lost or the program ends");
+  flags->Register(set);
+  return [flags](Session& session, const Arguments& arguments) {
+    return RunElect(*flags, session, arguments);
   };
 }
 
@@ -203,14 +227,14 @@ std::vector<Command> LockCommands() {
        "  stele lock nightly -- ./report --all      runs the program, with ETCD_LOCK_KEY and\n"
        "                                            ETCD_LOCK_REV in its environment\n"
        "\n"
-       "A program's exit code is passed on. When the connection is lost for longer than --ttl, "
-       "the\n"
-       "lock is lost and the program is sent SIGTERM.\n",
+       "A program's exit code is passed on. If the lease cannot be renewed, the program and all\n"
+       "its children get SIGTERM and then SIGKILL before the lock can pass on.\n",
        PrepareLock},
-      {"elect", "<name> [proposal]", "Campaigns in an election, or observes it",
+      {"elect", "<name> [proposal] [-- program...]", "Campaigns in an election, or observes it",
        "  stele elect scheduler host-1       waits to be elected, prints its key, leads until "
        "Ctrl-C\n"
-       "  stele elect scheduler -l           prints every leader\n",
+       "  stele elect scheduler -l           prints every leader\n"
+       "  stele elect scheduler --ttl 10s --again -- ./scheduler     runs it only while leading\n",
        PrepareElect},
   };
 }

@@ -21,7 +21,8 @@ struct HelpSubject {
 // The last subject takes every command that no other one names.
 constexpr std::array<HelpSubject, 10> kHelpSubjects = {{
     {"Keys", "get put del txn watch"},
-    {"History and configuration files", "history diff revert undo export apply edit exec render"},
+    {"History and configuration files",
+     "history diff revert undo export apply edit exec render rollout"},
     {"Status", "status top watchers locks console"},
     {"Leases, locks and elections", "lease lock elect"},
     {"Cluster", "member move-leader endpoint cluster cert"},

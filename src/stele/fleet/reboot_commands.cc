@@ -14,12 +14,15 @@
 #include "src/fleet/reboot/fleet_lock_server.h"
 #include "src/fleet/reboot/host_addresses.h"
 #include "src/fleet/reboot/reboot_lock.h"
-#include "src/stele/fleet/command_supervisor.h"
 #include "src/stele/fleet/commands.h"
+#include "src/stele/supervisor/notice.h"
+#include "src/stele/supervisor/supervisor.h"
 
 namespace stele::fleet {
 namespace reboot {
 namespace {
+
+using supervisor::PrintNotice;
 
 constexpr absl::Duration kRetryPause = absl::Seconds(1);
 
@@ -39,7 +42,7 @@ struct Invocation {
   cli::Session& session;
   const Words& arguments;
   const RebootLock& lock;
-  CommandSupervisor* supervisor;  // null unless the command handles signals
+  const supervisor::Wakeups& wakeups;
 };
 
 absl::Status Usage(absl::string_view message) {
@@ -122,7 +125,7 @@ absl::Status Acquire(const Invocation& call, const Claim& claim) {
     }
     const std::string reason(failure.message());
     if (std::exchange(shown, reason) != reason) PrintNotice("Waiting: " + reason);
-    if (call.supervisor->WaitForSignal(std::min(pause, left))) {
+    if (call.wakeups.WaitForStop(std::min(pause, left))) {
       return cli::Failure(cli::kExitInterrupted, "interrupted while waiting for the lock");
     }
     pause = std::min(pause * 1.5, absl::Seconds(10));
@@ -180,7 +183,7 @@ absl::Status ReleaseAfterRun(const Invocation& call, const std::string& id) {
   const client::TimeLimit limit(absl::Minutes(1));
   while (true) {
     absl::Status status = call.lock.Unlock(call.flags.group, id).status();
-    if (!IsTransient(status) || limit.IsOver() || call.supervisor->WaitForSignal(kRetryPause)) {
+    if (!IsTransient(status) || limit.IsOver() || call.wakeups.WaitForStop(kRetryPause)) {
       return LockFailure(call, status);
     }
   }
@@ -192,10 +195,16 @@ absl::Status RunLocked(const Invocation& call) {
   if (claim.id.empty()) claim.id = OwnHostName();
   if (claim.addresses.empty()) claim.addresses = OwnAddresses();
   if (absl::Status acquired = Acquire(call, claim); !acquired.ok()) return acquired;
-  absl::Status end = call.supervisor->Run(call.arguments);
+  const supervisor::Options options = {.policy = {.role = supervisor::Role::kTask},
+                                       .command = call.arguments,
+                                       .passes_credentials = true};
+  const auto outcome = supervisor::Supervisor(options, call.wakeups, nullptr).Run();
+  absl::Status end = outcome.cause == supervisor::Cause::kCancelled
+                         ? cli::Failure(cli::kExitInterrupted, "interrupted before the command ran")
+                         : outcome.status;
   // A signal may be the shutdown that the command asked for.
-  if (end.ok() && !call.flags.keep && !MentionsReboot(call.arguments) &&
-      !call.supervisor->WaitForSignal(absl::ZeroDuration())) {
+  if (end.ok() && !call.flags.keep && !MentionsReboot(call.arguments) && !outcome.is_interrupted &&
+      !call.wakeups.WaitForStop(absl::ZeroDuration())) {
     end = ReleaseAfterRun(call, claim.id);
     if (end.ok()) return end;
   }
@@ -222,7 +231,7 @@ absl::Status Serve(const Invocation& call) {
   const auto server = FleetLockServer::Start(call.lock, std::move(options));
   if (!server.ok()) return cli::Failure(cli::kExitError, std::string(server.status().message()));
   PrintNotice("Serving FleetLock at " + (*server)->url());
-  call.supervisor->WaitForSignal(absl::InfiniteDuration());
+  call.wakeups.WaitForStop(absl::InfiniteDuration());
   return absl::OkStatus();
 }
 
@@ -275,16 +284,13 @@ std::function<cli::Runner(cli::FlagSet&)> Prepare(void (*add_flags)(cli::FlagSet
     auto flags = std::make_shared<LockFlags>();
     add_flags(set, *flags);
     return [=](cli::Session& session, const Words& arguments) {
-      std::unique_ptr<CommandSupervisor> supervisor;
-      if (signals == Signals::kHandled) {
-        CommandSupervisor::BlockSignals();
-        supervisor = std::make_unique<CommandSupervisor>();
-      }
+      if (signals == Signals::kHandled) supervisor::Wakeups::BlockStopSignals();
+      const supervisor::Wakeups wakeups;
       const auto client = session.client();
       if (!client.ok()) return client.status();
       const RebootLock lock(**client,
                             [&session](const std::string& url) { return session.ClientOf(url); });
-      return run({*flags, session, arguments, lock, supervisor.get()});
+      return run({*flags, session, arguments, lock, wakeups});
     };
   };
 }

@@ -1,5 +1,6 @@
 // service list, watch and register.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -7,23 +8,46 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/command/exit_status.h"
+#include "src/command/interrupt.h"
 #include "src/command/listing.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/model/service.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 #include "src/fleet/store/client_calls.h"
-#include "src/stele/fleet/command_supervisor.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/listing_json.h"
-#include "src/stele/fleet/service_registration.h"
+#include "src/stele/supervisor/leased_key.h"
+#include "src/stele/supervisor/notice.h"
+#include "src/stele/supervisor/supervisor.h"
 
 namespace stele::fleet {
 namespace {
 
+using supervisor::PrintNotice;
+
+// Followed by the key of a record. An unhealthy instance has no record, but it has this key.
+constexpr char kHealthRoot[] = "/stele/health";
+
+struct InstanceHealth {
+  std::string host;
+  int64_t port = 0;
+  std::string health;
+  std::string reason;
+};
+
+template <typename Visitor>
+void Fields(Visitor& field, InstanceHealth& instance) {
+  field("host", instance.host);
+  field("port", instance.port);
+  field("health", instance.health);
+  field("reason", instance.reason);
+}
+
 struct ServiceFlags {
   std::string domain = std::string(kDefaultDomain);
   std::string ttl = "10s";
+  supervisor::Options options = {.policy = {.role = supervisor::Role::kRegister}};
 };
 
 absl::Status ServiceUsage(absl::string_view message) {
@@ -110,7 +134,7 @@ absl::Status WatchService(const ServiceFlags& flags, cli::Session& session,
   const absl::StatusOr<Words> path = ServicePathOf(catalog, arguments[0]);
   if (!path.ok()) return path.status();
   cli::Interrupt::Block();
-  CommandSupervisor supervisor;
+  const supervisor::Wakeups wakeups;
   // Wrong endpoints or missing permissions end the command here, instead of being retried.
   if (absl::Status read = ReadServices(session, flags.domain).status(); !read.ok()) return read;
   std::optional<std::vector<ServiceRecord>> shown;
@@ -133,7 +157,7 @@ absl::Status WatchService(const ServiceFlags& flags, cli::Session& session,
   };
   const auto subscription =
       FollowPrefix(**session.client(), ServicePrefix(flags.domain), on_changes, on_error);
-  supervisor.WaitForSignal(absl::InfiniteDuration());
+  wakeups.WaitForStop(absl::InfiniteDuration());
   return absl::OkStatus();
 }
 
@@ -182,19 +206,35 @@ absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
   if (!record.ok()) return record.status();
   const absl::StatusOr<int64_t> ttl = RegistrationTtlSeconds(flags.ttl);
   if (!ttl.ok()) return ttl.status();
-  CommandSupervisor::BlockSignals();
+  supervisor::Options options = flags.options;
+  options.command.assign(arguments.begin() + 2, arguments.end());
+  if (absl::Status valid = options.Validate(); !valid.ok()) return valid;
+  supervisor::Wakeups::BlockStopSignals();
+  if (!options.command.empty()) supervisor::Wakeups::BlockSignals();
   const auto client = session.client();
   if (!client.ok()) return client.status();
-  ServiceRegistration registration(**client,
-                                   ServiceKey(flags.domain, record->service(), record->Instance()),
-                                   ServiceValue(record->host, record->port), *ttl);
-  CommandSupervisor supervisor([&registration] { registration.End(); });
-  if (const absl::Status started = registration.Start(); !started.ok()) {
-    return cli::CallFailure(session, started);
+  const supervisor::Wakeups wakeups;
+  const std::string key = ServiceKey(flags.domain, record->service(), record->Instance());
+  supervisor::LeasedKey registration(**client, key, absl::Seconds(*ttl), wakeups);
+  registration.SetValue(ServiceValue(record->host, record->port));
+  supervisor::LeasedKey health(**client, kHealthRoot + key, absl::Seconds(*ttl), wakeups);
+  supervisor::Supervisor running(options, wakeups, &registration);
+  bool has_warned = false;
+  const auto publish_health = [&] {
+    const supervisor::Condition condition = running.condition();
+    health.SetValue(JsonText(text::ToJson(InstanceHealth{
+        record->host, record->port, text::ToJson(condition.health), condition.reason})));
+    health.Want(!options.program_check.empty());
+    if (health.failure().ok() || std::exchange(has_warned, true)) return;
+    cli::Warn(absl::StrCat("the console shows this instance's health only if its user may write ",
+                           kHealthRoot, key));
+  };
+  const supervisor::Outcome outcome = running.Run({.on_wakeup = publish_health});
+  if (outcome.cause == supervisor::Cause::kCancelled && !options.command.empty()) {
+    return cli::Failure(cli::kExitInterrupted, "interrupted before the command ran");
   }
-  if (arguments.size() > 2) return supervisor.Run({arguments.begin() + 2, arguments.end()});
-  supervisor.WaitForSignal(absl::InfiniteDuration());
-  return absl::OkStatus();
+  const bool is_refused = outcome.cause == supervisor::Cause::kNotAcquired;
+  return is_refused ? cli::CallFailure(session, outcome.status) : outcome.status;
 }
 
 std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(const ServiceFlags&,
@@ -205,6 +245,9 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(con
     set.Add("domain", &flags->domain, "DNS domain of the services");
     if (run == RegisterService) {
       set.Add("ttl", &flags->ttl, "How long the record outlives a crash of this process");
+      set.Add("check", &flags->options.program_check,
+              "A URL (http, https, tcp) or command; the record exists only while it passes");
+      flags->options.Register(set);
     }
     return [run, flags](cli::Session& session, const Words& arguments) {
       const absl::Status valid = ValidateDnsName(flags->domain);
@@ -221,7 +264,29 @@ absl::StatusOr<Json> ServicesJson(client::Client& client, const std::string& dom
   if (!snapshot.ok()) return snapshot.status();
   Catalog catalog(domain);
   catalog.Apply(*snapshot);
-  return ServiceRecordsJson(catalog.Find(Words()));
+  std::multimap<Words, Json> instances;
+  for (const ServiceRecord& record : catalog.Find(Words())) {
+    instances.emplace(record.path, ServiceRecordsJson({record})[0]);
+  }
+  const std::string prefix = kHealthRoot + ServicePrefix(domain);
+  // A user who may not read these still sees the records.
+  const Changes reports = ReadSnapshot(client, prefix).value_or(Changes());
+  for (const Entry& entry : reports.entries) {
+    const Words path = PathOfKey(entry.key.substr(prefix.size()));
+    const Json value = Json::parse(entry.value.value_or(""), nullptr, /*allow_exceptions=*/false);
+    InstanceHealth report;
+    if (path.empty() || !text::FromJson(value, report).empty()) continue;
+    auto found = instances.find(path);
+    if (found == instances.end()) {
+      found = instances.emplace(
+          path, ServiceRecordsJson({ServiceRecord{path, report.host, report.port}})[0]);
+    }
+    found->second["health"] = report.health;
+    found->second["reason"] = Printable(report.reason);
+  }
+  Json list = Json::array();
+  for (auto& [path, instance] : instances) list.push_back(std::move(instance));
+  return list;
 }
 
 std::vector<cli::Command> ServiceCommands() {

@@ -38,6 +38,7 @@ class ViewFlags {
   // Without --decode, values are decoded and masked on a terminal, and otherwise only if
   // `is_default`. That is false for output that scripts of release 0.2.0 may parse.
   absl::StatusOr<values::ViewOptions> Options(bool is_default = false) const;
+  bool shows_secrets() const { return shows_secrets_; }
 
  private:
   std::string decode_ = "auto";

@@ -3,13 +3,21 @@
 
 #include <vector>
 
-#include "src/command/command.h"
+#include "src/command/runner.h"
 
 namespace stele::history {
 
-std::vector<cli::Command> HistoryCommands();  // history, diff, revert
-std::vector<cli::Command> UndoCommands();     // undo
-std::vector<cli::Command> FileCommands();     // export, apply
-std::vector<cli::Command> EditCommands();     // edit
+// What `apply --wait` waits for. The rollouts themselves are in a later folder.
+struct AwaitedRollouts {
+  std::string name = {};    // empty: all
+  std::string prefix = {};  // only the replicas that read keys under it
+  absl::Duration timeout = absl::Minutes(10);
+};
+using RolloutWaiter = absl::Status (*)(const client::Caller&, const AwaitedRollouts&);
+
+std::vector<cli::Command> HistoryCommands();                   // history, diff, revert
+std::vector<cli::Command> UndoCommands();                      // undo
+std::vector<cli::Command> FileCommands(RolloutWaiter waiter);  // export, apply
+std::vector<cli::Command> EditCommands();                      // edit
 
 }  // namespace stele::history

@@ -13,7 +13,9 @@
 #include "src/stele/history/key_source.h"
 #include "src/stele/history/open_prefix.h"
 #include "src/stele/history/plan_review.h"
+#include "src/stele/values/secrets.h"
 #include "src/text/printable.h"
+#include "src/text/yaml_pitfalls.h"
 
 namespace stele::history {
 namespace {
@@ -70,6 +72,8 @@ class ExportCommand {
 
 class ApplyCommand {
  public:
+  explicit ApplyCommand(RolloutWaiter waiter) : waiter_(waiter) {}
+
   void Register(cli::FlagSet& flags) {
     flags.AddRepeated("file", &paths_, "A file or, with --prefix, a directory; - for stdin");
     flags.Shorthand('f');
@@ -79,6 +83,12 @@ class ApplyCommand {
               "With --prefix: nested, env, consul or export; by default it is detected");
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
     flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
+    flags.Add("profile", &profiles_, "The active profiles of a Spring file with several documents");
+    flags.Add(
+        "wait", &waits_,
+        "Wait until the replicas with --rollout run the keys; exit with 1 if they refuse them");
+    flags.Add("rollout", &awaited_.name, "Like --wait, for this rollout only");
+    flags.AddDuration("wait-timeout", &awaited_.timeout, "How long --wait waits");
     review_.Register(flags, "Do not ask before --prune deletes keys");
   }
 
@@ -94,12 +104,14 @@ class ApplyCommand {
     const absl::StatusOr<KeySource> source = Read(path);
     if (!source.ok()) return source.status();
     const KeyFile& file = source->keys;
-    for (const std::string& warning : source->warnings) Warn(warning);
+    for (const std::string& warning : source->warnings) Warn(Masked(warning));
+    review->view.masks = !review_.shows_secrets();
     WarnOfPrefix(file);
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes_,
                            checks_ ? client::PlanSize::kBatches : review_.size());
     if (!plan.ok()) return SuggestBatches(plan.status());
+    review->view.secret_keys = PairedSecrets(file, *plan);
     plan->message = review_.message();
     review->verb = "apply";
     review->past_verb = "Applied";
@@ -116,18 +128,34 @@ class ApplyCommand {
     } else if (!review_.is_confirmed()) {
       GuardDeletes(file.prefix, *plan, &*review);
     }
-    return ReviewAndCommit(caller, *std::move(plan), *review);
+    absl::Status applied = ReviewAndCommit(caller, *std::move(plan), *review);
+    if (!applied.ok() || review->is_dry_run || (!waits_ && awaited_.name.empty())) return applied;
+    return waiter_(caller, {awaited_.name, file.prefix, awaited_.timeout});
   }
 
  private:
   bool has_prefix() const { return !prefix_.empty(); }
+
+  std::string Masked(const std::string& message) const {
+    return review_.shows_secrets() ? message : text::WithoutValues(message, values::kMask);
+  }
+
+  // The old name counts too, because the items of a list move.
+  static std::set<std::string> PairedSecrets(const KeyFile& file, const client::ChangePlan& plan) {
+    std::set<std::string> keys;
+    for (const auto& [key, value] : file.values) keys.merge(values::SecretsNamedBy(key, value));
+    for (const client::KeyChange& change : plan.changes) {
+      if (change.before) keys.merge(values::SecretsNamedBy(change.key(), change.before->value()));
+    }
+    return keys;
+  }
 
   absl::StatusOr<KeySource> Read(const std::string& path) const {
     const std::optional<SourceFormat> format = SourceFormatNamed(format_);
     if (!format) {
       return cli::Failure(cli::kExitBadArguments, "--format must be nested, env, consul or export");
     }
-    if (prefix_.size() > 1 ||
+    if (prefix_.size() > 1 || (!has_prefix() && !profiles_.empty()) ||
         (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {
       return cli::Failure(cli::kExitBadArguments, "give --prefix once, to say where the keys go");
     }
@@ -135,10 +163,10 @@ class ApplyCommand {
         !closed.ok()) {
       return closed;
     }
-    absl::StatusOr<KeySource> source =
-        ReadKeySource(path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, *format);
+    absl::StatusOr<KeySource> source = ReadKeySource(
+        path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, *format, profiles_);
     if (source.ok()) return source;
-    return cli::Failure(cli::kExitInvalidInput, std::string(source.status().message()));
+    return cli::Failure(cli::kExitInvalidInput, Masked(std::string(source.status().message())));
   }
 
   static absl::Status Check(const client::ChangePlan& plan, const Review& review) {
@@ -194,6 +222,10 @@ class ApplyCommand {
     }
   }
 
+  const RolloutWaiter waiter_;
+  AwaitedRollouts awaited_;
+  bool waits_ = false;
+  std::vector<std::string> profiles_;
   std::vector<std::string> paths_;
   std::vector<std::string> prefix_;  // "" is a prefix too
   std::string format_;
@@ -204,7 +236,7 @@ class ApplyCommand {
 
 }  // namespace
 
-std::vector<cli::Command> FileCommands() {
+std::vector<cli::Command> FileCommands(RolloutWaiter waiter) {
   return {
       {"export", "--prefix <prefix>", "Writes the keys under a prefix as YAML or JSON",
        "  stele export --prefix /config/ > config.yaml\n"
@@ -219,7 +251,9 @@ std::vector<cli::Command> FileCommands() {
        "  stele apply -f config/ --prefix /config/ --prune --check\n\n"
        "Shows the diff and applies it in one revision, or fails if the keys change meanwhile.\n"
        "On a terminal, --prune asks before it deletes keys.\n",
-       Prepare<ApplyCommand>},
+       [waiter](cli::FlagSet& flags) {
+         return cli::PrepareGiven(std::make_shared<ApplyCommand>(waiter), flags);
+       }},
   };
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "src/stele/history/documents.h"
 #include "src/stele/history/key_directory.h"
+#include "src/stele/history/spring_profiles.h"
 #include "src/text/env_file.h"
 #include "src/text/printable.h"
 #include "src/text/text_file.h"
@@ -50,8 +51,12 @@ bool HasEnvName(const std::string& file) {
 
 class SourceReader {
  public:
-  SourceReader(const std::string& text, const std::string& file, const std::string& prefix)
-      : text_(text), file_(file), has_binary_tag_(absl::StrContains(text, "!!binary")) {
+  SourceReader(const std::string& text, const std::string& file, const std::string& prefix,
+               const text::Words& profiles)
+      : text_(text),
+        file_(file),
+        profiles_(profiles),
+        has_binary_tag_(absl::StrContains(text, "!!binary")) {
     source_.keys.prefix = prefix;
   }
 
@@ -114,19 +119,31 @@ class SourceReader {
   SourceFormat ReadDocument(SourceFormat format) {
     const auto documents = ParseJsonOrYaml(text_, file_, Depth::kAny, &report_);
     if (!documents || documents->empty()) return format;
+    if ((format == SourceFormat::kDetect || format == SourceFormat::kNested) &&
+        (!profiles_.empty() || (documents->size() > 1 && IsSpringFile(file_, *documents)))) {
+      for (const Node& each : ActiveDocuments(*documents, profiles_, file_, &report_)) {
+        AddDocument(each);
+      }
+      return SourceFormat::kNested;
+    }
     if (documents->size() > 1) {
-      Error((*documents)[1].line, "a second document; use one file for each prefix");
+      Error(
+          (*documents)[1].line,
+          "a second document; use one file for each prefix, or merge them with --profile default");
     }
     const Node& document = documents->front();
     if (format == SourceFormat::kDetect) format = FormatOf(document);
     if (format == SourceFormat::kConsul) ReadConsul(document);
-    if (format != SourceFormat::kNested) return format;
+    if (format == SourceFormat::kNested) AddDocument(document);
+    return format;
+  }
+
+  void AddDocument(const Node& document) {
     if (document.kind == Kind::kMap) {
       AddChildren(document, "");
     } else {
       Error(document.line, "expected `name: value` pairs; for NAME=value lines, add --format env");
     }
-    return format;
   }
 
   void AddChildren(const Node& parent, const std::string& folder) {
@@ -184,6 +201,7 @@ class SourceReader {
 
   const std::string& text_;
   const std::string& file_;
+  const text::Words& profiles_;
   // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
   const bool has_binary_tag_;
   text::Report report_;
@@ -207,7 +225,7 @@ std::string SourceName(const std::string& path) {
 
 absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
                                         const std::optional<std::string>& prefix,
-                                        SourceFormat format) {
+                                        SourceFormat format, const text::Words& profiles) {
   const std::string name = SourceName(path);
   if (std::error_code ignored; path != "-" && std::filesystem::is_directory(path, ignored)) {
     if (prefix && format == SourceFormat::kDetect) return ReadKeyDirectory(path, *prefix);
@@ -218,7 +236,7 @@ absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
   if (!text.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(name, " ", text.status().message()));
   }
-  if (prefix) return ParseKeySource(*text, name, *prefix, format);
+  if (prefix) return ParseKeySource(*text, name, *prefix, format, profiles);
   KeySource source;
   absl::StatusOr<KeyFile> keys = ParseKeyFile(*text, name, &source.warnings);
   if (!keys.ok()) return keys.status();
@@ -227,8 +245,9 @@ absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
 }
 
 absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
-                                         const std::string& prefix, SourceFormat format) {
-  return SourceReader(text, file, prefix).Read(format);
+                                         const std::string& prefix, SourceFormat format,
+                                         const text::Words& profiles) {
+  return SourceReader(text, file, prefix, profiles).Read(format);
 }
 
 bool IsLeftInList(const KeySource& source, const std::string& key) {

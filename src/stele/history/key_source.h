@@ -33,11 +33,13 @@ std::string SourceName(const std::string& path);
 // Without a prefix, the file must be as `stele export` writes it. "-" is the standard input.
 absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
                                         const std::optional<std::string>& prefix,
-                                        SourceFormat format);
+                                        SourceFormat format,
+                                        const std::vector<std::string>& profiles = {});
 
 // The same for the UTF-8 text of a file. Pure.
 absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
-                                         const std::string& prefix, SourceFormat format);
+                                         const std::string& prefix, SourceFormat format,
+                                         const std::vector<std::string>& profiles = {});
 
 // Whether the key is in the folder of a list, and not in the source.
 bool IsLeftInList(const KeySource& source, const std::string& key);

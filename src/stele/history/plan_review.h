@@ -40,6 +40,7 @@ class ReviewFlags {
     return batch_size_ == 0 ? client::PlanSize::kOneRevision : client::PlanSize::kBatches;
   }
   const std::string& message() const { return message_; }
+  bool shows_secrets() const { return view_.shows_secrets(); }
   bool is_confirmed() const { return is_confirmed_; }
 
  private:

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "src/command/go_text.h"
 #include "src/command/listing.h"
 #include "src/stele/history/command_parts.h"
@@ -96,7 +97,7 @@ class LocksCommand {
     }
     if (!queues.ok()) return queues.status();
     constexpr std::size_t kValueBytesMax = 60;
-    std::vector<text::Words> rows = {{"NAME", "STATE", "LEASE", "SINCE", "USER", "VALUE"}};
+    std::vector<text::Words> rows = {{"NAME", "STATE", "LEASE", "SINCE", "USER", "VALUE", "HOST"}};
     nlohmann::json json = nlohmann::json::array();
     for (const Queue& queue : *queues) {
       for (const mvccpb::KeyValue& kv : queue.keys) {
@@ -104,7 +105,7 @@ class LocksCommand {
         const std::string user = place["user"];
         rows.push_back({queue.name, place["state"], place["lease"],
                         client::OutputTimeText(place["since_ms"]), user.empty() ? "-" : user,
-                        kv.value().substr(0, kValueBytesMax)});
+                        kv.value().substr(0, kValueBytesMax), place["host"]});
       }
     }
     return cli::PrintListing(session, rows, json);
@@ -128,7 +129,10 @@ nlohmann::json QueuePlaceJson(const client::Caller& caller, const Queue& queue,
                             : queue.is_election      ? "leads"
                                                      : "holds";
   const stelepb::Change creation = CreationOf(caller, kv);
+  absl::string_view host = creation.message();
+  if (!absl::ConsumePrefix(&host, kHostNote)) host = "";
   return {{"name", text::Printable(queue.name)},
+          {"host", text::Printable(std::string(host))},
           {"state", state},
           {"lease", absl::StrCat(absl::Hex(kv.lease(), absl::kZeroPad16))},
           {"since_ms", creation.time_ms()},

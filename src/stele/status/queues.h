@@ -11,6 +11,9 @@
 
 namespace stele::status {
 
+// `stele lock` and `elect` create their keys with this message, followed by the host's name.
+inline constexpr char kHostNote[] = "host ";
+
 struct Queue {
   std::string name;
   bool is_election = false;            // its keys have values

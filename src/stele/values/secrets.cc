@@ -67,10 +67,10 @@ std::string_view NameBefore(std::string_view before) {
 
 // Masks from the value of the first secret name to the end of the line, because where a password
 // ends depends on the syntax. Returns whether the value is a YAML block in the next lines.
-bool MaskAssignment(std::string* line) {
+bool MaskAssignment(std::string* line, bool is_secret) {
   for (std::size_t at = line->find_first_of(":="); at != std::string::npos;
        at = line->find_first_of(":=", at + 1)) {
-    if (!IsSecretName(NameBefore(std::string_view(*line).substr(0, at)))) continue;
+    if (!is_secret && !IsSecretName(NameBefore(std::string_view(*line).substr(0, at)))) continue;
     const std::size_t start = std::min(line->find_first_not_of(" \t", at + 1), line->size());
     std::string_view value = std::string_view(*line).substr(start);
     value = value.substr(0, value.find_last_not_of(" \t\r,;") + 1);
@@ -113,14 +113,16 @@ bool MaskFields(Tree* tree, bool has_secret_name, bool is_in_string) {
   }
   // As in the environment of a container. Without a schema, these are fields 1 and 2.
   const Tree* name = tree->Find("name");
-  if (name == nullptr) name = tree->Find("1");
+  for (const char* other : {"Name", "key", "Key", "1"}) {
+    if (name == nullptr) name = tree->Find(other);
+  }
   const bool names_secret = name != nullptr && IsSecretName(name->text);
   bool is_masked = false;
   for (Tree& child : tree->children) {
-    const bool is_secret =
-        tree->kind == Tree::Kind::kList
-            ? has_secret_name
-            : IsSecretName(child.name) || (names_secret && IsOneOf(child.name, {"value", "2"}));
+    const bool is_secret = tree->kind == Tree::Kind::kList
+                               ? has_secret_name
+                               : IsSecretName(child.name) ||
+                                     (names_secret && IsOneOf(child.name, {"value", "Value", "2"}));
     is_masked |= MaskFields(&child, is_secret, is_in_string);
   }
   return is_masked;
@@ -139,13 +141,7 @@ bool MaskObject(Tree* tree, bool is_secret, bool is_in_string) {
   return is_masked;
 }
 
-}  // namespace
-
-bool IsSecretName(std::string_view name) {
-  const std::vector<std::string> words = WordsOf(name);
-  if (words.empty()) return false;
-  const std::string& last = words.back();
-  const std::string before = words.size() > 1 ? words[words.size() - 2] : "";
+bool EndsSecretName(const std::string& before, const std::string& last) {
   for (const char* end : {"password", "passwords", "passwd", "passphrase", "secret", "token"}) {
     if (last.ends_with(end)) return true;
   }
@@ -153,8 +149,66 @@ bool IsSecretName(std::string_view name) {
   return IsOneOf(last,
                  {"pw", "pwd", "apikey", "privatekey", "secretkey", "credential", "credentials"}) ||
          (last == "key" &&
-          IsOneOf(before, {"access", "admin", "api", "auth", "encryption", "master", "private",
-                           "secret", "signing", "ssl", "tls"}));
+          IsOneOf(before, {"access", "admin", "api", "app", "auth", "jwt", "license", "encryption",
+                           "master", "private", "secret", "signing", "ssl", "tls"}));
+}
+
+// Such a word behind a secret name makes it a setting about the secret.
+bool DescribesSecret(const std::string& word) {
+  return word.starts_with("expir") ||
+         IsOneOf(word, {"age",       "algorithm", "authentication", "count",      "days",
+                        "dir",       "enabled",   "encoder",        "encryption", "endpoint",
+                        "field",     "file",      "header",         "id",         "interval",
+                        "length",    "lifetime",  "limit",          "max",        "method",
+                        "min",       "minutes",   "mode",           "name",       "names",
+                        "namespace", "path",      "policy",         "prefix",     "provider",
+                        "rate",      "ref",       "required",       "seconds",    "size",
+                        "timeout",   "ttl",       "type",           "uri",        "url",
+                        "user",      "username",  "validity"});
+}
+
+// The text behind `field:` in a line of YAML; none if the line has another field.
+std::optional<std::string_view> YamlField(std::string_view line, std::string_view field) {
+  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t-")));
+  return line.starts_with(field) ? std::optional(line.substr(field.size())) : std::nullopt;
+}
+
+// Whether the line is `value: X` in the same item of a list as `name: DB_PASSWORD` next to it.
+bool IsPairedSecret(const std::vector<std::string>& lines, std::size_t at) {
+  if (!YamlField(lines[at], "value:")) return false;
+  const bool begins_item = lines[at][lines[at].find_first_not_of(" \t")] == '-';
+  const std::size_t other = begins_item || at == 0 ? at + 1 : at - 1;
+  const std::string_view name =
+      other < lines.size() ? YamlField(lines[other], "name:").value_or("") : "";
+  return IsSecretName(name.substr(0, name.find('#')));
+}
+
+}  // namespace
+
+bool IsSecretName(std::string_view name) {
+  const std::vector<std::string> words = WordsOf(name);
+  // In a path, only the last part may go on behind the secret word, as DB_PASSWORD_PROD does.
+  const std::string_view own = name.substr(name.find_last_of("/.") + 1);
+  const std::size_t count = std::max<std::size_t>(1, WordsOf(own).size());
+  for (std::size_t i = words.size(); i-- > 0 && i + count >= words.size();) {
+    const std::string before = i > 0 ? words[i - 1] : "";
+    if (EndsSecretName(before, words[i])) return true;
+    if (DescribesSecret(words[i])) return false;
+    // In the environment, most keys are secret, such as STRIPE_KEY.
+    if (words[i] == "key" && own.find("_KEY") != std::string_view::npos &&
+        !IsOneOf(before, {"cache", "foreign", "lock", "partition", "primary", "public", "routing",
+                          "sort"})) {
+      return true;
+    }
+  }
+  return false;
+}
+
+std::set<std::string> SecretsNamedBy(const std::string& key, const std::string& value) {
+  const std::string folder = key.substr(0, key.rfind('/') + 1);
+  const std::string field = absl::AsciiStrToLower(key.substr(folder.size()));
+  if (!IsOneOf(field, {"name", "key"}) || !IsSecretName(value)) return {};
+  return {folder + "value", folder + "Value"};
 }
 
 bool IsSecretKey(std::string_view key) {
@@ -183,7 +237,8 @@ std::string MaskText(std::string_view text) {
       line.replace(indent, std::string::npos, kMask);
     } else {
       MaskUrlPasswords(&line);
-      block_indent = MaskAssignment(&line) ? indent : std::string::npos;
+      const bool is_paired = IsPairedSecret(lines, static_cast<std::size_t>(&line - lines.data()));
+      block_indent = MaskAssignment(&line, is_paired) ? indent : std::string::npos;
     }
   }
   return absl::StrJoin(lines, "\n");

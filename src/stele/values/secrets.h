@@ -2,6 +2,7 @@
 // names and shapes, and is no access control. Pure.
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -11,11 +12,14 @@ namespace stele::values {
 
 inline constexpr char kMask[] = "********";
 
-// Such as `password`, `DB_PASS` and `apiKey`, but not `secretName` or `token_ttl`.
+// Such as `password`, `DB_PASS_PROD`, `APP_KEY` and `apiKey`, but not `secretName` or `token_ttl`.
 bool IsSecretName(std::string_view name);
 
 // Whether the key ends in a secret name, or is in a folder such as `secrets/`.
 bool IsSecretKey(std::string_view key);
+
+// The keys that are secret because of this one: `env/0/value`, if `env/0/name` is DB_PASSWORD.
+std::set<std::string> SecretsNamedBy(const std::string& key, const std::string& value);
 
 // Masks the values of secret names, passwords in URLs, and private keys. The result has as many
 // lines as `text`.

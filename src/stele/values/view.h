@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,7 @@ struct ViewOptions {
   bool decodes = false;  // JSON and Kubernetes objects are shown field by field
   bool masks = false;
   std::shared_ptr<const Schema> schema = nullptr;  // null: the built-in one
+  std::set<std::string> secret_keys = {};          // besides those with secret names
 };
 
 enum class Form { kText, kHex, kJson, kYaml, kMasked };

@@ -1,5 +1,5 @@
 """Patroni, unchanged, keeps two PostgreSQL servers on three members: it elects a leader, hands over,
-and fails over, with members killed on the way.
+and fails over, with members killed on the way. `stele render` keeps an HAProxy in step with its keys.
 usage: patroni_test.py --server STELED
 
 Ends with 77 where Patroni or PostgreSQL is not installed.
@@ -17,6 +17,7 @@ import unittest
 import urllib.request
 
 from etcdctl_cluster import Cluster, dying_with_parent, free_ports
+from haproxy import RENDER_FLAGS, start_haproxy
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
@@ -116,8 +117,8 @@ class Node:
         except (OSError, ValueError):
             return {}
 
-    def query(self, text):
-        done = subprocess.run([POSTGRES[-1] / "psql", "-h", "127.0.0.1", "-p", str(self.port), "-U", SUPERUSER,
+    def query(self, text, port=None):
+        done = subprocess.run([POSTGRES[-1] / "psql", "-h", "127.0.0.1", "-p", str(port or self.port), "-U", SUPERUSER,
                                "-Atqc", text, "postgres"], capture_output=True, text=True, check=False,
                               timeout=PATIENCE_S, env={**os.environ, "PGCONNECT_TIMEOUT": "5"})
         return done.stdout.strip() if done.returncode == 0 else f"error: {done.stderr}"
@@ -171,6 +172,24 @@ class PatroniTest(unittest.TestCase):
         """Streams from the other one, and not only just started."""
         return node.query("SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "1"
 
+    def start_proxy(self):
+        self.proxy_ports = free_ports(2)
+        primary, replicas = (f"127.0.0.1:{port}" for port in self.proxy_ports)
+        render = subprocess.Popen(
+            dying_with_parent([pathlib.Path(SERVER).parent / "stele", "render", "--prefix=/service/pair/",
+                               "--endpoints", ",".join(self.cluster.clients), *RENDER_FLAGS,
+                               f"{BUILD.parent}/examples/patroni/haproxy.cfg.in:haproxy.cfg"]),
+            cwd=self.directory, env={**os.environ, "PRIMARY_ADDRESS": primary, "REPLICAS_ADDRESS": replicas})
+        self.addCleanup(render.wait)
+        self.addCleanup(render.kill)
+        self.await_fact("HAProxy's file is rendered", (self.directory / "haproxy.cfg").exists)
+        start_haproxy(self, self.directory)
+
+    def await_routes(self, *nodes):
+        """The primary, and then the replica."""
+        for node, port in zip(nodes, self.proxy_ports):
+            self.await_fact(f"HAProxy leads to {node.name}", lambda: node.query("SHOW port", port) == str(node.port))
+
     def test_two_nodes(self):
         one, two = self.nodes
         self.start(one)
@@ -180,6 +199,8 @@ class PatroniTest(unittest.TestCase):
         self.assertEqual(one.query("CREATE TABLE t (n int); INSERT INTO t VALUES (1); SELECT n FROM t"), "1")
         self.await_fact("the second has the row", lambda: two.query("SELECT n FROM t") == "1")
         self.assertRegex(self.patronictl("list"), r"one .*Leader")
+        self.start_proxy()
+        self.await_routes(one, two)
 
         self.cluster.kill_member(0)
         self.await_fact("the second may take over", lambda: "two" in self.patronictl("list"))
@@ -189,12 +210,14 @@ class PatroniTest(unittest.TestCase):
         self.await_fact("the first follows", lambda: self.follows(one))
         self.assertEqual(two.query("INSERT INTO t VALUES (2); SELECT count(*) FROM t"), "2")
         self.await_fact("the first has the row", lambda: one.query("SELECT count(*) FROM t") == "2")
+        self.await_routes(two, one)
 
         self.cluster.kill_member(1)
         two.kill()
         self.await_fact("the first leads again", lambda: self.leads(one))
         self.assertEqual(one.query("INSERT INTO t VALUES (3); SELECT count(*) FROM t"), "3")
         self.assertRegex(self.patronictl("list"), r"one .*Leader")
+        self.await_routes(one)
         two.start()
         self.await_fact("the second follows again", lambda: self.follows(two))
         self.await_fact("the second has the row", lambda: two.query("SELECT count(*) FROM t") == "3")

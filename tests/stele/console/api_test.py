@@ -263,5 +263,21 @@ class EtcdTest(KeyCases, ConsoleCase):
         self.assertIn("Stele", overview["activity_error"])
 
 
+class ServiceTest(ConsoleCase):
+    def test_the_health_of_a_service(self):
+        self.start_console()
+        flag = self.directory / "ok"
+        self.start("service", "register", "web", "192.0.2.1:80", f"--check=cat {flag}",
+                   "--check-interval=50ms", "--check-start-period=0s")
+
+        def shows(health):
+            return [each for each in self.api("fleet")["services"] if each.get("health") == health]
+
+        self.assertIn(str(flag), self.eventually(lambda: shows("unhealthy"))[0]["reason"])
+        flag.touch()
+        self.assertEqual([each["host"] for each in self.eventually(lambda: shows("healthy"))],
+                         ["192.0.2.1"])
+
+
 if __name__ == "__main__":
     main()

@@ -59,6 +59,16 @@ class ExecTest(DeliveryCase):
         self.assertEqual(process.wait(PATIENCE_S), 128 + signal.SIGTERM)
         self.assertEqual(self.running(), [False] * 3)
 
+    def test_prefixes_are_layers_and_locks_are_no_configuration(self):
+        self.put_all(a="1", b="1")
+        self.follow("lock", "/c/migration")
+        self.wait_for("/c/migration/")
+        self.assertNotIn("MIGRATION", self.stele("exec", "--prefix=/c/", "env"))
+        self.follow("exec", "--prefix=/c/", "--prefix=/prod/", *SERVER)
+        self.wait_for("1 1", "starts")
+        self.put("/prod/b", "2")
+        self.wait_for("1 2", "starts")
+
     def test_it_waits_for_the_store_and_signals(self):
         self.put_all(a="1")
         self.cluster[0].stop()

@@ -6,11 +6,13 @@ import contextlib
 import http.server
 import os
 import pathlib
+import struct
 import subprocess
 import threading
 import unittest
 import urllib.request
 
+from command_case import SERVER
 from delivery_case import PATIENCE_S, DeliveryCase, main
 from etcdctl_cluster import dying_with_parent, free_ports
 
@@ -97,6 +99,30 @@ class RenderTest(RenderCase):
         self.wait_for("101 101\n", "reloads")
         pairs = [tuple(map(int, line.split())) for line in self.read("reloads").splitlines()]
         self.assertEqual(pairs, [(a, a) for a in sorted({a for a, _ in pairs})])
+
+    def test_a_file_keeps_its_acl_and_in_place_its_inode(self):
+        output, name = self.directory / "t.out", "system.posix_acl_access"
+        output.write_text("old and long")
+        acl = struct.pack("<I" + "HHi" * 5, 2, 1, 6, -1, 2, 4, 33, 4, 0, -1, 16, 4, -1, 32, 0, -1)
+        try:
+            os.setxattr(output, name, acl)
+        except OSError:
+            self.skipTest("the file system has no ACLs")
+        inode = output.stat().st_ino
+        self.stele("render", "--once", "--in-place", "--crlf", self.template("one\n"))
+        self.assertEqual((output.read_bytes(), output.stat().st_ino), (b"one\r\n", inode))
+        self.stele("render", "--once", self.template("two"))
+        self.assertEqual((output.read_text(), os.getxattr(output, name)), ("two", acl))
+
+    @unittest.skipIf(subprocess.run(["unshare", "-m", "true"], check=False).returncode,
+                     "needs root")
+    def test_a_mounted_file_in_a_read_only_directory(self):
+        self.template("new")
+        script = ("mkdir etc; echo older | tee source >etc/file; mount --bind -o ro etc etc;"
+                  'mount --bind source etc/file; "$0" render --once t:etc/file --reload=true')
+        subprocess.run(["unshare", "-m", "sh", "-ec", script, SERVER.parent / "stele"],
+                       cwd=self.directory, env=self.environment, check=True, timeout=PATIENCE_S)
+        self.assertEqual((self.read("source"), self.hidden_files()), ("new", []))
 
     def test_a_failed_check_is_tried_again(self):
         self.put_all(a="1")

@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "absl/strings/str_cat.h"
+
 namespace stele::delivery {
 namespace {
 
@@ -12,16 +14,23 @@ using testing::HasSubstr;
 
 // The output or the error.
 std::string Rendered(const std::string& text) {
-  const Snapshot snapshot = {.keys = {{"a.b", "<\"{{key x}}\">"},
-                                      {"debug", "off\n"},
-                                      {"tls", "Yes"},
-                                      {"sites/one/backend", "web"},
-                                      {"sites/one/port", "1"},
-                                      {"sites/two/backend", "none"},
-                                      {"sites/two/port", "2"}},
-                             .services = {{.path = {"db", "i"}, .host = "fd00::1", .port = 5},
-                                          {.path = {"web", "i1"}, .host = "10.0.0.1", .port = 80},
-                                          {.path = {"web", "i2"}, .host = "10.0.0.2", .port = 80}}};
+  const Snapshot snapshot = {
+      .keys = {{"a.b", "<\"{{key x}}\">"},
+               {"debug", "off\n"},
+               {"tls", "Yes"},
+               {"empty", ""},
+               {"list/0/a", "x"},
+               {"list/10/a", "z"},
+               {"list/2/a", "y"},
+               {"db", R"({"url": "pg://h:5/d", "pool": 20, "tags": ["a", "b"]})"},
+               {"sites/one/backend", "web"},
+               {"sites/one/port", "1"},
+               {"sites/two/backend", "none"},
+               {"sites/two/port", "2"}},
+      .services = {{.path = {"db", "i"}, .host = "fd00::1", .port = 5},
+                   {.path = {"web", "i1"}, .host = "10.0.0.1", .port = 80},
+                   {.path = {"web", "i2"}, .host = "10.0.0.2", .port = 80}},
+      .queue_keys = {{"sites/boss/1f", "ann"}}};
   const absl::StatusOr<Template> parsed = Template::Parse(text, "t");
   const absl::StatusOr<std::string> output =
       parsed.ok() ? parsed->Render(snapshot) : parsed.status();
@@ -51,6 +60,54 @@ TEST(TemplateTest, Lists) {
             "one:1 10.0.0.1 10.0.0.2;two:2;");
   EXPECT_EQ(Rendered("{{#services}}{{#instances}}{{name}}={{address}} {{/instances}}{{/services}}"),
             "db=[fd00::1]:5 web=10.0.0.1:80 web=10.0.0.2:80 ");
+}
+
+TEST(TemplateTest, ListsKeepTheirOrderAndHaveNoElections) {
+  EXPECT_EQ(Rendered("{{#keys list}}{{value}}{{/keys list}}"), "xyz");
+  EXPECT_EQ(Rendered("{{#folders list}}{{index}}{{key ./a}}{{/folders list}}"), "0x1y2z");
+  EXPECT_EQ(Rendered("{{#keys sites}}{{value}}{{/keys sites}}"), "web1none2");
+  EXPECT_EQ(Rendered("{{#keys sites/boss}}{{key .}}{{/keys sites/boss}}"), "ann");
+}
+
+TEST(TemplateTest, StandaloneLines) {
+  EXPECT_EQ(Rendered("a\n {{#has x}}\nb\n {{/has x}} \n\nc"), "a\n\nc");
+  EXPECT_EQ(Rendered("{{! one\ntwo }}\r\na\r\n{{=| |=}}\n |! end|"), "a\r\n");
+  EXPECT_EQ(Rendered("{{#has tls}}{{key empty}}{{/has tls}}\na"), "\na");
+  EXPECT_EQ(Rendered("{{#has tls}}{{^has x}}\na\n{{/has x}}{{/has tls}}\n"), "a\n");
+}
+
+TEST(TemplateTest, Expressions) {
+  EXPECT_EQ(Rendered("{{lua split(json(keys.db).url, '/')[3]}} {{lua json(keys.db).pool / 2}}"),
+            "h:5 10");
+  EXPECT_EQ(Rendered("{{#lua json(keys.db).tags}}{{item}}{{^last}},{{/last}}{{/lua}}"), "a,b");
+  EXPECT_EQ(Rendered("{{#lua entries(json(keys.db))}}{{lua item.name}} {{/lua}}"),
+            "pool tags url ");
+  EXPECT_EQ(Rendered("{{#keys list}}{{^lua value == 'y'}}{{value}}{{/lua}}{{/keys list}}"), "xz");
+  EXPECT_EQ(Rendered("{{lua keys.x or trim(keys.debug)}} {{lua #services.web}}"), "off 2");
+  EXPECT_EQ(Rendered("{{lua tojson(split(base64(tobase64('a,,b')), ','))}}"), R"(["a","","b"])");
+  EXPECT_FALSE(
+      Template::Parse("{{lua keys.services or keys['services/a']}}", "t")->uses_services());
+  EXPECT_TRUE(Template::Parse("{{lua 'a'..services.web[1].host}}", "t")->uses_services());
+}
+
+TEST(TemplateTest, ExpressionsFailClearlyAndAreBounded) {
+  EXPECT_THAT(Rendered("\n{{#has x}}{{lua 1 +}}{{/has x}}"), HasSubstr("t:2: unexpected"));
+  EXPECT_THAT(Rendered("{{lua keys.typo}}"), HasSubstr("gives nil"));
+  EXPECT_THAT(Rendered("{{#lua nmae == 'a'}}{{/lua}}"), HasSubstr("no variable `nmae`"));
+  EXPECT_THAT(Rendered("{{lua json(keys.tls)}}"), HasSubstr("not JSON"));
+  EXPECT_THAT(Rendered("{{lua io}}"), HasSubstr("no variable"));
+  EXPECT_THAT(Rendered("{{#lua true}}{{/lua}}{{#has x}}{{/lua}}"), HasSubstr("Unclosed"));
+  EXPECT_THAT(Rendered("{{lua (function() while true do end end)()}}"), HasSubstr("steps"));
+  EXPECT_THAT(Rendered("{{lua ('x'):rep(1 << 29)}}"), HasSubstr("memory"));
+  EXPECT_THAT(Rendered("{{#keys}}{{lua ('x'):rep(4096):rep(2048)}}{{/keys}}"), HasSubstr("64 MiB"));
+}
+
+TEST(TemplateTest, TheSpellingsOfOtherLanguagesAreRefused) {
+  for (const char* tag : {"enabled \"tls\"", "has /tls", "keys list/*", "has tls == 1",
+                          "service \"web\"", "service web.fleet.internal"}) {
+    EXPECT_THAT(Rendered(absl::StrCat("{{#", tag, "}}x{{/", tag, "}}")),
+                HasSubstr("without quotes"));
+  }
 }
 
 TEST(TemplateTest, MistakesAreErrorsAndNotEmptyText) {

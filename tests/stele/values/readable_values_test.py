@@ -8,6 +8,17 @@ from command_case import CommandCase, main
 from etcdctl_cluster import PATIENCE_S
 
 PATRONI = '{"ttl": 30, "postgresql": {"parameters": {"max_connections": %d}, "password": "%s"}}'
+SPRING = """\
+server: {max-threads: 1, hosts: [a, b]}
+spring.profiles.group.live: prod,eu
+---
+spring: {config: {activate: {on-profile: prod & (eu | !cloud)}}}
+server.maxThreads: 2
+server: {hosts: [c]}
+---
+spring.profiles: dev, default
+debug: true
+"""
 
 
 def changed_lines(diff):
@@ -44,6 +55,58 @@ class ValuesTest(CommandCase):
         self.assertEqual(changed_lines(self.stele(*diff)),
                          ["-" + PATRONI % (100, "hunter2"), "+" + PATRONI % (200, "hunter3")])
         self.assertNotIn("hunter", self.stele("history", "/config", "--diff", "--decode"))
+
+    def apply(self, name, text, *flags, code=0):
+        (self.directory / name).write_text(text)
+        return self.stele("apply", "-f", self.directory / name, *flags, code=code)
+
+    def test_apply_masks_its_diffs_warnings_and_errors(self):
+        self.put("/c/env/1/name", "API_TOKEN")
+        self.put("/c/env/1/value", "hunter")
+        for name, text, code in [
+                ("a.env", "SECRET_KEY_BASE=hunter\nAPP_KEY=hunter\nDB_PASSWORD_PROD=hunter\n", 0),
+                ("a.yaml", "env:\n- name: DB_PASSWORD\n  value: hunter\n", 0),
+                ("a.yaml", "pod: |\n  - name: DB_PASSWORD\n    value: hunter\n", 0),
+                ("a.yaml", "password: hunter #2\ntoken: hunter\n  two\nsecret: &a hunter\n", 0),
+                ("a.yaml", "db: {password: a,hunter}\n", 3)]:
+            words = [name, text, "--prefix=/c/", "--prune", "--dry-run"]
+            self.assertNotIn("hunter", self.apply(*words, code=code))
+            self.assertIn("hunter", self.apply(*words, "--show-secrets", code=code))
+        shown = self.apply("a.yaml", "prefix: /c/\nkeys: {password: hunter, TOKEN_TTL: 90}\n")
+        self.assertEqual(changed_lines(shown), ["+90", "+********"])
+
+    def test_apply_reads_spring_profiles(self):
+        words = ["shop.yml", SPRING, "--prefix=/c/", "--prune"]
+        group = {b"/c/spring.profiles.group.live": b"prod,eu"}
+        self.assertIn("profile default; --profile chooses", self.apply(*words))
+        self.assertEqual(self.values("/c/"), {
+            **group, b"/c/debug": b"true", b"/c/server/max-threads": b"1",
+            b"/c/server/hosts/0": b"a", b"/c/server/hosts/1": b"b"})
+        self.apply(*words, "--profile=live")
+        self.assertEqual(self.values("/c/"),
+                         {**group, b"/c/server.maxThreads": b"2", b"/c/server/hosts/0": b"c"})
+        self.assertIn('no profile "prd"', self.apply(*words, "--profile=prd", code=3))
+        for text, error in [("a: 1\n---\nb: 2\n", "second document"),
+                            (SPRING.replace("(", ""), "must be a profile"),
+                            ("spring.profiles.active: ${ENV}\n" + SPRING, "placeholder")]:
+            self.assertIn(error, self.apply("shop.yml", text, "--prefix=/c/", code=3))
+
+    def test_get_decodes_on_request(self):
+        self.put("/config", PATRONI % (100, "hunter2"))
+        self.assertIn("hunter2", self.on_terminal("get", "/config"))
+        self.assertIn('\n    "password": "********"\n', self.stele("get", "/config", "--decode"))
+        self.assertIn("hunter2", self.stele("get", "/config", "--decode", "--show-secrets"))
+
+    def test_current_kubernetes_kinds_have_field_names(self):
+        def decoded(version, kind, body):
+            self.put("/o", b"k8s\0" + field(1, field(1, version) + field(2, kind)) + field(2, body))
+            return self.stele("get", "/o", "--decode")
+
+        if "nodeName" not in decoded(b"v1", b"Pod", field(2, field(10, b"n"))):
+            self.skipTest("stele was built without Kubernetes' API")
+        self.assertIn("timeZone: UTC", decoded(b"batch/v1", b"CronJob", field(2, field(8, b"UTC"))))
+        self.assertIn("addressType: IPv4",
+                      decoded(b"discovery.k8s.io/v1", b"EndpointSlice", field(4, b"IPv4")))
 
     def test_the_table_masks_secrets_and_keeps_text_in_any_script(self):
         texts = ["می\u200cخواهم", "数据库的连接池大小在工作日的高峰时段是二十", "👩\u200d💻"]

@@ -54,8 +54,9 @@ const drawFleet = ({warnings, rollouts, jobs, hosts, services}) => [
       hosts.map(hostRow))),
   card('Services', services.length === 0
     ? empty('No services', '`stele service register NAME HOST:PORT` adds one.')
-    : table(['Service', 'Instance', 'Host', '#Port'], services.map((record) =>
-      [record.service, mono(record.instance), mono(record.host), String(record.port)])))];
+    : table(['Service', 'Instance', 'Host', '#Port', 'Health'], services.map((record) =>
+      [record.service, mono(record.instance), mono(record.host), String(record.port),
+        record.health ? [pill(record.health), ' ', record.reason] : '–'])))];
 
 /** @param {import('./main.js').Visit} visit */
 export function showFleet(visit) {

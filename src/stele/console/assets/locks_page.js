@@ -10,11 +10,12 @@ const VALUE_CHARACTERS = 80;
 
 /** @param {string} title @param {any[][]} queues @returns {import('./dom.js').Child} */
 const queueTable = (title, queues) => queues.length > 0 && card(title, table(
-  ['Name', 'State', 'Lease', 'Since', 'User', 'Value'],
+  ['Name', 'State', 'Lease', 'Since', 'Host', 'User', 'Value'],
   queues.flatMap((queue) => queue.map((place, i) => [
     i === 0 && mono(place.name), pill(place.state),
     el('a.mono', {href: linkTo('keys', {key: atob(place.key)})}, place.lease),
-    time(place.since_ms), place.user || '–', mono(place.value.slice(0, VALUE_CHARACTERS) || '–')]))));
+    time(place.since_ms), place.host || '–', place.user || '–',
+    mono(place.value.slice(0, VALUE_CHARACTERS) || '–')]))));
 
 /** @param {any} answer @returns {import('./dom.js').Child} */
 function drawLocks({places, total}) {

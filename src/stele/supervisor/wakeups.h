@@ -2,28 +2,36 @@
 #pragma once
 
 #include "absl/time/time.h"
+#include "src/base/descriptor.h"
 #include "src/command/runner.h"
 
-namespace stele::delivery {
+namespace stele::supervisor {
 
 class Wakeups {
  public:
-  // Call this before any thread starts. It covers TERM, INT, QUIT, HUP, USR1, USR2 and CHLD.
+  struct Signal {
+    int number = 0;
+    bool is_from_kernel = false;  // as those of a terminal are
+  };
+
+  // Call one of these before any thread starts. The first covers TERM, INT and CHLD. The second
+  // adds those that are passed on to a program: QUIT, HUP, USR1, USR2, ALRM and WINCH.
+  static void BlockStopSignals();
   static void BlockSignals();
 
   Wakeups();
-  Wakeups(const Wakeups&) = delete;
-  Wakeups& operator=(const Wakeups&) = delete;
-  ~Wakeups();
 
   // Ends the current or the next Wait. Thread-safe.
   void Notify() const;
   // Returns the signal, or 0 after Notify or the timeout.
-  int Wait(absl::Duration timeout) const;
+  int Wait(absl::Duration timeout) const { return Next(timeout).number; }
+  Signal Next(absl::Duration timeout) const;
+  // Waits out all other wakeups. Returns whether a stop signal has come.
+  bool WaitForStop(absl::Duration timeout) const;
 
  private:
-  int signals_ = -1;
-  int notices_ = -1;
+  Descriptor signals_;
+  Descriptor notices_;
 };
 
 // TERM, INT and QUIT.
@@ -39,4 +47,4 @@ cli::Runner PrepareWithWakeups(cli::FlagSet& flags) {
   };
 }
 
-}  // namespace stele::delivery
+}  // namespace stele::supervisor

@@ -1,5 +1,7 @@
 """A test case for commands that keep running."""
 
+import json
+
 from command_case import CommandCase, b64, main
 from etcdctl_cluster import PATIENCE_S
 
@@ -30,6 +32,13 @@ class DeliveryCase(CommandCase):
         self.call("kv/txn", success=[
             {"request_put": {"key": b64(f"/c/{name}"), "value": b64(value)}}
             for name, value in values.items()])
+
+    def wait_for_replicas(self, count):
+        """Until so many replicas are healthy, and their rollout is at rest."""
+        self.eventually(lambda: count == sum(
+            replica["health"] == "healthy" and rollout["state"] != "rolling"
+            for rollout in json.loads(self.stele("rollout", "status", "-wjson"))
+            for replica in rollout["replicas"]))
 
     def start_store(self):
         self.cluster[0].start()

@@ -1,0 +1,83 @@
+#include "src/stele/delivery/renderer.h"
+
+#include <filesystem>
+#include <system_error>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "src/fleet/system/program.h"
+#include "src/stele/supervisor/notice.h"
+
+namespace stele::delivery {
+
+absl::StatusOr<text::Words> Renderer::Render(const Snapshot& snapshot) const {
+  text::Words contents;
+  for (const Target& target : targets_) {
+    absl::StatusOr<std::string> content = target.source.Render(snapshot);
+    if (!content.ok()) return content.status();
+    contents.push_back(*std::move(content));
+  }
+  return contents;
+}
+
+absl::Status Renderer::Deliver(const Snapshot& snapshot) const {
+  const absl::StatusOr<text::Words> contents = Render(snapshot);
+  const absl::Status written =
+      contents.ok() ? Write(*contents, snapshot.revision) : contents.status();
+  return written.ok() ? Reload() : written;
+}
+
+// The command is the user's own text. File names are its arguments, and values are not in it.
+absl::Status Renderer::RunHook(const std::string& flag, const std::string& command,
+                               const text::Words& files) const {
+  text::Words words = {"sh", "-c", command, "sh"};
+  words.insert(words.end(), files.begin(), files.end());
+  absl::Status status = fleet::RunProgram(std::move(words), hooks_.timeout).status();
+  if (status.ok()) return status;
+  std::string message(status.message());
+  // The staged files have other names each time, which would make each failure look new.
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    absl::StrReplaceAll({{files[i], targets_[i].file.path().string()}, {"\n", "; "}}, &message);
+  }
+  return absl::UnknownError(absl::StrCat(flag, " failed: ", text::Printable(message)));
+}
+
+absl::Status Renderer::Write(const text::Words& contents, std::int64_t revision) const {
+  std::vector<std::size_t> changed;
+  for (std::size_t i = 0; i < targets_.size(); ++i) {
+    if (!targets_[i].file.Holds(contents[i])) changed.push_back(i);
+  }
+  if (changed.empty()) return absl::OkStatus();
+  text::Words staged;
+  const absl::Cleanup remove_staged = [&staged] {
+    std::error_code ignored;
+    for (const std::string& path : staged) std::filesystem::remove(path, ignored);
+  };
+  for (std::size_t i = 0; i < targets_.size(); ++i) {
+    const absl::StatusOr<std::filesystem::path> path = targets_[i].file.Stage(contents[i]);
+    if (!path.ok()) return path.status();
+    staged.push_back(path->string());
+  }
+  absl::Status status =
+      hooks_.check.empty() ? absl::OkStatus() : RunHook("--check", hooks_.check, staged);
+  if (status.ok() && !hooks_.reload.empty()) status = targets_[0].file.MarkReloadDue();
+  if (!status.ok()) return status;
+  for (const std::size_t i : changed) {
+    if (status = targets_[i].file.Install(staged[i], contents[i]); !status.ok()) return status;
+    supervisor::Log(
+        absl::StrCat("revision ", revision, ": wrote ", targets_[i].file.path().string()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Renderer::Reload() const {
+  if (hooks_.reload.empty() || !targets_[0].file.IsReloadDue()) return absl::OkStatus();
+  text::Words files;
+  for (const Target& target : targets_) files.push_back(target.file.path().string());
+  absl::Status status = RunHook("--reload", hooks_.reload, files);
+  if (status.ok()) targets_[0].file.ClearReloadDue();
+  return status;
+}
+
+}  // namespace stele::delivery

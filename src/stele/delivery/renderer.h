@@ -1,0 +1,44 @@
+// Brings files, and the program that reads them, in line with a snapshot.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "src/stele/delivery/output_file.h"
+#include "src/stele/delivery/template.h"
+
+namespace stele::delivery {
+
+struct Target {
+  Template source;
+  OutputFile file;
+};
+
+struct Hooks {
+  std::string check;
+  std::string reload;
+  absl::Duration timeout = absl::Seconds(30);
+};
+
+class Renderer {
+ public:
+  Renderer(std::vector<Target> targets, Hooks hooks)
+      : targets_(std::move(targets)), hooks_(std::move(hooks)) {}
+
+  // Fails if any template does.
+  absl::StatusOr<text::Words> Render(const Snapshot& snapshot) const;
+  // May be repeated after a failure.
+  absl::Status Deliver(const Snapshot& snapshot) const;
+
+ private:
+  absl::Status RunHook(const std::string& flag, const std::string& command,
+                       const text::Words& files) const;
+  absl::Status Write(const text::Words& contents, std::int64_t revision) const;
+  absl::Status Reload() const;
+
+  const std::vector<Target> targets_;
+  const Hooks hooks_;
+};
+
+}  // namespace stele::delivery

@@ -1,0 +1,133 @@
+#include "src/stele/delivery/replica.h"
+
+#include <random>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "src/client/boot_time.h"
+#include "src/stele/delivery/rollout_store.h"
+#include "src/stele/supervisor/queue_claim.h"
+#include "src/stele/values/secrets.h"
+
+namespace stele::delivery {
+namespace {
+
+constexpr absl::Duration kReplicaTtl = absl::Seconds(10);
+
+// Containers share host names and process IDs.
+std::string NewReplicaId() {
+  return absl::StrCat(supervisor::HostName(), "-",
+                      absl::Hex(std::random_device()(), absl::kZeroPad8));
+}
+
+// A failed check may quote the configuration, and its words end up in the log of `apply --wait`.
+Condition WithoutSecrets(Condition condition, const Configuration& running) {
+  if (condition.reason.empty()) return condition;
+  const text::StringMap& keys = *running.keys;
+  text::StringMap masks;
+  for (const auto& [name, value] : keys) {
+    if (values::IsSecretKey(name)) masks[value] = values::kMask;
+    for (const std::string& paired : values::SecretsNamedBy(name, value)) {
+      if (keys.contains(paired)) masks[keys.at(paired)] = values::kMask;
+    }
+  }
+  condition.reason = values::MaskText(absl::StrReplaceAll(condition.reason, masks));
+  return condition;
+}
+
+}  // namespace
+
+Replica::Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups)
+    : caller_{caller.client, {absl::Seconds(2)}},
+      options_(options),
+      wakeups_(wakeups),
+      id_(NewReplicaId()),
+      group_(GroupOf(options.prefix)),
+      feed_(caller, options, wakeups),
+      decisions_(id_, group_),
+      record_(*caller.client, ReplicaKey(options.rollout, id_), kReplicaTtl, wakeups) {}
+
+absl::StatusOr<Snapshot> Replica::Start() {
+  absl::StatusOr<Snapshot> first = feed_.Start();
+  if (!first.ok() || options_.rollout.empty()) return first;
+  if (absl::Status taken = Take(*std::move(first)); !taken.ok()) return taken;
+  Decide({});
+  record_.Want(true);
+  while (record_.facts().state == supervisor::ClaimState::kPending) {
+    if (supervisor::IsStopSignal(wakeups_.Wait(absl::Seconds(1)))) {
+      return cli::Failure(cli::kExitInterrupted, "interrupted while waiting for the store");
+    }
+  }
+  if (!record_.failure().ok()) {
+    return absl::PermissionDeniedError("the user needs permission to write the prefix " +
+                                       RolloutPrefix(options_.rollout));
+  }
+  Log(absl::StrCat("replica ", id_, " starts with revision ", running_.revision));
+  return Current();
+}
+
+std::optional<Snapshot> Replica::Step(const Condition& condition) {
+  std::optional<Snapshot> newer = feed_.Take();
+  if (options_.rollout.empty()) return newer;
+  // Services and elections say where things are now, so they do not wait for a turn.
+  const bool has_moved =
+      newer && (newer->services != newest_.services || newer->queue_keys != newest_.queue_keys);
+  if (newer) NoteProblem(Take(*std::move(newer)));
+  return Decide(condition) || has_moved ? std::optional(Current()) : std::nullopt;
+}
+
+absl::Status Replica::Take(Snapshot snapshot) {
+  newest_ = std::move(snapshot);
+  absl::StatusOr<RolloutView> view = DecodeRollout(options_.rollout, newest_.rollout);
+  if (!view.ok()) return view.status();
+  const Configuration good = view->GoodOf(group_);
+  absl::Status unusable = options_.RefuseEmpty(newest_);
+  unusable.Update(CheckCopySize(newest_.keys));
+  if (!unusable.ok() && good.digest.empty()) return unusable;
+  if (std::exchange(unusable_, unusable) != unusable && !unusable.ok()) {
+    Log(absl::StrCat("keeping the last good configuration: ", unusable.message()));
+  }
+  const Configuration latest = ConfigurationOf(newest_, good);
+  unusable_digest_ = latest.digest;
+  if (const Configuration& next = unusable.ok() ? latest : good; next.digest != latest_.digest) {
+    latest_ = next;
+  }
+  view_ = *std::move(view);
+  next_write_at_ = absl::ZeroDuration();
+  return absl::OkStatus();
+}
+
+bool Replica::Decide(const Condition& condition) {
+  const ReplicaDecisions::Orders orders =
+      decisions_.Step(view_, latest_, WithoutSecrets(condition, running_), client::BootTime());
+  if (!orders.note.empty()) Log(orders.note);
+  ReplicaRecord record = decisions_.Record();
+  record.prefixes = options_.prefix;
+  if (!unusable_.ok()) {
+    record.skipped = {id_, group_, unusable_digest_, 0, std::string(unusable_.message())};
+  }
+  record_.SetValue(EncodeReplica(record));
+  if (orders.run) {
+    // The way back from a failure must not wait for the store. The next step writes.
+    running_ = *orders.run;
+    wakeups_.Notify();
+  } else if (orders.state && client::BootTime() >= next_write_at_) {
+    const absl::Status written =
+        WriteRollout(caller_, options_.rollout, view_, *orders.state, group_, orders.good);
+    if (!absl::IsAborted(written)) NoteProblem(written);
+    next_write_at_ = client::BootTime() + absl::Seconds(1);
+  }
+  return orders.run.has_value();
+}
+
+Snapshot Replica::Current() const {
+  return {running_.revision, *running_.keys, newest_.services, newest_.queue_keys};
+}
+
+void Replica::NoteProblem(const absl::Status& status) {
+  if (std::exchange(logged_, status).code() == status.code() || status.ok()) return;
+  Log(absl::StrCat("the rollout waits: ", status.message()));
+}
+
+}  // namespace stele::delivery

@@ -1,0 +1,51 @@
+// Says which snapshot `exec` or `render` delivers: the newest, or with --rollout the one whose turn
+// has come.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "src/stele/delivery/feed.h"
+#include "src/stele/delivery/rollout.h"
+#include "src/stele/supervisor/leased_key.h"
+
+namespace stele::delivery {
+
+// For the main thread.
+class Replica {
+ public:
+  Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups);
+
+  // As Feed::Start.
+  absl::StatusOr<Snapshot> Start();
+
+  // Call it after each wakeup, and once a second, with the condition that the last snapshot has led
+  // to. Returns the next one to deliver, if there is one.
+  std::optional<Snapshot> Step(const Condition& condition);
+
+ private:
+  absl::Status Take(Snapshot snapshot);
+  // Returns whether the configuration to run has changed.
+  bool Decide(const Condition& condition);
+  Snapshot Current() const;
+  void NoteProblem(const absl::Status& status);
+
+  const client::Caller caller_;
+  const FeedOptions options_;
+  const Wakeups& wakeups_;
+  const std::string id_;
+  const std::string group_;
+  Feed feed_;
+  ReplicaDecisions decisions_;
+  supervisor::LeasedKey record_;
+  Snapshot newest_;
+  RolloutView view_;
+  Configuration latest_;
+  Configuration running_;
+  absl::Status unusable_;  // why the newest keys are not `latest_`
+  std::string unusable_digest_;
+  absl::Duration next_write_at_;
+  absl::Status logged_;
+};
+
+}  // namespace stele::delivery

@@ -1,0 +1,182 @@
+#include "src/stele/delivery/rollout.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace stele::delivery {
+namespace {
+
+constexpr absl::Duration kPauseAfterSkip = absl::Seconds(30);
+
+bool IsAttemptAt(const std::optional<Attempt>& attempt, const std::string& digest) {
+  return attempt && attempt->digest == digest;
+}
+
+void Reject(const Attempt& attempt, RolloutState& state) {
+  if (state.RejectionOf(attempt.group) == nullptr) state.rejections.push_back(attempt);
+}
+
+absl::Status FailureOf(const Attempt& attempt) {
+  const std::string what =
+      attempt.revision == 0 ? "the change" : absl::StrCat("revision ", attempt.revision);
+  return absl::AbortedError(
+      absl::StrCat(what, " failed on ", attempt.replica, ": ", attempt.reason));
+}
+
+}  // namespace
+
+const Attempt* RolloutState::RejectionOf(const std::string& group) const {
+  const auto found = std::ranges::find(rejections, group, &Attempt::group);
+  return found == rejections.end() ? nullptr : &*found;
+}
+
+Configuration RolloutView::GoodOf(const std::string& group) const {
+  const auto found = good.find(group);
+  return found == good.end() ? Configuration() : found->second;
+}
+
+ReplicaDecisions::ReplicaDecisions(std::string id, std::string group)
+    : id_(std::move(id)), group_(std::move(group)) {}
+
+ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
+                                                const Configuration& latest,
+                                                const Condition& condition, absl::Duration now) {
+  Orders orders;
+  const Configuration good = view.GoodOf(group_);
+  if (running_.digest.empty()) {
+    Run(good.digest.empty() ? latest : good, orders);
+    return orders;
+  }
+  condition_ = condition;
+  if (running_.digest == good.digest) running_.revision = good.revision;
+  if (now >= skipped_until_) skipped_.reset();
+  JudgeTrial(good, now, orders);
+  RolloutState state = view.state;
+  UpdateRejections(view, latest, state);
+  const bool is_rejected = state.RejectionOf(group_) != nullptr;
+  const bool is_healthy = condition_.health == Health::kHealthy;
+  if (good.digest.empty() && is_healthy && !(is_rejected && running_.digest == latest.digest)) {
+    orders.good = running_;
+  }
+  UseTurn(view, is_rejected ? good : latest, state, orders);
+  if (is_healthy && !is_rejected && !state.turn && running_.digest == latest.digest &&
+      latest.digest != good.digest && HaveOthersTaken(view, latest.digest)) {
+    orders.good = running_;
+  }
+  if (orders.good || state != view.state) orders.state = std::move(state);
+  return orders;
+}
+
+ReplicaRecord ReplicaDecisions::Record() const {
+  return {.group = group_,
+          .digest = running_.digest,
+          .revision = running_.revision,
+          .health = condition_.health,
+          .reason = condition_.reason,
+          .skipped = skipped_};
+}
+
+void ReplicaDecisions::Run(const Configuration& configuration, Orders& orders) {
+  orders.run = running_ = configuration;
+  condition_ = {};
+}
+
+// A trial lasts until the whole group has taken the configuration.
+void ReplicaDecisions::JudgeTrial(const Configuration& good, absl::Duration now, Orders& orders) {
+  const bool is_good = running_.digest == good.digest;
+  if (is_good && condition_.health == Health::kHealthy) fallback_.reset();
+  if (!fallback_ || condition_.health != Health::kFailing) return;
+  const Attempt failure = {id_, group_, running_.digest, running_.revision, condition_.reason};
+  // A replica that was broken before must not hold back the others.
+  if (was_healthy_ && !is_good) {
+    unreported_ = failure;
+  } else {
+    skipped_ = failure;
+    skipped_until_ = now + kPauseAfterSkip;
+  }
+  orders.note = absl::StrCat("revision ", failure.revision, " has failed (", failure.reason,
+                             "); returning to revision ", fallback_->revision);
+  Run(*fallback_, orders);
+  fallback_.reset();
+}
+
+void ReplicaDecisions::UpdateRejections(const RolloutView& view, const Configuration& latest,
+                                        RolloutState& state) {
+  // The configuration may have taken the whole machine down.
+  if (state.turn && !view.replicas.contains(state.turn->replica)) {
+    state.turn->reason = "the replica disappeared during its turn";
+    Reject(*state.turn, state);
+    state.turn.reset();
+  }
+  const auto is_obsolete = [&](const Attempt& attempt) {
+    return attempt.group == group_ &&
+           (attempt.digest != latest.digest || attempt.digest == view.GoodOf(group_).digest);
+  };
+  std::erase_if(state.rejections, is_obsolete);
+  const Attempt* const stored = view.state.RejectionOf(group_);
+  if (unreported_ &&
+      (is_obsolete(*unreported_) || (stored != nullptr && stored->digest == unreported_->digest))) {
+    unreported_.reset();
+  }
+  if (unreported_) Reject(*unreported_, state);
+}
+
+void ReplicaDecisions::UseTurn(const RolloutView& view, const Configuration& target,
+                               RolloutState& state, Orders& orders) {
+  if (condition_.health == Health::kStarting) return;
+  const bool is_behind = !target.digest.empty() && target.digest != running_.digest &&
+                         !IsAttemptAt(skipped_, target.digest);
+  if (!state.turn) {
+    if (is_behind && view.replicas.contains(id_)) {
+      state.turn = {id_, group_, target.digest, target.revision};
+    }
+    return;
+  }
+  if (state.turn->replica != id_) return;
+  // The turn is used once. A view that still shows it afterwards is out of date.
+  if (!is_behind || state.turn->digest != target.digest || used_turn_ == view.state_revision) {
+    state.turn.reset();
+    return;
+  }
+  used_turn_ = view.state_revision;
+  fallback_ = running_;
+  was_healthy_ = condition_.health == Health::kHealthy;
+  Run({target.digest, state.turn->revision, target.keys}, orders);
+}
+
+bool ReplicaDecisions::HaveOthersTaken(const RolloutView& view, const std::string& digest) const {
+  return std::ranges::all_of(view.replicas, [&](const auto& each) {
+    const ReplicaRecord& replica = each.second;
+    return each.first == id_ || replica.group != group_ || IsAttemptAt(replica.skipped, digest) ||
+           (replica.digest == digest && replica.health == Health::kHealthy);
+  });
+}
+
+std::optional<absl::Status> ResultOf(const RolloutView& view, const std::string& group,
+                                     const std::string& digest) {
+  if (view.state.turn) return std::nullopt;
+  const Attempt* const rejection = view.state.RejectionOf(group);
+  const bool is_rejected = rejection != nullptr && rejection->digest == digest;
+  const std::string good = view.GoodOf(group).digest;
+  const std::string& target = is_rejected ? good : digest;
+  absl::Status result = is_rejected ? FailureOf(*rejection) : absl::OkStatus();
+  bool has_replica = false;
+  for (const auto& [id, replica] : view.replicas) {
+    if (replica.group != group || target.empty()) continue;
+    has_replica = true;
+    if (replica.skipped && replica.skipped->digest == target) {
+      result.Update(FailureOf(*replica.skipped));
+    } else if (replica.digest != target || replica.health == Health::kStarting) {
+      return std::nullopt;
+    } else if (replica.health == Health::kFailing) {
+      result.Update(FailureOf({id, group, target, replica.revision, replica.reason}));
+    }
+  }
+  if (!has_replica) result.Update(absl::NotFoundError("no replica is running"));
+  if (result.ok() && good != digest) return std::nullopt;
+  return result;
+}
+
+}  // namespace stele::delivery

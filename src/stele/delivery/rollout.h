@@ -1,0 +1,111 @@
+// How the replicas of a program take a change of their configuration one at a time. Pure.
+// docs/internals/supervisor.md has the protocol.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/stele/supervisor/decisions.h"
+#include "src/text/words.h"
+
+namespace stele::delivery {
+
+using supervisor::Condition;
+using supervisor::Health;
+
+// It is known by the digest of its keys, because an undo or a restore changes revisions.
+struct Configuration {
+  std::string digest = {};    // empty: there is none
+  std::int64_t revision = 0;  // for people
+  std::shared_ptr<const text::StringMap> keys = {};
+};
+
+// A replica's attempt at a configuration. A group is the replicas that have the same prefixes.
+struct Attempt {
+  std::string replica = {};
+  std::string group = {};
+  std::string digest = {};
+  std::int64_t revision = 0;
+  std::string reason = {};  // why it has failed
+
+  bool operator==(const Attempt&) const = default;
+};
+
+struct RolloutState {
+  std::optional<Attempt> turn = {};
+  std::vector<Attempt> rejections = {};  // at most one for each group
+
+  const Attempt* RejectionOf(const std::string& group) const;
+  bool operator==(const RolloutState&) const = default;
+};
+
+// What a replica publishes about itself.
+struct ReplicaRecord {
+  std::string group = {};
+  text::Words prefixes = {};
+  std::string digest = {};
+  std::int64_t revision = 0;
+  Health health = Health::kStarting;
+  std::string reason = {};
+  std::optional<Attempt> skipped = {};  // a failure that says nothing about the configuration
+};
+
+// The records of a rollout at one revision.
+struct RolloutView {
+  RolloutState state = {};
+  std::int64_t state_revision = 0;
+  std::map<std::string, Configuration> good = {};      // by group
+  std::map<std::string, ReplicaRecord> replicas = {};  // by ID
+
+  Configuration GoodOf(const std::string& group) const;
+};
+
+class ReplicaDecisions {
+ public:
+  struct Orders {
+    std::optional<Configuration> run = {};
+    // These two are written together, and only if the state is still that of the view.
+    std::optional<RolloutState> state = {};
+    std::optional<Configuration> good = {};
+    std::string note = {};  // for the log
+  };
+
+  ReplicaDecisions(std::string id, std::string group);
+
+  // `latest` is from the view's revision. `condition` is that of the last order to run.
+  Orders Step(const RolloutView& view, const Configuration& latest, const Condition& condition,
+              absl::Duration now);
+
+  // Without the prefixes.
+  ReplicaRecord Record() const;
+
+ private:
+  void Run(const Configuration& configuration, Orders& orders);
+  void JudgeTrial(const Configuration& good, absl::Duration now, Orders& orders);
+  void UpdateRejections(const RolloutView& view, const Configuration& latest, RolloutState& state);
+  void UseTurn(const RolloutView& view, const Configuration& target, RolloutState& state,
+               Orders& orders);
+  bool HaveOthersTaken(const RolloutView& view, const std::string& digest) const;
+
+  std::string id_;
+  std::string group_;
+  Configuration running_;
+  Condition condition_;
+  std::optional<Configuration> fallback_;  // while `running_` is on trial
+  bool was_healthy_ = false;               // with the fallback
+  std::optional<Attempt> unreported_;      // a rejection that the store does not have yet
+  std::optional<Attempt> skipped_;
+  absl::Duration skipped_until_;
+  std::int64_t used_turn_ = -1;  // the revision of the state
+};
+
+// The result of rolling `digest` out to a group; none while that is under way.
+std::optional<absl::Status> ResultOf(const RolloutView& view, const std::string& group,
+                                     const std::string& digest);
+
+}  // namespace stele::delivery

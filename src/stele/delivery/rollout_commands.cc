@@ -1,0 +1,220 @@
+// stele rollout status and retry, and the waiting of apply --wait.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/client/resumption.h"
+#include "src/command/listing.h"
+#include "src/stele/delivery/commands.h"
+#include "src/stele/delivery/rollout_store.h"
+#include "src/text/printable.h"
+
+namespace stele::delivery {
+namespace {
+
+// A group of replicas of one rollout.
+struct GroupReport {
+  std::string name;
+  std::string group;
+  std::map<std::string, ReplicaRecord> replicas;
+  Configuration latest;
+  Configuration good;
+  std::optional<absl::Status> result;
+
+  const char* State() const { return !result ? "rolling" : result->ok() ? "complete" : "failed"; }
+
+  std::string Headline() const {
+    if (result && !result->ok()) {
+      return text::Printable(absl::StrCat("Rollout ", name, ": ", result->message()));
+    }
+    const auto count = std::ranges::count_if(replicas, [this](const auto& each) {
+      return each.second.digest == latest.digest && each.second.health == Health::kHealthy;
+    });
+    return absl::StrCat("Rollout ", text::Printable(name), ": ", count, " of ", replicas.size(),
+                        " replicas run the newest configuration");
+  }
+};
+
+bool Overlaps(const text::Words& prefixes, const std::string& prefix) {
+  return std::ranges::any_of(prefixes, [&prefix](const std::string& each) {
+    return each.starts_with(prefix) || prefix.starts_with(each);
+  });
+}
+
+// The groups that have a replica which reads keys under `prefix`. An empty name is all rollouts.
+absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& caller,
+                                                        const std::string& only,
+                                                        const std::string& prefix) {
+  const auto records = ReadPrefix(caller, only.empty() ? kRolloutsRoot : RolloutPrefix(only), 0);
+  if (!records.ok()) return records.status();
+  std::set<std::string> names;
+  for (const fleet::Entry& entry : records->entries) {
+    const std::string rest = entry.key.substr(std::string_view(kRolloutsRoot).size());
+    names.insert(rest.substr(0, rest.find('/')));
+  }
+  std::vector<GroupReport> reports;
+  for (const std::string& name : names) {
+    const absl::StatusOr<RolloutView> view = DecodeRollout(name, *records);
+    if (!view.ok()) return view.status();
+    std::map<std::string, std::map<std::string, ReplicaRecord>> groups;
+    for (const auto& [id, replica] : view->replicas) {
+      if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
+    }
+    for (const auto& [group, replicas] : groups) {
+      const auto keys = ReadKeys(caller, replicas.begin()->second.prefixes, records->revision);
+      if (!keys.ok()) return keys.status();
+      const Configuration good = view->GoodOf(group);
+      const Configuration latest = ConfigurationOf(*keys, good);
+      reports.push_back(
+          {name, group, replicas, latest, good, ResultOf(*view, group, latest.digest)});
+    }
+  }
+  return reports;
+}
+
+// Follows the groups to their results, and prints each step.
+class RolloutWait {
+ public:
+  // None while it goes on.
+  std::optional<absl::Status> Take(const std::vector<GroupReport>& reports) {
+    absl::Status result;
+    bool is_over = true;
+    for (const GroupReport& report : reports) {
+      Seen& seen =
+          seen_.try_emplace({report.name, report.group}, Seen{report.latest.digest}).first->second;
+      if (seen.digest != report.latest.digest) {
+        return cli::Failure(cli::kExitError,
+                            "the keys were changed again before the rollout ended; see `stele "
+                            "rollout status`");
+      }
+      const std::string line = report.Headline();
+      if (std::exchange(seen.line, line) != line) cli::Session::Write(line + "\n");
+      is_over &= report.result.has_value();
+      if (report.result) result.Update(*report.result);
+    }
+    if (!is_over) return std::nullopt;
+    if (!result.ok()) {
+      return cli::Failure(cli::kExitError,
+                          "the rollout failed, and the store still has the change; correct the "
+                          "keys, or use `stele undo`");
+    }
+    if (!reports.empty() && reports.size() == seen_.size()) return result;
+    return cli::Failure(cli::kExitError,
+                        "no replica with --rollout reads these keys, so nothing has checked them");
+  }
+
+ private:
+  struct Seen {
+    std::string digest;
+    std::string line = {};
+  };
+  std::map<std::pair<std::string, std::string>, Seen> seen_;  // by name and group
+};
+
+class RolloutStatusCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("wait", &waits_, "Wait for the end of the rollout, and exit with 1 if it fails");
+    flags.AddDuration("wait-timeout", &wait_.timeout, "How long --wait waits");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
+    if (arguments.size() > 1) {
+      return cli::Failure(cli::kExitBadArguments, "name one rollout at most");
+    }
+    const std::string name = arguments.empty() ? "" : arguments[0];
+    if (waits_) {
+      absl::Status refused = session.Refuse(cli::Format::kJson);
+      return refused.ok() ? AwaitRollouts(caller, {name, "", wait_.timeout}) : refused;
+    }
+    const auto reports = SurveyRollouts(caller, name, "");
+    if (!reports.ok()) return reports.status();
+    if (reports->empty() && !name.empty()) {
+      return absl::NotFoundError("no replica runs with --rollout " + text::Printable(name));
+    }
+    std::vector<text::Words> rows = {{"ROLLOUT", "REPLICA", "REVISION", "HEALTH", "REASON"}};
+    text::Json json = text::Json::array();
+    for (const GroupReport& report : *reports) {
+      text::Json replicas = text::Json::array();
+      for (const auto& [id, replica] : report.replicas) {
+        const std::string health = text::ToJson(replica.health);
+        rows.push_back({report.name, id, absl::StrCat(replica.revision), health, replica.reason});
+        replicas.push_back({{"replica", id},
+                            {"revision", replica.revision},
+                            {"health", health},
+                            {"reason", replica.reason}});
+      }
+      json.push_back({{"name", report.name},
+                      {"prefixes", report.replicas.begin()->second.prefixes},
+                      {"state", report.State()},
+                      {"reason", std::string(report.result.value_or(absl::OkStatus()).message())},
+                      {"good_revision", report.good.revision},
+                      {"replicas", replicas}});
+      if (session.format() != cli::Format::kJson) cli::Session::Write(report.Headline() + "\n");
+    }
+    return cli::PrintListing(session, rows, json);
+  }
+
+ private:
+  bool waits_ = false;
+  history::AwaitedRollouts wait_;
+};
+
+class RolloutRetryCommand {
+ public:
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                          const cli::Arguments& arguments) {
+    if (arguments.size() != 1) return cli::Failure(cli::kExitBadArguments, "name one rollout");
+    const std::string& name = arguments[0];
+    if (absl::Status valid = ValidateRolloutName(name); !valid.ok()) return valid;
+    const auto records = ReadPrefix(caller, RolloutPrefix(name), 0);
+    const auto view = records.ok() ? DecodeRollout(name, *records) : records.status();
+    if (!view.ok()) return view.status();
+    if (view->state.rejections.empty()) {
+      return absl::NotFoundError("no change is rejected in the rollout " + name);
+    }
+    absl::Status written = WriteRollout(caller, name, *view, {.turn = view->state.turn});
+    if (written.ok()) cli::Session::Write("The replicas try the newest configuration again.\n");
+    return written;
+  }
+};
+
+}  // namespace
+
+absl::Status AwaitRollouts(const client::Caller& caller, const history::AwaitedRollouts& awaited) {
+  RolloutWait wait;
+  for (const client::TimeLimit limit(awaited.timeout);; absl::SleepFor(absl::Milliseconds(250))) {
+    const auto reports = SurveyRollouts(caller, awaited.name, awaited.prefix);
+    const absl::Status& status = reports.status();
+    if (reports.ok()) {
+      if (const std::optional<absl::Status> result = wait.Take(*reports)) return *result;
+    } else if (limit.IsOver() || !(client::IsOutage(status) || absl::IsOutOfRange(status))) {
+      return status;
+    }
+    if (limit.IsOver()) {
+      return cli::Failure(cli::kExitError,
+                          "the rollout has not ended within --wait-timeout, and goes on; see "
+                          "`stele rollout status`");
+    }
+  }
+}
+
+std::vector<cli::Command> RolloutCommands() {
+  return {
+      {"rollout status", "[name]", "Shows which replica runs which revision of its configuration",
+       "  stele rollout status\n"
+       "  stele rollout status shop --wait\n\n"
+       "The replicas are `stele exec` and `stele render` with --rollout.\n",
+       cli::Prepare<RolloutStatusCommand>},
+      {"rollout retry", "<name>", "Lets the replicas try a rejected configuration again",
+       "Use it if the cause of the failure was outside the keys.\n",
+       cli::Prepare<RolloutRetryCommand>},
+  };
+}
+
+}  // namespace stele::delivery

@@ -1,0 +1,34 @@
+// The keys of a rollout, under /stele/rollouts/NAME/: `state`, `replicas/ID`, and `secrets/GROUP`
+// with a copy of the good configuration, which has to outlive compactions.
+#pragma once
+
+#include <string>
+
+#include "src/command/stele_calls.h"
+#include "src/stele/delivery/rollout.h"
+#include "src/stele/delivery/snapshot.h"
+
+namespace stele::delivery {
+
+absl::Status ValidateRolloutName(const std::string& name);
+std::string RolloutPrefix(const std::string& name);
+std::string ReplicaKey(const std::string& name, const std::string& id);
+std::string GroupOf(const text::Words& prefixes);
+
+// The keys of the snapshot. `good` helps to name the revision of a change that only deleted keys.
+Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good);
+// Fails if the copy would not fit into one request.
+absl::Status CheckCopySize(const text::StringMap& keys);
+
+std::string EncodeReplica(const ReplicaRecord& record);
+// Ignores the entries of other rollouts. A record that cannot be read is an error.
+absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const fleet::Changes& records);
+
+// Writes the state, and the good configuration of `group` if there is one. Aborted if the state is
+// no longer that of the view.
+absl::Status WriteRollout(const client::Caller& caller, const std::string& name,
+                          const RolloutView& view, const RolloutState& state,
+                          const std::string& group = "",
+                          const std::optional<Configuration>& good = std::nullopt);
+
+}  // namespace stele::delivery

@@ -1,0 +1,59 @@
+#include "src/stele/delivery/snapshot.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/stele/history/key_diff.h"
+#include "src/stele/status/queues.h"
+#include "src/text/printable.h"
+
+namespace stele::delivery {
+
+absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
+                                          std::int64_t revision) {
+  constexpr std::size_t kBytesMax = std::size_t{64} << 20U;
+  fleet::Changes keys{.is_snapshot = true};
+  client::RangeReader reader(caller, client::KeyRange::Prefix(prefix), revision);
+  std::size_t bytes = 0;
+  for (mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr; reader.Next(), kv = reader.Peek()) {
+    bytes += kv->ByteSizeLong();
+    if (bytes > kBytesMax) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "the keys under ", text::Quoted(prefix), " have more than 64 MiB; use a longer prefix"));
+    }
+    keys.entries.push_back({kv->key(), std::move(*kv->mutable_value()), kv->mod_revision(),
+                            kv->version(), kv->lease()});
+  }
+  if (absl::IsPermissionDenied(reader.status())) {
+    return absl::PermissionDeniedError("the user needs permission to read the prefix " +
+                                       text::Quoted(prefix));
+  }
+  if (!reader.status().ok()) return reader.status();
+  keys.revision = reader.revision();
+  return keys;
+}
+
+absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Words& prefixes,
+                                  std::int64_t revision) {
+  Snapshot snapshot = {.revision = revision};
+  for (const std::string& prefix : prefixes) {
+    absl::StatusOr<fleet::Changes> keys = ReadPrefix(caller, prefix, snapshot.revision);
+    if (!keys.ok()) return keys.status();
+    snapshot.revision = keys->revision;
+    bool is_empty = true;
+    for (fleet::Entry& entry : keys->entries) {
+      if (entry.key.starts_with(kRolloutsRoot)) continue;
+      const std::optional<std::string> queue = status::QueueNameOf(entry.key, entry.lease);
+      (queue ? snapshot.queue_keys : snapshot.keys)[entry.key.substr(prefix.size())] =
+          entry.value.value_or("");
+      if (!queue) snapshot.last_put = std::max(snapshot.last_put, entry.mod_revision);
+      // The prefix itself may be an election, whose candidates a template lists.
+      is_empty &= queue && (*queue + "/" != prefix || entry.value == "");
+    }
+    if (is_empty) snapshot.empty_prefixes.push_back(prefix);
+  }
+  return snapshot;
+}
+
+}  // namespace stele::delivery

@@ -1,0 +1,198 @@
+#include "src/stele/history/spring_profiles.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "src/text/printable.h"
+
+namespace stele::history {
+namespace {
+
+using text::Node;
+using Profiles = std::set<std::string>;
+using SpringSettings = std::map<std::string, text::Words>;
+
+constexpr char kOnProfile[] = "spring.config.activate.onprofile";
+constexpr char kOnPlatform[] = "spring.config.activate.oncloudplatform";
+constexpr char kLegacyOnProfile[] = "spring.profiles";
+
+// To Spring, `maxSize`, `max-size` and `max_size` are one name.
+std::string Relaxed(const std::string& name) {
+  return absl::StrReplaceAll(absl::AsciiStrToLower(name), {{"-", ""}, {"_", ""}});
+}
+
+// Calls `keeps` with the dotted name of each scalar and list, and removes those that it refuses.
+void FilterProperties(Node& map, const std::string& path,
+                      const std::function<bool(const std::string&, const Node&)>& keeps) {
+  std::vector<Node> kept;
+  for (Node& child : map.children) {
+    const std::string name = path + Relaxed(child.key);
+    if (child.kind == Node::Kind::kMap) FilterProperties(child, name + ".", keeps);
+    if (child.kind == Node::Kind::kMap || keeps(name, child)) kept.push_back(std::move(child));
+  }
+  map.children = std::move(kept);
+}
+
+// The items of a list, or of a text with commas.
+text::Words ItemsOf(const Node& node) {
+  text::Words items;
+  for (const absl::string_view item : absl::StrSplit(node.text, ',', absl::SkipWhitespace())) {
+    items.emplace_back(absl::StripAsciiWhitespace(item));
+  }
+  for (const Node& child : node.children) {
+    for (std::string& item : ItemsOf(child)) items.push_back(std::move(item));
+  }
+  return items;
+}
+
+// Also removes the document's conditions.
+SpringSettings TakeSettings(Node& document) {
+  SpringSettings settings;
+  FilterProperties(document, "", [&settings](const std::string& name, const Node& node) {
+    if (name.starts_with("spring.")) {
+      settings[name == kLegacyOnProfile ? kOnProfile : name] = ItemsOf(node);
+    }
+    return name != kOnProfile && name != kLegacyOnProfile;
+  });
+  return settings;
+}
+
+// Such as `prod & (eu | !cloud)`. As in Spring, & and | are mixed only with parentheses.
+struct ProfileExpression {
+  bool Take(absl::string_view mark) {
+    rest = absl::StripLeadingAsciiWhitespace(rest);
+    return absl::ConsumePrefix(&rest, mark);
+  }
+
+  bool Operand(int depth) {
+    constexpr int kDepthMax = 64;
+    if (depth < kDepthMax && Take("!")) return !Operand(depth + 1);
+    if (depth < kDepthMax && Take("(")) {
+      const bool value = Chain(depth + 1);
+      is_valid &= Take(")");
+      return value;
+    }
+    const std::string name(rest.substr(0, rest.find_first_of(" !&|()")));
+    rest.remove_prefix(name.size());
+    is_valid &= !name.empty();
+    mentioned.insert(name);
+    return active.contains(name);
+  }
+
+  bool Chain(int depth) {
+    bool value = Operand(depth);
+    const bool is_and = absl::StartsWith(absl::StripLeadingAsciiWhitespace(rest), "&");
+    while (Take(is_and ? "&" : "|")) {
+      const bool next = Operand(depth);
+      value = is_and ? value && next : value || next;
+    }
+    return value;
+  }
+
+  absl::string_view rest;
+  const Profiles& active;
+  Profiles& mentioned;
+  bool is_valid = true;
+};
+
+// `common` has the settings of the documents without a condition.
+Profiles ActiveProfiles(text::Words names, SpringSettings& common, Profiles& mentioned) {
+  const text::Words& own = common["spring.profiles.active"];
+  mentioned.insert(own.begin(), own.end());
+  if (names.empty()) names = own;
+  for (const std::string& name : common["spring.profiles.include"]) names.push_back(name);
+  if (names.empty()) names = common["spring.profiles.default"];
+  if (names.empty()) names = {"default"};
+  Profiles active;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (!active.insert(names[i]).second) continue;
+    const text::Words& group = common["spring.profiles.group." + Relaxed(names[i])];
+    if (!group.empty()) mentioned.insert(names[i]);
+    names.insert(names.end(), group.begin(), group.end());
+  }
+  return active;
+}
+
+// A list is replaced as a whole.
+void RemoveOverridden(std::vector<Node>& documents) {
+  std::map<std::string, std::size_t> last_document;
+  for (std::size_t i = documents.size(); i-- > 0;) {
+    FilterProperties(documents[i], "", [&](const std::string& name, const Node& /*node*/) {
+      return last_document.try_emplace(name, i).first->second == i;
+    });
+  }
+}
+
+}  // namespace
+
+bool IsSpringFile(const std::string& file, const std::vector<Node>& documents) {
+  const auto has = [&documents](const std::string& name) {
+    return std::ranges::any_of(documents, [&name](const Node& document) {
+      return std::ranges::any_of(document.children, [&name](const Node& child) {
+        return child.key == name || child.key.starts_with(name + ".");
+      });
+    });
+  };
+  const std::string name = file.substr(file.rfind('/') + 1);
+  return has("spring") ||
+         ((name.starts_with("application") || name.starts_with("bootstrap")) && !has("apiVersion"));
+}
+
+std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Words& profiles,
+                                  const std::string& file, text::Report* report) {
+  std::vector<SpringSettings> settings;
+  SpringSettings common;
+  for (Node& document : documents) {
+    SpringSettings& own = settings.emplace_back(TakeSettings(document));
+    if (!own[kOnProfile].empty() || !own[kOnPlatform].empty()) continue;
+    for (const auto& [name, items] : own) common[name] = items;
+  }
+  Profiles mentioned = {"default"};
+  const Profiles active = ActiveProfiles(profiles, common, mentioned);
+  std::vector<Node> chosen;
+  bool has_conditions = false;
+  for (std::size_t i = 0; i < documents.size(); ++i) {
+    const text::Location where = {file, documents[i].line};
+    bool applies = settings[i][kOnProfile].empty();
+    has_conditions |= !applies;
+    for (const std::string& condition : settings[i][kOnProfile]) {
+      ProfileExpression expression = {condition, active, mentioned};
+      applies |= expression.Chain(0);
+      if (expression.is_valid && expression.rest.empty()) continue;
+      report->Error(where, text::Quoted(condition) + " must be a profile, or such as a & (b | !c)");
+    }
+    if (applies && !settings[i][kOnPlatform].empty()) {
+      report->Warn(where, "this document is left out, because it depends on a cloud platform");
+    } else if (applies) {
+      chosen.push_back(std::move(documents[i]));
+    }
+  }
+  const std::string known = text::Printable(absl::StrJoin(mentioned, ", "));
+  for (const std::string& profile : profiles) {
+    if (mentioned.contains(profile)) continue;
+    report->Error({file},
+                  absl::StrCat("has no profile ", text::Quoted(profile), "; it has ", known));
+  }
+  if (profiles.empty() && has_conditions) {
+    const std::string used = text::Printable(absl::StrJoin(active, ", "));
+    const std::string advice = absl::StrCat(used, "; --profile chooses among ", known);
+    if (used.find_first_of("$@#") == std::string::npos) {
+      report->Warn({file}, "is read with the profile " + advice);
+    } else {
+      report->Error({file}, "the active profile is a placeholder: " + advice);
+    }
+  }
+  RemoveOverridden(chosen);
+  return chosen;
+}
+
+}  // namespace stele::history

@@ -1,0 +1,21 @@
+// The documents of a Spring Boot file, which `---` separates and profiles switch on. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "src/text/report.h"
+#include "src/text/yaml_tree.h"
+
+namespace stele::history {
+
+// By its name, or by a setting under `spring`.
+bool IsSpringFile(const std::string& file, const std::vector<text::Node>& documents);
+
+// The documents that apply, in order, without their conditions and without what a later one
+// overrides. With no `profiles`, those of the file's spring.profiles.active count.
+std::vector<text::Node> ActiveDocuments(std::vector<text::Node> documents,
+                                        const text::Words& profiles, const std::string& file,
+                                        text::Report* report);
+
+}  // namespace stele::history

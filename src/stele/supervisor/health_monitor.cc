@@ -1,0 +1,158 @@
+#include "src/stele/supervisor/health_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "src/client/boot_time.h"
+#include "src/fleet/agent/health.h"
+#include "src/fleet/engine/url_probe.h"
+#include "src/fleet/system/program.h"
+#include "src/text/printable.h"
+
+namespace stele::supervisor {
+namespace {
+
+// Empty for a command.
+std::string SchemeOf(const std::string& check) {
+  const std::string scheme = absl::AsciiStrToLower(check.substr(0, check.find("://")));
+  const bool is_url = scheme.size() < check.size();
+  return is_url && std::ranges::all_of(scheme, absl::ascii_isalpha) ? scheme : "";
+}
+
+std::string ForShell(const std::string& word) {
+  return absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
+}
+
+absl::Status RunCheck(const std::string& check, const text::Words& variables,
+                      absl::Duration timeout) {
+  if (check.empty()) return absl::OkStatus();
+  const std::string scheme = SchemeOf(check);
+  if (scheme == "tcp") return fleet::ProbeUrl("http" + check.substr(3), true, timeout);
+  if (!scheme.empty()) return fleet::ProbeUrl(check, false, timeout);
+  // The values go through the shell's input, because all users can read a command line.
+  std::string script;
+  for (const std::string& variable : variables) {
+    absl::StrAppend(&script, "command export ", ForShell(variable), " 2>/dev/null\n");
+  }
+  absl::StrAppend(&script, "eval ", ForShell(check), " </dev/null\n");
+  const absl::Status status = fleet::RunProgramOn(script, {"sh"}, timeout).status();
+  return status.ok() ? status : absl::UnknownError(status.message());
+}
+
+}  // namespace
+
+void CheckTiming::Register(cli::FlagSet& flags) {
+  flags.AddDuration("check-interval", &interval, "The pause between two health checks");
+  flags.AddDuration("check-timeout", &timeout, "How long one health check may take");
+  flags.Add("check-retries", &retries, "How many health checks in a row must fail");
+  flags.AddDuration("check-start-period", &start_period,
+                    "How long failures do not count before the first success");
+}
+
+absl::Status CheckTiming::Validate(const std::string& check) const {
+  if (std::min(interval, timeout) < absl::Milliseconds(1) || retries < 1) {
+    return cli::Failure(cli::kExitBadArguments,
+                        "--check-interval, --check-timeout and --check-retries must be above 0");
+  }
+  const std::string scheme = SchemeOf(check);
+  int port = 0;
+  const bool has_port =
+      absl::StrContains(check, ':') && absl::SimpleAtoi(check.substr(check.rfind(':') + 1), &port);
+  const bool is_command = scheme.empty() && (!has_port || absl::StrContains(check, ' '));
+  if (is_command || scheme == "http" || scheme == "https" || (scheme == "tcp" && has_port)) {
+    return absl::OkStatus();
+  }
+  return cli::Failure(
+      cli::kExitBadArguments,
+      absl::StrCat("the check ", text::Quoted(check),
+                   " must be http://HOST:PORT/PATH, tcp://HOST:PORT or a shell command"));
+}
+
+// The checks of one run of a program.
+struct HealthMonitor::Series {
+  fleet::Health judge;
+  text::Words variables;
+  absl::Duration passing_since = absl::InfiniteDuration();
+  std::int64_t relapses = 0;  // failures that followed a success
+};
+
+HealthMonitor::HealthMonitor(std::string check, const CheckTiming& timing, const Wakeups& wakeups)
+    : check_(std::move(check)), timing_(timing), wakeups_(wakeups), thread_([this] { Run(); }) {}
+
+HealthMonitor::~HealthMonitor() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_closed_ = true;
+  }
+  Stop();
+  thread_.join();
+}
+
+void HealthMonitor::Start(const text::Words& variables) {
+  fleet::ContainerSpec spec;
+  spec.health = {.command = {check_},
+                 .interval = timing_.interval,
+                 .start_period = timing_.start_period,
+                 .retries = timing_.retries};
+  const std::lock_guard lock(mutex_);
+  series_ = std::make_shared<Series>(Series{{spec, client::BootTime()}, variables});
+  condition_ = {};
+  changed_.notify_all();
+}
+
+void HealthMonitor::Stop() {
+  const std::lock_guard lock(mutex_);
+  series_.reset();
+  condition_ = {};
+  changed_.notify_all();
+}
+
+Condition HealthMonitor::condition() const {
+  const std::lock_guard lock(mutex_);
+  return condition_;
+}
+
+void HealthMonitor::Run() {
+  std::unique_lock lock(mutex_);
+  while (!is_closed_) {
+    const std::shared_ptr<Series> series = series_;
+    const absl::Duration left =
+        (series ? series->judge.check_at() : fleet::kNever) - client::BootTime();
+    if (left > absl::ZeroDuration()) {
+      changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(left, absl::Hours(1))));
+      continue;
+    }
+    lock.unlock();
+    const absl::Status result = RunCheck(check_, series->variables, timing_.timeout);
+    lock.lock();
+    if (series != series_) continue;
+    const Condition condition = Judge(*series, result);
+    if (std::exchange(condition_, condition) != condition) wakeups_.Notify();
+  }
+}
+
+Condition HealthMonitor::Judge(Series& series, const absl::Status& result) const {
+  const absl::Duration now = client::BootTime();
+  series.judge.EndCheck(result, now);
+  if (result.ok()) {
+    series.passing_since = std::min(series.passing_since, now);
+    const bool is_steady = now - series.passing_since >= timing_.min_healthy;
+    return is_steady ? Condition{Health::kHealthy} : condition_;
+  }
+  if (std::exchange(series.passing_since, fleet::kNever) != fleet::kNever) ++series.relapses;
+  const bool fails = series.judge.verdict() == fleet::Health::Verdict::kFailing ||
+                     (condition_.health == Health::kStarting && series.relapses > timing_.retries);
+  // The first reason stays, so that a check that prints the time does not cause a write each time.
+  const Health health = fails ? Health::kFailing : condition_.health;
+  if (health == condition_.health && (health == Health::kHealthy || !condition_.reason.empty())) {
+    return condition_;
+  }
+  return {health, absl::StrCat("the check failed: ", result.message())};
+}
+
+}  // namespace stele::supervisor

@@ -1,0 +1,182 @@
+#include "src/stele/supervisor/keeper.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <set>
+#include <string_view>
+
+#include "src/base/descriptor.h"
+#include "src/client/boot_time.h"
+#include "src/fleet/system/files.h"
+#include "src/stele/supervisor/descendants.h"
+
+namespace stele::supervisor {
+namespace {
+
+using fleet::fence::Countdown;
+
+std::int64_t BootMs() { return absl::ToInt64Milliseconds(client::BootTime()); }
+
+// So that killing the supervisor by its name or its command line spares the keeper.
+void RenameToKeeper() {
+  constexpr std::string_view kName = "keeper";
+  prctl(PR_SET_NAME, kName.data());
+  const std::string line = fleet::ContentOf("/proc/self/cmdline");
+  // They differ if a loader or an emulator has started the program.
+  if (line.size() <= kName.size() || line.substr(0, line.find('\0')) != program_invocation_name) {
+    return;
+  }
+  std::fill_n(program_invocation_name, line.size(), '\0');
+  kName.copy(program_invocation_name, kName.size());
+}
+
+// Copies of the supervisor's connections would keep them open.
+void CloseSupervisorFiles(int kept) {
+  for (const int fd : NumberedEntries("/proc/self/fd")) {
+    const Descriptor closed(fd != kept && fcntl(fd, F_GETFD) == FD_CLOEXEC ? fd : -1);
+  }
+}
+
+class Keeper {
+ public:
+  Keeper(const Launch& launch, int socket)
+      : launch_(launch), socket_(socket), countdown_(launch.deadline) {}
+
+  void Run() {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, nullptr);
+    const Descriptor signals(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK));
+    if (!Start()) return Report();
+    // The program stays in the supervisor's job. What stops or kills that job must miss the keeper.
+    setsid();
+    while (Reap()) {
+      TakeOrders();
+      Enforce();
+      std::array<pollfd, 2> files = {{{signals.get(), POLLIN, 0}, {socket_, POLLIN, 0}}};
+      const std::int64_t wait = is_killing_ || is_narrowed_ ? 10 : countdown_.WaitMs(BootMs());
+      poll(files.data(), files.size(), static_cast<int>(wait));
+      for (signalfd_siginfo info = {}; read(signals.get(), &info, sizeof(info)) > 0;) {
+        // With `kill $PPID`, a script means the supervisor.
+        if (info.ssi_code == SI_USER && static_cast<pid_t>(info.ssi_pid) == program_) {
+          SignalSupervisor(static_cast<int>(info.ssi_signo));
+        }
+      }
+    }
+    Report();
+  }
+
+ private:
+  bool Start() {
+    // The supervisor may have been stopped since its decision.
+    report_.is_fenced = countdown_.Advance(BootMs()) != Countdown::Step::kWait;
+    if (report_.is_fenced) return false;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): this process has one thread
+    for (const std::string& name : launch_.withheld) unsetenv(name.c_str());
+    const auto child =
+        cli::ChildProgram::Start(launch_.command, launch_.variables, launch_.options);
+    if (child.ok()) program_ = child->pid();
+    child.status().message().copy(report_.start_error.data(), report_.start_error.size() - 1);
+    return child.ok();
+  }
+
+  // Returns whether anything is left to keep.
+  bool Reap() {
+    const bool had_ended = report_.has_ended;
+    int status = 0;
+    pid_t ended = 0;
+    while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
+      if (ended != program_ || report_.has_ended) continue;
+      report_.has_ended = true;
+      report_.wait_status = status;
+    }
+    if (ended < 0) return false;
+    if (report_.has_ended != had_ended) Report();
+    report_.has_spared = is_narrowed_ && !SignalGroup(0);
+    return !report_.has_spared;
+  }
+
+  void TakeOrders() {
+    if (socket_ < 0) return;
+    KeeperOrder order;
+    ssize_t size = 0;
+    while ((size = recv(socket_, &order, sizeof(order), MSG_DONTWAIT)) > 0) {
+      countdown_.Move(order.deadline);
+      is_narrowed_ |= order.spares_leftovers;
+      is_killing_ |= order.tree_signal == SIGKILL;
+      if (order.program_signal != 0 && !report_.has_ended) kill(program_, order.program_signal);
+      if (order.tree_signal != 0) SignalTree(order.tree_signal);
+    }
+    if (size < 0 && errno == EAGAIN) return;
+    socket_ = -1;  // the supervisor has died
+    if (launch_.outlives_supervisor) return;
+    const std::int64_t end = absl::ToInt64Milliseconds(client::BootTime() + launch_.orphan_timeout);
+    countdown_.Move({0, std::min(countdown_.deadline().kill_at, end)});
+  }
+
+  void Enforce() {
+    const Countdown::Step step = countdown_.Advance(BootMs());
+    if (step != Countdown::Step::kWait && !std::exchange(report_.is_fenced, true)) Report();
+    is_killing_ |= step == Countdown::Step::kKill;
+    if (is_killing_) return SignalTree(SIGKILL);
+    if (step == Countdown::Step::kTerminate) return SignalTree(SIGTERM);
+    if (signaled_.empty() || !report_.has_ended) return;
+    // These were forked while the signal went round, and have since lost their parents.
+    for (const pid_t pid : Descendants(signaled_)) {
+      kill(pid, SIGTERM);
+      signaled_.insert(pid);
+    }
+  }
+
+  bool SignalGroup(int signal) const {
+    return launch_.options.has_own_group && kill(-program_, signal) == 0;
+  }
+
+  void SignalTree(int signal) {
+    const std::vector<pid_t> all = is_narrowed_ ? std::vector<pid_t>() : Descendants();
+    for (const pid_t pid : all) kill(pid, signal);
+    signaled_.insert(all.begin(), all.end());
+    if (all.empty() && !SignalGroup(signal) && !report_.has_ended) kill(program_, signal);
+  }
+
+  void SignalSupervisor(int signal) const {
+    if (socket_ >= 0 && getppid() == supervisor_) kill(supervisor_, signal);
+  }
+
+  void Report() const {
+    send(socket_, &report_, sizeof(report_), MSG_DONTWAIT | MSG_NOSIGNAL);
+    SignalSupervisor(SIGCHLD);
+  }
+
+  const Launch& launch_;
+  const pid_t supervisor_ = getppid();
+  int socket_;
+  Countdown countdown_;
+  KeeperReport report_;
+  pid_t program_ = 0;
+  std::set<pid_t> signaled_;
+  bool is_killing_ = false;
+  bool is_narrowed_ = false;  // to the program's own process group, if it has one
+};
+
+}  // namespace
+
+void BecomeKeeper(const Launch& launch, int socket) {
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  CloseSupervisorFiles(socket);
+  RenameToKeeper();
+  Keeper(launch, socket).Run();
+  _exit(0);
+}
+
+}  // namespace stele::supervisor

@@ -1,0 +1,44 @@
+// The process between the supervisor and the program. It adopts all orphans of the program, and
+// ends them all in time even if the supervisor is stopped or killed. It exits when they are gone.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "src/command/child_program.h"
+#include "src/fleet/fence/deadline.h"
+#include "src/text/words.h"
+
+namespace stele::supervisor {
+
+struct Launch {
+  text::Words command;
+  text::Words variables = {};  // NAME=value
+  text::Words withheld = {};   // the names of variables that the program does not inherit
+  cli::ChildOptions options = {};
+  fleet::fence::Deadline deadline = {};
+  absl::Duration orphan_timeout = {};  // from the supervisor's death to SIGKILL
+  bool outlives_supervisor = false;
+};
+
+// The supervisor and the keeper exchange these as packets.
+struct KeeperOrder {
+  fleet::fence::Deadline deadline;
+  bool spares_leftovers = false;
+  int program_signal = 0;
+  int tree_signal = 0;
+};
+
+struct KeeperReport {
+  bool has_ended = false;  // the program itself
+  int wait_status = 0;
+  bool is_fenced = false;
+  bool has_spared = false;
+  std::array<char, 512> start_error = {};
+};
+
+// Call it in the child of a fork. Each report is followed by SIGCHLD for the parent.
+[[noreturn]] void BecomeKeeper(const Launch& launch, int socket);
+
+}  // namespace stele::supervisor

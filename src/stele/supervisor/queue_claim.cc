@@ -1,0 +1,100 @@
+#include "src/stele/supervisor/queue_claim.h"
+
+#include <utility>
+
+#include "src/client/queue_place.h"
+#include "src/client/txn_builder.h"
+#include "src/fleet/reboot/host_addresses.h"
+#include "src/stele/status/queues.h"
+
+namespace stele::supervisor {
+
+QueueClaim::QueueClaim(client::Client& client, Options options, const Wakeups& wakeups)
+    : client_(client), options_(std::move(options)), wakeups_(wakeups) {}
+
+QueueClaim::~QueueClaim() {
+  Want(false);
+  if (releaser_.joinable()) releaser_.join();
+}
+
+void QueueClaim::Want(bool is_wanted) {
+  if (is_wanted && releaser_.joinable()) releaser_.join();
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(is_wanted_, is_wanted) == is_wanted) return;
+  if (!is_wanted) {
+    releaser_ = std::thread([this] { Release(); });
+    return;
+  }
+  state_ = ClaimState::kPending;
+  holder_ = std::thread([this] {
+    const absl::Status end = Hold();
+    const std::lock_guard ended(mutex_);
+    if (!is_wanted_) return;
+    failure_ = end;
+    state_ = IsRefusal(end) ? ClaimState::kRefused : ClaimState::kLost;
+    wakeups_.Notify();
+  });
+}
+
+ClaimFacts QueueClaim::facts() const {
+  const std::lock_guard lock(mutex_);
+  if (session_ == nullptr) return {state_};
+  return {state_, session_->certain_until(), absl::Seconds(options_.ttl_seconds)};
+}
+
+absl::Status QueueClaim::failure() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
+}
+
+QueueClaim::Turn QueueClaim::turn() const {
+  const std::lock_guard lock(mutex_);
+  return turn_;
+}
+
+absl::Status QueueClaim::Hold() {
+  // Frequent renewals make up for the part of the TTL that stopping the program takes.
+  auto created = client::Session::Create(client_, {.ttl_seconds = options_.ttl_seconds,
+                                                   .renewals_per_ttl = 10,
+                                                   .on_renewed = [this] { wakeups_.Notify(); }});
+  if (!created.ok()) return created.status();
+  const std::shared_ptr<client::Session> session = *std::move(created);
+  {
+    const std::lock_guard lock(mutex_);
+    if (!is_wanted_) return absl::CancelledError();
+    session_ = session;
+  }
+  client::QueuePlace place(*session, options_.name);
+  // The key and its value are etcd's, so the host goes into the message of the change. If this
+  // fails, as it does with etcd, Enter writes the key.
+  client::TxnBuilder entry;
+  entry.When(client::CreateRevisionOf(place.key()) == 0)
+      .Then(client::PutOf(place.key(), options_.value, {.lease = session->lease_id()}));
+  client::Commit({&client_}, entry.request(), status::kHostNote + HostName()).IgnoreError();
+  const absl::StatusOr<bool> is_first = place.Enter(options_.value);
+  absl::Status waited =
+      is_first.value_or(true) ? is_first.status() : place.WaitForTurn(absl::InfiniteFuture());
+  if (!waited.ok()) return waited;
+  {
+    const std::lock_guard lock(mutex_);
+    turn_ = {place.key(), place.turn_revision(), place.create_revision()};
+    state_ = ClaimState::kHeld;
+  }
+  wakeups_.Notify();
+  return place.WaitUntilLost();
+}
+
+void QueueClaim::Release() {
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<client::Session> session = std::exchange(session_, nullptr);
+  lock.unlock();
+  if (session != nullptr) session->Close().IgnoreError();  // otherwise the lease expires
+  holder_.join();
+  lock.lock();
+  state_ = ClaimState::kNone;
+  wakeups_.Notify();
+}
+
+std::string HostName() { return fleet::reboot::OwnHostName(); }
+
+}  // namespace stele::supervisor

@@ -1,0 +1,189 @@
+#include "src/stele/supervisor/supervisor.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/client/boot_time.h"
+#include "src/stele/supervisor/notice.h"
+
+namespace stele::supervisor {
+namespace {
+
+// The variables of this process that have a password or a token.
+text::Words CredentialVariables() {
+  text::Words names;
+  for (const std::string prefix : {"STELE_", "ETCDCTL_"}) {
+    for (const std::string name : {"USER", "PASSWORD", "AUTH_JWT_TOKEN"}) {
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
+      const char* const value = std::getenv((prefix + name).c_str());
+      if (value == nullptr || (name == "USER" && std::strchr(value, ':') == nullptr)) continue;
+      names.push_back(prefix + name);
+    }
+  }
+  return names;
+}
+
+// As under nohup.
+bool IgnoresHangup() {
+  struct sigaction action = {};
+  return sigaction(SIGHUP, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+}  // namespace
+
+void Options::Register(cli::FlagSet& flags) {
+  flags.AddDuration("stop-timeout", &policy.stop_timeout,
+                    "How long the program may take to stop before it is killed");
+  flags.Add("end-leftovers", &policy.ends_leftovers,
+            "When the program exits by itself, end the processes that it leaves behind");
+  flags.Add("pass-credentials", &passes_credentials,
+            "Leave this command's password or token in the program's environment");
+  timing.Register(flags);
+}
+
+absl::Status Options::Validate() const {
+  absl::Status valid = timing.Validate(precondition);
+  valid.Update(timing.Validate(program_check));
+  return valid;
+}
+
+Supervisor::Supervisor(Options options, const Wakeups& wakeups, Claim* claim)
+    : options_(std::move(options)),
+      wakeups_(wakeups),
+      claim_(claim),
+      // Only the foreground group may read a terminal.
+      has_own_group_(options_.policy.role == Role::kExec && isatty(STDIN_FILENO) == 0),
+      decisions_(options_.policy) {
+  if (!options_.precondition.empty()) {
+    precondition_.emplace(options_.precondition, options_.timing, wakeups).Start();
+  }
+  if (!options_.program_check.empty() || options_.timing.min_healthy > absl::ZeroDuration()) {
+    program_check_.emplace(options_.program_check, options_.timing, wakeups);
+  }
+}
+
+Outcome Supervisor::Run(const Hooks& hooks) {
+  for (orders_.wake_at = absl::ZeroDuration(); !orders_.exits;) {
+    const Wakeups::Signal signal =
+        wakeups_.Next(std::min(orders_.wake_at - client::BootTime(), absl::Seconds(1)));
+    // A second signal does not wait for a store that is away. The lease then expires.
+    if (IsStopSignal(signal.number) && decisions_.is_interrupted() && !has_run_) {
+      _exit(cli::ExitCodeOf(cli::StatusOfEnd(signal.number)));
+    }
+    if (!decisions_.is_last_run()) hooks.on_wakeup();
+    const bool was_killing = orders_.tree_signal == SIGKILL;
+    orders_ = decisions_.Step(Gather(signal));
+    if (tree_) tree_->Carry(orders_);
+    if (orders_.tree_signal == SIGKILL && !was_killing && has_run_) {
+      Log(options_.command[0] + " has not stopped within --stop-timeout; killing it");
+    }
+    if (claim_ != nullptr) claim_->Want(orders_.wants_claim);
+    LogChecks();
+    if (orders_.finished) Finish(*orders_.finished);
+    if (!orders_.starts) continue;
+    const absl::StatusOr<text::Words> variables = hooks.prepare();
+    if (!variables.ok()) return {Cause::kEnded, variables.status()};
+    Start(*variables);
+  }
+  outcome_.is_interrupted = decisions_.is_interrupted();
+  return outcome_;
+}
+
+void Supervisor::Restart() {
+  wants_restart_ = true;
+  crash_.clear();
+}
+
+void Supervisor::SignalProgram(int signal) {
+  if (tree_) tree_->Carry({.deadline = orders_.deadline, .program_signal = signal});
+}
+
+Condition Supervisor::condition() const {
+  if (!crash_.empty()) return {Health::kFailing, crash_};
+  if (wants_restart_ || !tree_ || orders_.is_stopping) return {};
+  return program_check_ ? program_check_->condition() : Condition{Health::kHealthy};
+}
+
+Facts Supervisor::Gather(const Wakeups::Signal& signal) {
+  Facts facts = {.now = client::BootTime(), .wants_restart = wants_restart_};
+  if (tree_) {
+    facts.tree = tree_->Poll();
+  } else {
+    ReapOrphans();
+  }
+  if (claim_ != nullptr) facts.claim = claim_->facts();
+  if (precondition_) facts.precondition = precondition_->condition().health;
+  if (program_check_) facts.program = program_check_->condition().health;
+  if (tree_ && facts.program.value_or(Health::kHealthy) == Health::kHealthy) crash_.clear();
+  // A terminal signals its whole foreground group, but a hangup may reach only the session's
+  // leader.
+  facts.is_from_terminal =
+      signal.is_from_kernel && !(tree_ && (has_own_group_ || signal.number == SIGHUP));
+  const bool is_noise = signal.number == SIGCHLD ||
+                        (signal.number == SIGWINCH && signal.is_from_kernel) ||
+                        (signal.number == SIGHUP && !tree_ && IgnoresHangup());
+  facts.signal = is_noise ? 0 : signal.number;
+  return facts;
+}
+
+void Supervisor::Start(const text::Words& variables) {
+  const absl::Duration timeout = options_.policy.stop_timeout;
+  const Launch launch = {
+      .command = options_.command,
+      .variables = variables,
+      .withheld = options_.passes_credentials ? text::Words() : CredentialVariables(),
+      .options = {.keeps_input = options_.policy.role == Role::kExec,
+                  .has_own_group = has_own_group_},
+      .deadline = orders_.deadline,
+      .orphan_timeout = timeout == absl::InfiniteDuration() ? kDefaultStopTimeout : timeout,
+      .outlives_supervisor = options_.policy.role == Role::kTask};
+  if (!launch.command.empty() && !std::exchange(has_run_, true) && !launch.withheld.empty()) {
+    Log(absl::StrCat(launch.command[0], " does not get ", absl::StrJoin(launch.withheld, ", "),
+                     "; if it needs that, add --pass-credentials"));
+  }
+  tree_.emplace(launch);
+  wants_restart_ = false;
+  logged_end_.clear();
+  if (program_check_) program_check_->Start(variables);
+}
+
+void Supervisor::Finish(Cause cause) {
+  outcome_ = {cause, tree_ ? tree_->Result() : absl::OkStatus()};
+  if (cause == Cause::kNotAcquired) outcome_.status = claim_->failure();
+  if (cause == Cause::kUnhealthy) outcome_.status = cli::Failure(cli::kExitError, last_complaint_);
+  if (tree_ && tree_->has_spared() && options_.policy.role != Role::kTask) {
+    Log(options_.command[0] + " has left processes running; --end-leftovers would end them");
+  }
+  tree_.reset();
+  if (program_check_) program_check_->Stop();
+  if (decisions_.is_last_run() || cause == Cause::kRestart) return;
+  std::string reason(outcome_.status.ok() ? "exit status 0" : outcome_.status.message());
+  if (cause == Cause::kLost) reason = "the leadership is lost";
+  if (cause == Cause::kEnded) reason = "the program has ended: " + reason;
+  if (!wants_restart_) crash_ = reason;
+  if (std::exchange(logged_end_, reason) != reason) Log(reason + "; trying again");
+}
+
+void Supervisor::LogChecks() {
+  const Condition program = program_check_ ? program_check_->condition() : Condition();
+  std::string complaint = precondition_ ? precondition_->condition().reason : "";
+  if (program.health == Health::kFailing) complaint = program.reason;
+  if (std::exchange(complaint_, complaint) == complaint) return;
+  if (complaint.empty()) {
+    if (program.health == Health::kHealthy || !program_check_) Log("the check passes");
+    return;
+  }
+  last_complaint_ = text::Printable(complaint);
+  Log(tree_ || has_run_ || options_.command.empty()
+          ? complaint
+          : complaint + "; waiting for it (to check the program itself, use --program-check)");
+}
+
+}  // namespace stele::supervisor

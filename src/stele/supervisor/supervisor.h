@@ -1,0 +1,80 @@
+// Runs a user's program: gathers the facts, asks Decisions, and carries its orders out.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "src/stele/supervisor/claim.h"
+#include "src/stele/supervisor/health_monitor.h"
+#include "src/stele/supervisor/process_tree.h"
+
+namespace stele::supervisor {
+
+struct Options {
+  Policy policy;
+  text::Words command = {};  // empty: the claim is held until a signal comes
+  std::string precondition = {};
+  std::string program_check = {};
+  CheckTiming timing = {};
+  bool passes_credentials = false;
+
+  // The flags that all roles have, with the present values as their defaults.
+  void Register(cli::FlagSet& flags);
+  absl::Status Validate() const;
+};
+
+struct Hooks {
+  // Runs before each start, and returns the program's variables. An error ends the supervisor.
+  std::function<absl::StatusOr<text::Words>()> prepare = [] { return text::Words(); };
+  // Runs before each decision, and at least once a second.
+  std::function<void()> on_wakeup = [] {};
+};
+
+struct Outcome {
+  Cause cause = Cause::kCancelled;
+  // The claim's failure for kNotAcquired, the check's for kUnhealthy, or else the program's end.
+  absl::Status status = {};
+  bool is_interrupted = false;
+};
+
+// For the main thread, after Wakeups::BlockSignals.
+class Supervisor {
+ public:
+  // `claim` is null for the roles that hold nothing.
+  Supervisor(Options options, const Wakeups& wakeups, Claim* claim);
+
+  // Returns when the tree is gone and the claim is given up.
+  Outcome Run(const Hooks& hooks = {});
+
+  // The rest is for the hooks.
+  void Restart();
+  void SignalProgram(int signal);
+  // A program that has ended counts as failing until a later run is healthy, or until Restart.
+  Condition condition() const;
+
+ private:
+  Facts Gather(const Wakeups::Signal& signal);
+  void Start(const text::Words& variables);
+  void Finish(Cause cause);
+  void LogChecks();
+
+  const Options options_;
+  const Wakeups& wakeups_;
+  Claim* const claim_;
+  const bool has_own_group_;
+  Decisions decisions_;
+  Orders orders_;
+  std::optional<HealthMonitor> precondition_;
+  std::optional<HealthMonitor> program_check_;
+  std::optional<ProcessTree> tree_;
+  bool wants_restart_ = false;
+  bool has_run_ = false;
+  std::string crash_;
+  std::string complaint_;  // of the checks at present
+  std::string last_complaint_;
+  std::string logged_end_;
+  Outcome outcome_;
+};
+
+}  // namespace stele::supervisor

@@ -1,0 +1,24 @@
+"""The HAProxy of tools/unpack_engine, for tests that render its configuration."""
+
+import pathlib
+import shlex
+import subprocess
+
+from etcdctl_cluster import dying_with_parent
+
+ENGINE = pathlib.Path(__file__).resolve().parents[4] / "build/engine/root"
+HAPROXY = ENGINE / "usr/sbin/haproxy"
+LIBRARIES = ":".join(map(str, [ENGINE / "usr/lib", *ENGINE.glob("usr/lib/*-linux-gnu")]))
+COMMAND = ["env", f"LD_LIBRARY_PATH={LIBRARIES}", str(HAPROXY)]
+# For `stele render` in the same directory.
+RENDER_FLAGS = ["--check", shlex.join(COMMAND) + ' -c -f "$1"',
+                "--reload", "test ! -s haproxy.pid || kill -USR2 $(cat haproxy.pid)"]
+
+
+def start_haproxy(case, directory):
+    """With haproxy.cfg of that directory, until the end of the test."""
+    process = subprocess.Popen(
+        dying_with_parent([*COMMAND, "-W", "-q", "-f", "haproxy.cfg", "-p", "haproxy.pid"]),
+        cwd=directory)
+    case.addCleanup(process.wait)
+    case.addCleanup(process.terminate)

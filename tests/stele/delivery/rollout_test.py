@@ -1,0 +1,85 @@
+"""exec and render with --rollout, and apply --wait. usage: --server STELED"""
+
+import json
+
+from delivery_case import PATIENCE_S, DeliveryCase, main
+
+FAST = ["--prefix=/c/", "--rollout=shop", "--wait=10ms", "--min-healthy=100ms",
+        "--check-interval=50ms", "--check-timeout=1m"]
+# It is healthy once it has written its file, which it never does with `hang`.
+SERVER = """echo "$0 $POOL" >>starts
+case $POOL in crash) exit 3;; hang) ;; *) touch "$0.$POOL";; esac
+exec sleep 600"""
+
+
+class RolloutTest(DeliveryCase):
+    def replica(self, name, *flags):
+        return self.follow("exec", *FAST, *flags, f'--check=test -e "{name}.$POOL"', "--",
+                           "sh", "-c", SERVER, name)
+
+    def apply(self, pool, *flags, code=0):
+        (self.directory / "c.yaml").write_text(f"pool: {pool}\n")
+        return self.stele("apply", "-f", self.directory / "c.yaml", "--prefix=/c/", "--wait",
+                          *flags, code=code)
+
+    def starts(self):
+        return [line.split()[1] for line in self.read("starts").splitlines()]
+
+    def test_a_bad_value_reaches_one_replica_which_returns(self):
+        self.assertIn("no replica", self.apply(1, code=1))
+        for name in "ab":
+            self.replica(name)
+        self.wait_for_replicas(2)
+        self.assertIn("2 of 2 replicas", self.apply(2))
+        self.assertIn("exit status 3", self.apply("crash", code=1))
+        self.assertEqual(self.starts(), ["1", "1", "2", "2", "crash", "2"])
+
+        self.stele("compaction", self.revision())
+        self.replica("c")
+        self.wait_for_replicas(3)
+        status = json.loads(self.stele("rollout", "status", "shop", "-wjson"))[0]
+        self.assertEqual(status["state"], "failed")
+        self.assertEqual([each["revision"] for each in status["replicas"]],
+                         [status["good_revision"]] * 3)
+        self.stele("rollout", "retry", "shop")
+        self.stele("rollout", "status", "shop", "--wait", code=1)
+        self.assertIn("zero byte", self.apply(r'"a\0"', code=1))
+        self.stele("del", "/c/pool")
+        self.assertIn("no keys", self.stele("rollout", "status", "--wait", code=1))
+        self.apply(2)
+        self.assertEqual(self.starts()[6:], ["2", "crash", "2"])
+
+    def test_a_replica_that_disappears_in_its_turn_halts_the_rollout(self):
+        self.put_all(pool="1")
+        replicas = {name: self.replica(name, "--check-start-period=10m") for name in "ab"}
+        self.wait_for_replicas(2)
+        self.assertIn("--wait-timeout", self.apply("hang", "--wait-timeout=0s", code=1))
+        self.wait_for("hang", "starts")
+        tried = replicas[self.read("starts").split()[-2]]
+        tried.terminate()
+        tried.wait(PATIENCE_S)
+        self.assertIn("disappeared", self.stele("rollout", "status", "--wait", code=1))
+        self.assertEqual(self.starts(), ["1", "1", "hang"])
+
+    def test_a_correction_revives_a_replica_that_never_worked(self):
+        self.put_all(pool="crash")
+        self.replica("a")
+        self.wait_for("exit status 3")
+        self.apply(1)
+
+    def test_render_restores_the_file_that_its_program_fails_with(self):
+        self.put_all(pool="1", password="typo")
+        (self.directory / "t").write_text("{{key pool}}")
+        for name in "ab":
+            self.follow("render", *FAST, f"t:{name}", '--check=! grep typo "$1" >&2',
+                        f"--program-check=! grep -q crash {name}",
+                        f'--reload=echo {name} $(cat "$1") >>starts')
+        self.wait_for_replicas(2)
+        self.assertIn("--check failed: ********", self.apply("typo", code=1))
+        self.assertIn("the check failed", self.apply("crash", code=1))
+        self.apply(2)
+        self.assertEqual(self.starts(), ["1", "1", "crash", "1", "2", "2"])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,144 @@
+"""Programs under lock, elect, exec and service register. usage: --server STELED"""
+
+import json
+import os
+import pathlib
+import pty
+import signal
+import socket
+import subprocess
+import unittest
+
+from command_case import SERVER
+from delivery_case import PATIENCE_S, DeliveryCase, main
+from etcdctl_cluster import dying_with_parent, free_ports
+
+WRAPPERS = {"lock": ["lock", "l", "--ttl=60"], "elect": ["elect", "e", "--ttl=1m"],
+            "exec": ["exec", "--prefix=/c/", "--allow-empty"],
+            "register": ["service", "register", "web", "192.0.2.1:80"]}
+FAST = ["--check-interval=50ms", "--check-retries=1", "--check-timeout=1m"]
+DAEMON = "(setsid sh -c 'echo $$ >>$0; exec sleep 100' $0 &)"
+WITH_DAEMON = DAEMON + "; sleep 100; true"
+NAMESPACE = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+
+
+def exists(pid):
+    return pathlib.Path("/proc", str(int(pid))).exists()
+
+
+class SupervisorTest(DeliveryCase):
+    def lines(self, name, count=1):
+        self.eventually(lambda: self.read(name).count("\n") >= count)
+        return self.read(name).splitlines()
+
+    def launch(self, *command, **options):
+        process = subprocess.Popen(dying_with_parent(list(map(str, command))), env=self.environment,
+                                   cwd=self.directory, **options)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def test_signals_are_passed_on_and_the_tree_ends_with_a_killed_wrapper(self):
+        script = ("for s in HUP QUIT USR2; do trap \"echo $s >>$0\" $s; done;"
+                  "setsid sleep 100 & echo $! >$0; until wait; do :; done")
+        for name, words in WRAPPERS.items():
+            wrapper = self.follow(*words, "--", "env", "--default-signal", "sh", "-c", script, name)
+            child = self.lines(name)[0]
+            for each in "HUP", "QUIT", "USR2":
+                wrapper.send_signal(signal.Signals["SIG" + each])
+                self.wait_for(each, name)
+            self.assertTrue(exists(child))
+            wrapper.kill()
+            self.eventually(lambda: not exists(child))
+
+    def test_on_a_terminal_ctrl_c_ends_the_tree(self):
+        for name, words in WRAPPERS.items():
+            terminal, inner = pty.openpty()
+            self.addCleanup(os.close, terminal)
+            wrapper = self.launch(
+                "setsid", "--ctty", "env", "--default-signal", SERVER.parent / "stele", *words,
+                "--", "sh", "-c", DAEMON + "; exec cat /dev/tty >$0.up", name,
+                stdin=inner, stderr=inner)
+            os.close(inner)
+            os.write(terminal, b"reading\n")
+            child = self.lines(name)[0]
+            self.wait_for("reading", name + ".up")
+            os.write(terminal, b"\x03")
+            self.assertEqual(wrapper.wait(PATIENCE_S), 128 + signal.SIGINT, name)
+            self.assertFalse(exists(child), name)
+
+    @unittest.skipIf(subprocess.run([*NAMESPACE, "true"], check=False).returncode, "needs root")
+    def test_as_process_1_it_reaps_and_stops(self):
+        script = ("(true & echo $! >orphan); while [ -e /proc/$(cat orphan) ]; do sleep 0.05; done;"
+                  "trap 'exit 7' TERM; kill 1; while :; do sleep 0.05; done")
+        wrapper = self.launch(*NAMESPACE, SERVER.parent / "stele", *WRAPPERS["elect"], "--",
+                              "sh", "-c", script)
+        self.assertEqual(wrapper.wait(PATIENCE_S), 7)
+        self.assertEqual(self.values("e/"), {})
+
+    def test_a_script_may_start_a_daemon_under_a_lock(self):
+        for flags, survives in ([], True), (["--end-leftovers"], False):
+            wrapper = self.follow("lock", "l", *flags, "--", "sh", "-c", "sleep 100 & echo $! >pid")
+            self.assertEqual(wrapper.wait(PATIENCE_S), 0)
+            self.assertEqual(exists(self.read("pid")), survives)
+            if survives:
+                os.kill(int(self.read("pid")), signal.SIGKILL)
+
+    def test_a_deleted_key_ends_the_holder_which_may_campaign_again(self):
+        holder = self.follow(*WRAPPERS["lock"], "--", "sh", "-c", WITH_DAEMON, "held")
+        self.follow(*WRAPPERS["elect"], "--again", "--", "sh", "-c", WITH_DAEMON, "led")
+        children = self.lines("held") + self.lines("led")
+        self.stele("compaction", self.put("later", "1"), "--physical")
+        host = socket.gethostname()
+        self.assertEqual([(each["state"], each["host"], each["value"])
+                          for each in json.loads(self.stele("locks", "-wjson"))],
+                         [("leads", host, host), ("holds", host, "")])
+        self.stele("del", "--prefix", "")
+        self.assertEqual(holder.wait(PATIENCE_S), 1)
+        self.lines("led", 2)
+        self.assertFalse(any(map(exists, children)))
+
+    def test_one_word_behind_the_dashes_is_a_proposal_as_in_etcdctl(self):
+        self.stele("elect", "e", "--ttl=1m", "--", "false", code=1)
+        self.assertEqual(self.stele("elect", "e", "me", "--", "echo", "ran"), "ran\n")
+        self.follow("elect", "e", "--", "-1")
+        self.wait_for("\n-1\n")
+        self.assertIn("half", self.stele("lock", "l", "--grace=6s", "true", code=128))
+        self.assertIn("tcp://", self.stele("lock", "l", "--check=db:5432", "true", code=128))
+
+    def test_the_password_stays_with_the_wrapper(self):
+        self.environment.update(ETCDCTL_USER="root:hunter2")
+        for name, words in WRAPPERS.items():
+            self.assertEqual("hunter2" in self.stele(*words, "--", "env"), name == "lock", name)
+        self.assertIn("hunter2", self.stele(*WRAPPERS["exec"], "--pass-credentials", "env"))
+        self.assertNotIn("hunter2", self.stele("lock", "l", "--pass-credentials=false", "env"))
+
+    def test_checks_gate_the_leadership(self):
+        leader = self.follow(*WRAPPERS["elect"], *FAST, "--check=test -e ok", "--",
+                             "sh", "-c", WITH_DAEMON, "led")
+        self.wait_for("the check failed")
+        self.assertEqual((self.values("e/"), self.read("led")), ({}, ""))
+        (self.directory / "ok").touch()
+        child = self.lines("led")[0]
+        (self.directory / "ok").unlink()
+        self.assertEqual(leader.wait(PATIENCE_S), 1)
+        self.assertEqual((self.values("e/"), exists(child)), ({}, False))
+        self.assertIn("status 404", self.stele(
+            *WRAPPERS["elect"], *FAST, "--check-start-period=0s", "--program-check",
+            f"http://{self.cluster[0].address}/missing", "--", "sleep", "100", code=1))
+
+    def test_a_check_gates_the_record(self):
+        port = free_ports(1)[0]
+        self.follow(*WRAPPERS["register"], *FAST, f"--check=tcp://127.0.0.1:{port}", "--",
+                    "sh", "-c", "echo $$ >>starts; exec sleep 100")
+        self.lines("starts")
+        self.assertEqual(self.values("/skydns/"), {})
+        for _ in range(2):
+            with socket.create_server(("127.0.0.1", port), backlog=4096):
+                self.eventually(lambda: self.values("/skydns/"))
+            self.eventually(lambda: not self.values("/skydns/"))
+        self.assertEqual(list(map(exists, self.lines("starts"))), [True])
+
+
+if __name__ == "__main__":
+    main()
