@@ -9,4 +9,5 @@ if(NOT STELE_WITHOUT_GRPC)
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tour_test.py
                    --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
   set_tests_properties(stele_docs_tour_test PROPERTIES TIMEOUT 120 LABELS process)
+  stele_python_test(stele_docs_jobs_test jobs_test.py TIMEOUT 240)
 endif()

@@ -3,6 +3,7 @@
 After each, the cluster must become healthy and pass all checks. `drill.endure()` lets the clients
 work during a fault, and runs the checks if `stele status` says healthy even then."""
 
+import contextlib
 import datetime
 import secrets
 import shutil
@@ -18,7 +19,6 @@ from workload import LOG
 ACTIONS = {}
 # Actions that the product does not survive yet, each with a part of the failure's text.
 KNOWN_FAILURES = {
-    "cut_off_a_script_that_holds_a_lock": "a lock had two holders",
     "keep_certificates_after_total_loss": "the old certificate works",
     "replace_the_backup_key": "the restore fails",
     "restore_a_time_after_a_wrong_clock": "acknowledged writes are missing",
@@ -290,6 +290,52 @@ def replace_the_backup_key(drill, site):
     site.key.write_text(secrets.token_hex(32))
     drill.endure()
     site.key.write_text(key)
+
+
+@action
+def stop_the_supervisor_of_a_leader(drill, site):
+    journal = site.root / "leaders"
+    journal.write_text("")
+    words = ["elect", f"/drill/{secrets.token_hex(4)}", "--ttl=5s", "--again", "--", "sh", "-c",
+             '(while :; do echo "$STELE_FENCING_TOKEN" >>"$0"; sleep 0.1; done); true', journal]
+
+    def await_leaders(count):
+        wait_until("a new leader runs", lambda: len(set(journal.read_text().split())) >= count)
+
+    with contextlib.ExitStack() as running:
+        first = drill.load.spawn("first-leader", words)
+        running.callback(first.end)
+        await_leaders(1)
+        second = drill.load.spawn("second-leader", words)
+        running.callback(second.end)
+        first.process.send_signal(signal.SIGSTOP)
+        await_leaders(2)
+        first.process.send_signal(signal.SIGCONT)
+        second.process.kill()
+        await_leaders(3)
+    expect_one_holder(journal)
+
+
+@action
+def roll_out_a_good_and_a_bad_value(drill, site):
+    name = secrets.token_hex(4)
+    prefix, starts = f"/drill/{name}/", site.root / f"starts-{name}"
+    site.admin("role", "grant-permission", "app", "--prefix", "readwrite",
+               f"/stele/rollouts/{name}/")
+    site.admin("put", prefix + "pool", "1")
+    words = ["exec", "--prefix", prefix, "--rollout", name, "--min-healthy=2s", "--", "sh", "-c",
+             'echo "$POOL" >>"$0"; test "$POOL" != bad && sleep 600', starts]
+    with contextlib.ExitStack() as running:
+        for number in range(3):
+            running.callback(drill.load.spawn(f"replica-{number}", words).end)
+        wait_until("the replicas run", lambda: "3 of 3" in site.admin("rollout", "status", name))
+        for value, expected in ("2", 0), ("bad", 1):
+            code, said = site.run(drill.load.files, "apply", "-f", "-", "--prefix", prefix,
+                                  "--rollout", name, stdin=f"pool: {value}".encode())
+            assert code == expected, said
+        with drill.any_member().host.cut_off():
+            drill.endure()
+    assert starts.read_text().split() == [*"111222", "bad", "2"], starts.read_text()
 
 
 @action

@@ -11,7 +11,7 @@ from lab_case import ROOT, LabCase, fleet_lab, main
 
 class TourTest(unittest.TestCase):
     def test_readme(self):
-        tour = re.search(r"```sh\n(.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+        tour = re.search(r"```sh\n(stele fleet.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
         fleet = subprocess.Popen(
             [sys.executable, "-B", ROOT / "tools/fleet_up.py", LabCase.programs, "2379"],
             stdout=subprocess.PIPE, text=True, preexec_fn=fleet_lab.die_with_parent)
