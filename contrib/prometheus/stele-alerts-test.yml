@@ -575,6 +575,30 @@ tests:
   - eval_time: 80m
     alertname: SteleBackupLags
     exp_alerts: []
+- name: SteleBackupAtRisk, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_backup_problems{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleBackupAtRisk
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: critical
+      exp_annotations:
+        summary: 'a:2379: the backup has a problem; run stele backup status'
+- name: SteleBackupAtRisk, without
+  interval: 1m
+  input_series:
+  - series: stele_backup_problems{instance="a:2379",job="stele"}
+    values: 0x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleBackupAtRisk
+    exp_alerts: []
 - name: SteleWatcherLags, with its cause
   interval: 1m
   input_series:

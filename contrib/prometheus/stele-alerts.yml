@@ -178,6 +178,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the backup lacks the writes of the last {{ $value | humanizeDuration }}"
 
+      - alert: SteleBackupAtRisk
+        expr: stele_backup_problems > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: the backup has a problem; run stele backup status"
+
       - alert: SteleWatcherLags
         expr: stele_watch_lag_revisions > 100000
         for: 10m

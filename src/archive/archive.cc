@@ -1,12 +1,14 @@
 #include "src/archive/archive.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
+#include "src/archive/hmac.h"
 #include "src/base/sha256.h"
 
 namespace stele::archive {
@@ -66,17 +68,26 @@ storage::StateDigest FromProto(const stelepb::ArchivedDigest& digest) {
   return {digest.low(), digest.high()};
 }
 
+bool IsArchiveId(const std::string& text) {
+  return text.size() == 16 && std::ranges::all_of(text, absl::ascii_isxdigit);
+}
+
 absl::StatusOr<std::vector<std::string>> ListArchives(const Location& location) {
   absl::StatusOr<std::vector<std::string>> ids = location.storage->ListFolders();
   if (!ids.ok()) return ids;
-  std::erase_if(*ids, [](const std::string& name) {
-    return name.size() != 16 || !std::ranges::all_of(name, absl::ascii_isxdigit);
-  });
+  std::erase_if(*ids, std::not_fn(IsArchiveId));
   return ids;
 }
 
-Archive::Archive(Location location, std::string id)
-    : location_(std::move(location)), id_(std::move(id)) {}
+Archive::Archive(Location location, std::string id, bool stretches_key)
+    : location_(std::move(location)),
+      id_(std::move(id)),
+      stretches_key_(stretches_key && location_.key) {}
+
+std::string Archive::HashOf(std::string_view bytes) const {
+  if (!stretches_key_) return Sha256Of(bytes);
+  return HmacOf(HmacOf(location_.key->StretchedFor(id_).bytes(), "chunk names"), bytes);
+}
 
 absl::StatusOr<Catalog> Archive::List(const std::string& prefix) const {
   const absl::StatusOr<std::vector<std::string>> names =
@@ -136,7 +147,10 @@ absl::StatusOr<stelepb::ArchivedCheckpoint> Archive::Get(const Checkpoint& check
 
 absl::StatusOr<std::string> Archive::GetChunk(const std::string& sha256) const {
   absl::StatusOr<std::string> bytes = Read(ChunkName(sha256));
-  if (bytes.ok() && Sha256Of(*bytes) != sha256) return Damaged(ChunkName(sha256));
+  // With a key, the name may be an HMAC, and the tag has tied the content to it.
+  if (bytes.ok() && !location_.key && Sha256Of(*bytes) != sha256) {
+    return Damaged(ChunkName(sha256));
+  }
   return bytes;
 }
 
@@ -146,7 +160,8 @@ absl::Status Archive::Remove(const std::string& name) const {
 
 absl::Status Archive::Write(const std::string& name, const Pieces& content, bool compresses) const {
   const std::string path = absl::StrCat(id_, "/", name);
-  const absl::StatusOr<std::string> sealed = Seal(path, content, compresses, location_.key);
+  const absl::StatusOr<std::string> sealed =
+      Seal(path, content, compresses, location_.key, stretches_key_);
   return sealed.ok() ? location_.storage->Put(path, *sealed) : sealed.status();
 }
 

@@ -26,15 +26,20 @@ struct SegmentContent {
 stelepb::ArchivedDigest ToProto(const storage::StateDigest& digest);
 storage::StateDigest FromProto(const stelepb::ArchivedDigest& digest);
 
+bool IsArchiveId(const std::string& text);
 // The IDs of the archives at the location.
 absl::StatusOr<std::vector<std::string>> ListArchives(const Location& location);
 
 // Thread-safe, and cheap to copy. Reads fail as Unseal does; a missing object is DataLoss.
 class Archive {
  public:
-  Archive(Location location, std::string id);
+  // `stretches_key`: objects are written in format 2. Both formats are read.
+  Archive(Location location, std::string id, bool stretches_key = false);
 
   const std::string& id() const { return id_; }
+  const Location& location() const { return location_; }
+  // What names a chunk with this content.
+  std::string HashOf(std::string_view bytes) const;
 
   // Of the objects whose names begin with `prefix`.
   absl::StatusOr<Catalog> List(const std::string& prefix = "") const;
@@ -49,13 +54,16 @@ class Archive {
 
   absl::Status Remove(const std::string& name) const;
 
- private:
+  // For objects of other kinds.
   absl::Status Write(const std::string& name, const Pieces& content, bool compresses) const;
   absl::StatusOr<std::string> Read(const std::string& name) const;
+
+ private:
   absl::Status Damaged(const std::string& name) const;
 
   Location location_;
   std::string id_;
+  bool stretches_key_;
 };
 
 }  // namespace stele::archive

@@ -19,6 +19,7 @@ NamesByPrefix AuditedNames(const Catalog& catalog, std::uint64_t log_after) {
     parts[name.substr(0, name.rfind('/') + 1 + digits)].insert(name);
   };
   for (const Checkpoint& checkpoint : catalog.checkpoints) add(NameOf(checkpoint), 0);
+  for (const std::uint64_t index : catalog.authorities) add(AuthoritiesName(index), 0);
   for (const std::string& chunk : catalog.chunks) add(chunk, 1);
   for (const Segment& segment : catalog.segments) {
     if (segment.last.index > log_after) add(NameOf(segment), 0);

@@ -32,8 +32,11 @@ std::optional<NameNumbers> NumbersOf(const std::string& name) {
 }
 
 void Raise(const Position& to, Position* position) {
+  // A clock may have been ahead, so the greatest time need not be the last.
+  if (to.time_ms != 0 && (to.index >= position->index || position->time_ms == 0)) {
+    position->time_ms = to.time_ms;
+  }
   position->index = std::max(position->index, to.index);
-  position->time_ms = std::max(position->time_ms, to.time_ms);
   position->revision = std::max(position->revision, to.revision);
 }
 
@@ -79,6 +82,15 @@ std::string NameOf(const Segment& segment) {
                          segment.last.time_ms, segment.last.revision);
 }
 
+std::string QuietName(const Position& position) {
+  return absl::StrFormat("quiet/%020d-%d-%d-0", position.index, position.time_ms,
+                         position.revision);
+}
+
+std::string AuthoritiesName(std::uint64_t index) {
+  return absl::StrFormat("authorities/%020d", index);
+}
+
 std::string ChunkName(const std::string& sha256) {
   return "chunks/" + absl::BytesToHexString(sha256);
 }
@@ -102,6 +114,10 @@ void Catalog::Add(const std::string& name) {
   if (name.starts_with("chunks/") && name.size() == ChunkName(std::string(32, 0)).size()) {
     chunks.insert(name);
   }
+  if (std::uint64_t index = 0;
+      absl::SimpleAtoi(name.substr(name.find('/') + 1), &index) && name == AuthoritiesName(index)) {
+    authorities.insert(index);
+  }
   const std::optional<NameNumbers> numbers = NumbersOf(name);
   if (!numbers) return;
   const auto [a, b, c, d] = *numbers;
@@ -109,6 +125,15 @@ void Catalog::Add(const std::string& name) {
   const Segment segment{{static_cast<std::uint64_t>(b), c, d}, static_cast<std::uint64_t>(a)};
   if (name == NameOf(checkpoint)) checkpoints.insert(checkpoint);
   if (name == NameOf(segment) && a <= b) segments.insert(segment);
+  if (name == QuietName(checkpoint.at)) quiet.insert(checkpoint.at);
+}
+
+bool Catalog::Remove(const std::string& name) {
+  Catalog one;
+  one.Add(name);
+  if (!one.checkpoints.empty()) return checkpoints.erase(*one.checkpoints.begin()) > 0;
+  if (!one.segments.empty()) return segments.erase(*one.segments.begin()) > 0;
+  return chunks.erase(name) > 0;
 }
 
 std::vector<Segment> Catalog::SegmentsWith(std::uint64_t index) const {

@@ -54,6 +54,9 @@ struct Point {
 // Names are relative to the archive's folder.
 std::string NameOf(const Checkpoint& checkpoint);
 std::string NameOf(const Segment& segment);
+// Says that nothing was written from the position's entry to its time.
+std::string QuietName(const Position& position);
+std::string AuthoritiesName(std::uint64_t index);
 std::string ChunkName(const std::string& sha256);
 // The common beginning of the names of all segments with this first entry.
 std::string SegmentPrefix(std::uint64_t first_index);
@@ -65,12 +68,14 @@ std::string Describe(const Point& point);
 struct Catalog {
   // Ignores a name that is not of this format.
   void Add(const std::string& name);
+  // Returns whether the catalog had the object.
+  bool Remove(const std::string& name);
 
   // The segments that hold the entry, the longest first.
   std::vector<Segment> SegmentsWith(std::uint64_t index) const;
   // Oldest first. Between two of them lies a gap.
   std::vector<Interval> Intervals() const;
-  // The greatest index, time and revision in any name.
+  // The greatest index and revision in any name, and the time of the last name that has one.
   Position Newest() const;
   // The checkpoints from which replay reaches the point, the closest first. OutOfRange names the
   // nearest points that can be restored.
@@ -79,6 +84,8 @@ struct Catalog {
   std::set<Checkpoint> checkpoints;
   std::set<Segment> segments;
   std::set<std::string> chunks;  // their names
+  std::set<Position> quiet;
+  std::set<std::uint64_t> authorities;  // the indexes at which the CAs were sealed
 };
 
 }  // namespace stele::archive

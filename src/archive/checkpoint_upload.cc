@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/base/sha256.h"
 
 namespace stele::archive {
 namespace {
@@ -64,7 +63,7 @@ absl::StatusOr<bool> CheckpointUpload::Step(const Archive& archive, Catalog* cat
         fs_->ReadAt(absl::StrCat(local_.dir, "/", file.name()), offset, size);
     if (!bytes.ok()) return bytes.status();
     if (bytes->size() != size) return absl::DataLossError("a file of the checkpoint changed");
-    const std::string hash = Sha256Of(*bytes);
+    const std::string hash = archive.HashOf(*bytes);
     if (!is_archived(hash)) {
       if (absl::Status sent = archive.PutChunk(hash, *bytes); !sent.ok()) return sent;
       catalog->chunks.insert(ChunkName(hash));

@@ -110,7 +110,11 @@ class DirectoryStorage final : public ObjectStorage {
     const std::filesystem::path path = PathOf(name);
     std::filesystem::remove(path, error);
     if (error) return PathError(path, error);
-    if (name.find('/') != std::string::npos) ::rmdir(path.parent_path().c_str());  // only if empty
+    // Only empty folders go.
+    for (auto folder = std::filesystem::path(name).parent_path();
+         !folder.empty() && ::rmdir(PathOf(folder).c_str()) == 0;) {
+      folder = folder.parent_path();
+    }
     RemoveOldDrafts();
     return absl::OkStatus();
   }

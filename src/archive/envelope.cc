@@ -5,13 +5,16 @@
 #include <zstd.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <span>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/archive/object_storage.h"
 #include "src/base/sha256.h"
+#include "src/raft/check.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
 #include "src/text/text_file.h"
@@ -23,6 +26,7 @@ namespace wal = storage::wal;
 
 constexpr std::string_view kMagic = "stele archive ";
 constexpr char kFormatVersion = '1';
+constexpr char kStretchedVersion = '2';
 constexpr unsigned kCompressed = 1;
 constexpr unsigned kEncrypted = 2;
 constexpr std::size_t kPlainHeadBytes = kMagic.size() + 3;  // the version, a newline, the flags
@@ -123,15 +127,32 @@ ArchiveKey ArchiveKey::FromText(const std::string& text) {
   return ArchiveKey(Sha256Of("stele archive key\n" + text));
 }
 
+ArchiveKey ArchiveKey::StretchedFor(const std::string& archive_id) const {
+  constexpr int kRounds = 600'000;
+  static std::mutex mutex;
+  static auto* const known = new std::map<std::string, std::string>();
+  const std::lock_guard lock(mutex);
+  std::string& stretched = (*known)[bytes_ + archive_id];
+  if (stretched.empty()) {
+    stretched.resize(SHA256_DIGEST_LENGTH);
+    STELE_CHECK(PKCS5_PBKDF2_HMAC(bytes_.data(), static_cast<int>(bytes_.size()),
+                                  Unsigned(archive_id.data()), static_cast<int>(archive_id.size()),
+                                  kRounds, EVP_sha256(), SHA256_DIGEST_LENGTH,
+                                  Unsigned(stretched.data())) == 1);
+  }
+  return ArchiveKey(stretched);
+}
+
 std::string ArchiveKey::id() const { return Sha256Of("id\n" + bytes_).substr(0, kKeyIdBytes); }
 
 absl::StatusOr<std::string> Seal(const std::string& name, const Pieces& content, bool compresses,
-                                 const std::optional<ArchiveKey>& key) {
+                                 std::optional<ArchiveKey> key, bool stretches_key) {
+  if (key && stretches_key) key = key->StretchedFor(name.substr(0, name.find('/')));
   std::size_t size = 0;
   for (const std::string_view piece : content) size += piece.size();
   std::string object(kMagic);
   object.reserve(kEncryptedHeadBytes + size / (compresses ? 4 : 1) + 64);
-  object += {kFormatVersion, '\n',
+  object += {stretches_key ? kStretchedVersion : kFormatVersion, '\n',
              static_cast<char>((compresses ? kCompressed : 0) | (key ? kEncrypted : 0))};
   bool is_done = true;
   if (key) {
@@ -154,15 +175,18 @@ absl::StatusOr<std::string> Seal(const std::string& name, const Pieces& content,
 }
 
 absl::StatusOr<std::string> Unseal(const std::string& name, std::string sealed,
-                                   const std::optional<ArchiveKey>& key) {
+                                   std::optional<ArchiveKey> key) {
   const absl::Status damaged = absl::DataLossError(name + " is damaged");
   if (sealed.size() < kPlainHeadBytes + kCrcBytes || !sealed.starts_with(kMagic)) return damaged;
   const auto checksum = wal::LoadAt<std::uint32_t>(&sealed[sealed.size() - kCrcBytes]);
   sealed.resize(sealed.size() - kCrcBytes);
   if (checksum != ChecksumOf(name, sealed)) return damaged;
-  if (sealed[kMagic.size()] != kFormatVersion || sealed[kMagic.size() + 1] != '\n') {
-    return absl::UnimplementedError(name + " has a newer format than version 1; upgrade Stele");
+  const char version = sealed[kMagic.size()];
+  if ((version != kFormatVersion && version != kStretchedVersion) ||
+      sealed[kMagic.size() + 1] != '\n') {
+    return absl::UnimplementedError(name + " has a newer format than version 2; upgrade Stele");
   }
+  if (key && version == kStretchedVersion) key = key->StretchedFor(name.substr(0, name.find('/')));
   const unsigned flags = static_cast<unsigned char>(sealed[kPlainHeadBytes - 1]);
   if (absl::Status fits = CheckKey(sealed, (flags & kEncrypted) != 0, key); !fits.ok()) return fits;
   if (key) {

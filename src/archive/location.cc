@@ -42,6 +42,10 @@ absl::Status NormalizeS3(stelepb::BackupConfig* config) {
   if (!IsMadeOf(config->s3_region(), "-_")) {
     return absl::InvalidArgumentError("--s3-region: expected a name such as eu-west-1");
   }
+  if (!IsMadeOf(config->s3_encryption(), "-_:/")) {
+    return absl::InvalidArgumentError(
+        "--s3-encryption: expected AES256, aws:kms or the ID of a KMS key");
+  }
   std::string endpoint = absl::AsciiStrToLower(absl::StripAsciiWhitespace(config->s3_endpoint()));
   if (endpoint.empty()) return absl::OkStatus();
   if (!absl::StrContains(endpoint, "://")) endpoint.insert(0, "https://");
@@ -69,19 +73,32 @@ absl::Status NormalizeDirectory(stelepb::BackupConfig* config) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<ObjectStorage>> OpenStorage(const stelepb::BackupConfig& config,
+absl::StatusOr<std::unique_ptr<ObjectStorage>> OpenStorage(stelepb::BackupConfig config,
                                                            const Access& access) {
   if (const std::string directory = DirectoryOf(config); !directory.empty()) {
     return OpenDirectoryStorage(directory, access.data_dir);
   }
   const std::string path = config.url().substr(kS3Scheme.size()) + "/";
   S3Options s3;
+  S3Profile profile = ReadS3Profile(config.s3_credentials_file());
+  s3.is_region_guessed = config.s3_region().empty() && !profile["region"].empty();
+  if (s3.is_region_guessed) config.set_s3_region(profile["region"]);
+  if (config.s3_endpoint().empty()) config.set_s3_endpoint(profile["endpoint_url"]);
+  if (!NormalizeS3(&config).ok()) {
+    return absl::InvalidArgumentError("the AWS profile has an invalid region or endpoint_url");
+  }
   s3.bucket = path.substr(0, path.find('/'));
   s3.prefix = path.substr(s3.bucket.size() + 1);
   s3.endpoint = config.s3_endpoint();
-  s3.region = config.s3_region().empty() ? "us-east-1" : config.s3_region();
+  s3.region = config.s3_region().empty() ? kDefaultRegion : config.s3_region();
   s3.credentials_file = config.s3_credentials_file();
-  s3.ca_file = config.s3_ca_file();
+  s3.ca_file = config.s3_ca_file().empty() ? Environment("AWS_CA_BUNDLE") : config.s3_ca_file();
+  s3.encryption = config.s3_encryption();
+  s3.is_virtual_hosted = config.s3_virtual_hosted();
+  s3.uses_instance_role = config.s3_instance_role();
+  s3.trusts_credentials_file = access.trusts_credentials_file;
+  s3.hides_cold_objects = access.hides_cold_objects;
+  s3.on_outage = access.on_outage;
   s3.attempts = access.attempts;
   s3.is_cancelled = access.is_cancelled;
   return OpenS3Storage(std::move(s3));
@@ -146,15 +163,17 @@ absl::StatusOr<std::string> ReadMarker(ObjectStorage* storage, bool creates) {
   return written.ok() ? marker : written;
 }
 
-absl::Status Probe(ObjectStorage* storage) {
+absl::StatusOr<bool> Probe(ObjectStorage* storage) {
   const std::string name = "probe-" + RandomId() + "/probe";
   if (absl::Status written = storage->Put(name, name); !written.ok()) return written;
   const absl::StatusOr<std::string> content = storage->Get(name);
   const absl::StatusOr<std::vector<std::string>> listed = storage->List(name);
   absl::Status status = content.status();
   status.Update(listed.status());
-  status.Update(storage->Remove(name));
-  if (!status.ok() || (*content == name && listed->size() == 1)) return status;
+  const absl::Status removed = storage->Remove(name);
+  if (absl::IsUnavailable(removed)) status.Update(removed);
+  if (!status.ok()) return status;
+  if (*content == name && listed->size() == 1) return removed.ok();
   return absl::FailedPreconditionError("the storage does not return an object that it accepted");
 }
 

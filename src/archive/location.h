@@ -15,6 +15,7 @@ namespace stele::archive {
 
 inline constexpr char kConfigSetting[] = "backup/config";
 inline constexpr char kProgressSetting[] = "backup/progress";
+inline constexpr char kRestoredSetting[] = "backup/restored";
 
 // Whether the text has the scheme of an archive, in any case.
 bool IsArchiveUrl(const std::string& text);
@@ -30,6 +31,12 @@ struct Access {
   int attempts = 1;
   std::function<bool()> is_cancelled = [] { return false; };
   std::string data_dir = {};  // of the member that uploads
+  // Listings leave out what cannot be read without thawing it, so that it is uploaded again.
+  bool hides_cold_objects = false;
+  // This machine's user has named the credentials file, so it may name a program to run.
+  bool trusts_credentials_file = false;
+  // If set, it is called after `attempts`, and a server that has answered before gets five minutes.
+  std::function<void(const absl::Status&)> on_outage = {};
 };
 
 // One URL. It holds an archive for each cluster that uses it.
@@ -45,8 +52,8 @@ absl::StatusOr<Location> OpenLocation(stelepb::BackupConfig config, const Access
 // there is none. The marker shows that a mount is present, and that members mean the same place.
 absl::StatusOr<std::string> ReadMarker(ObjectStorage* storage, bool creates);
 
-// Writes, reads, lists and removes an object.
-absl::Status Probe(ObjectStorage* storage);
+// Writes, reads, lists and removes an object. Returns whether the storage allowed the removal.
+absl::StatusOr<bool> Probe(ObjectStorage* storage);
 
 // 16 hexadecimal digits.
 std::string RandomId();

@@ -14,6 +14,9 @@ namespace stele::archive {
 // A larger object is not Stele's, and is refused before it is read whole.
 inline constexpr std::uint64_t kObjectBytesMax = std::uint64_t{1} << 30U;
 
+// Only the names of the objects in this folder matter (lineage.h).
+inline constexpr char kLineageFolder[] = "lineage/";
+
 // Names are relative to the archive's URL, with `/` between their parts. Thread-safe; every call
 // may block. Errors name the object and hold no secret.
 class ObjectStorage {

@@ -7,8 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/archive/segment_reader.h"
+#include "src/raft/check.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/state_machine/setting_table.h"
 #include "src/storage/state_machine/stored_state.h"
 #include "src/storage/synced_file.h"
 
@@ -35,16 +37,9 @@ EntryHead HeadOf(const raft::Entry& entry, std::int64_t closed_ms) {
 }
 
 // How many of the entries can be applied without passing the point.
-std::size_t CountUpTo(const Point& point, const Position& now, std::span<const raft::Entry> entries,
-                      std::int64_t closed_ms) {
+std::size_t CountUpTo(const Point& point, const Position& now,
+                      std::span<const raft::Entry> entries) {
   const std::size_t most = std::min(entries.size(), kBatchEntriesMax);
-  if (point.kind == Point::Kind::kTime) {
-    if (closed_ms <= point.value) return most;
-    const auto later = std::ranges::find_if(entries.first(most), [&](const raft::Entry& entry) {
-      return HeadOf(entry, closed_ms).time_ms > point.value;
-    });
-    return static_cast<std::size_t>(later - entries.begin());
-  }
   // An entry adds one revision at most.
   const std::int64_t at =
       point.kind == Point::Kind::kRevision ? now.revision : static_cast<std::int64_t>(now.index);
@@ -57,6 +52,18 @@ absl::Status WithLastGoodPoint(const absl::Status& status, const Position& posit
 }
 
 }  // namespace
+
+ReplayOptions SmallReplayOptions() {
+  constexpr std::size_t kCacheBytes = std::size_t{1} << 20U;
+  ReplayOptions options;
+  options.engine.block_cache_bytes = 8 * kCacheBytes;
+  options.engine.memtable_bytes = 8 * kCacheBytes;
+  options.engine.open_files_max = 64;
+  options.store.meta_cache_bytes = 4 * kCacheBytes;
+  options.store.value_cache_bytes = kCacheBytes;
+  options.store.written_value_bytes = kCacheBytes;
+  return options;
+}
 
 Replay::Replay(Archive archive, Checkpoint start, ReplayOptions options)
     : archive_(std::move(archive)),
@@ -126,7 +133,7 @@ Position Replay::position() const {
 }
 
 bool Replay::IsAt(const Point& point) const {
-  if (point.kind == Point::Kind::kTime) return false;  // only a later entry can tell
+  STELE_CHECK(point.kind != Point::Kind::kTime);
   const Position now = position();
   return point.kind == Point::Kind::kRevision ? now.revision >= point.value
                                               : std::cmp_greater_equal(now.index, point.value);
@@ -141,8 +148,7 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
     if (goal.kind == Point::Kind::kIndex) {
       return std::cmp_greater_equal(segment.last.index, goal.value);
     }
-    return (goal.kind == Point::Kind::kTime ? segment.last.time_ms : segment.last.revision) >=
-           goal.value;
+    return segment.last.revision >= goal.value;
   };
   const auto last = std::ranges::find_if(catalog.segments, passes);
   const std::uint64_t begin = position().index;
@@ -156,12 +162,6 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
                           static_cast<std::int64_t>(end - begin));
     if (!status.ok()) return status;
     const absl::StatusOr<SegmentContent> content = reader.Read(index + 1);
-    if (absl::IsOutOfRange(content.status()) && goal.kind == Point::Kind::kTime) {
-      const auto covers = [&](const Interval& each) {
-        return each.last.index <= index && each.last.time_ms >= goal.value;
-      };
-      if (std::ranges::any_of(catalog.Intervals(), covers)) break;
-    }
     if (!content.ok()) return WithLastGoodPoint(content.status(), position());
     const absl::StatusOr<bool> is_reached = Apply(*content, goal);
     if (!is_reached.ok()) return WithLastGoodPoint(is_reached.status(), verified_);
@@ -178,7 +178,7 @@ absl::StatusOr<bool> Replay::Apply(const SegmentContent& content, const Point& p
     return absl::OutOfRangeError(absl::StrCat("entry ", position().index + 1, " is missing"));
   }
   while (!rest.empty()) {
-    const std::size_t count = CountUpTo(point, position(), rest, content.closed_ms);
+    const std::size_t count = CountUpTo(point, position(), rest);
     if (count == 0) return true;
     const std::uint64_t before = store_->applied_index().value;
     absl::Status status = ApplyBatch(rest.first(count), content.closed_ms);
@@ -214,7 +214,8 @@ absl::Status Replay::ApplyBatch(std::span<const raft::Entry> entries, std::int64
   storage::ApplyOutput output;
   if (absl::Status status = store_->ApplyPrefix(entries, &output); !status.ok()) return status;
   times.resize(output.applied_index.value + 1 - entries.front().id.index.value);
-  time_ms_ = std::max(time_ms_, std::ranges::max(times));
+  std::erase(times, 0);
+  if (!times.empty()) time_ms_ = times.back();
   while (options_.removes_compacted) {
     const absl::StatusOr<bool> more = store_->CompactStep();
     if (!more.ok() || !*more) return more.status();
@@ -248,6 +249,16 @@ absl::Status Replay::Reopen(std::int64_t compact_revision) {
   if (!store.ok()) return store.status();
   store_ = *std::move(store);
   return absl::OkStatus();
+}
+
+absl::Status Replay::ChangeSettings(std::span<const stelepb::SettingChange> changes) {
+  storage::SettingTable table;
+  absl::Status status = table.Open(*engine_->Snapshot());
+  const std::unique_ptr<storage::WriteBatch> batch = engine_->NewBatch();
+  for (const stelepb::SettingChange& change : changes) {
+    if (status.ok()) status = table.Apply(change, store_->applied_index(), batch.get());
+  }
+  return status.ok() ? engine_->Write(batch.get()) : status;
 }
 
 absl::Status Replay::Finish() {

@@ -29,6 +29,9 @@ struct ReplayOptions {
   std::function<void(const absl::Status&)> skipped = [](const absl::Status&) {};
 };
 
+// For a replay beside a running member.
+ReplayOptions SmallReplayOptions();
+
 // One thread at a time. After an error other than the archive's, only destruction is allowed.
 class Replay {
  public:
@@ -40,7 +43,7 @@ class Replay {
                                                       const ReplayOptions& options);
 
   // Applies the archive's entries up to the point, and compares the state with each digest on the
-  // way. An error names the last good point.
+  // way. An error names the last good point. REQUIRES: the point is no time (time_search.h).
   absl::Status AdvanceTo(const Point& point, const Catalog& catalog);
   // The same for entries from elsewhere, which may begin early. Returns whether the point is
   // reached.
@@ -55,6 +58,9 @@ class Replay {
   // A view in which the compactions since the checkpoint have not happened. It stays valid while
   // this object lives. REQUIRES: !removes_compacted
   absl::StatusOr<std::shared_ptr<const storage::ReadView>> UncompactedView();
+
+  // Writes to the store without an entry. Only Finish may follow.
+  absl::Status ChangeSettings(std::span<const stelepb::SettingChange> changes);
 
   // Makes the store durable, and gives back the space of compacted versions.
   absl::Status Finish();

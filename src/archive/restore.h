@@ -1,33 +1,41 @@
-// Chooses an archive at a location, and makes a member's data directory from it.
+// Makes a member's data directory from an archive.
 #pragma once
 
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/archive/inventory.h"
 #include "src/archive/replay.h"
 #include "src/member/restore_backup.h"
 
 namespace stele::archive {
 
-struct ChosenArchive {
-  Archive archive;
-  Catalog catalog;
-};
+// Kubernetes' advice for a restore.
+inline constexpr std::int64_t kRevisionBump = 1'000'000'000;
 
-// The archive with that ID or, if `id` is empty, the only one. An error lists the choices.
-absl::StatusOr<ChosenArchive> ChooseArchive(const Location& location, const std::string& id);
+struct RestoreChoices {
+  Point point;
+  // The revision moves far past the newest at the URL and is marked compacted, in place of the
+  // request's jump.
+  bool bumps = true;
+  // Not empty for a drill: the URL, to which the restored cluster must not write.
+  std::string drill_url = {};
+  bool wants_cas = true;
+};
 
 struct RestoredPoint {
   server::RestoredMember member;
+  std::string archive_id;  // the chosen one, or an ancestor
   Position position;
   std::int64_t new_revision = 0;
+  bool had_managed_tls = false;
+  bool has_cas = false;
 };
 
-// As server::RestoreBackup, whose `backup` is not used. With `bumps`, the revision moves far past
-// the archive's newest and is marked compacted, in place of `request.jump`.
-absl::StatusOr<RestoredPoint> RestoreArchive(const ChosenArchive& from, const Point& point,
-                                             server::Disk* disk,
-                                             const server::RestoreRequest& request, bool bumps,
+// As server::RestoreBackup, whose `backup` is not used.
+absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* line,
+                                             const RestoreChoices& choices, server::Disk* disk,
+                                             const server::RestoreRequest& request,
                                              const ReplayOptions& options);
 
 }  // namespace stele::archive

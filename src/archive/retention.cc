@@ -9,7 +9,8 @@
 
 namespace stele::archive {
 
-std::optional<Checkpoint> OldestNeeded(const Catalog& catalog, std::int64_t keep_ms) {
+std::optional<Checkpoint> OldestNeeded(const Catalog& catalog, std::int64_t keep_ms,
+                                       std::uint64_t index_max) {
   std::vector<Position> positions;
   for (const Checkpoint& checkpoint : catalog.checkpoints) positions.push_back(checkpoint.at);
   for (const Segment& segment : catalog.segments) {
@@ -23,7 +24,8 @@ std::optional<Checkpoint> OldestNeeded(const Catalog& catalog, std::int64_t keep
       longest_pause = std::max(longest_pause, positions[i + 1].time_ms - positions[i].time_ms);
     }
     if (positions[i] != checkpoint->at) continue;
-    if (positions.back().time_ms - positions[i].time_ms - longest_pause >= keep_ms) {
+    if (positions.back().time_ms - positions[i].time_ms - longest_pause >= keep_ms &&
+        checkpoint->at.index <= index_max) {
       return *checkpoint;
     }
     ++checkpoint;
@@ -32,9 +34,11 @@ std::optional<Checkpoint> OldestNeeded(const Catalog& catalog, std::int64_t keep
 }
 
 absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int64_t keep_ms,
-                                                Catalog* catalog) {
+                                                Catalog* catalog,
+                                                const std::set<std::string>& damaged,
+                                                std::uint64_t index_max) {
   std::vector<std::string> names;
-  const std::optional<Checkpoint> oldest = OldestNeeded(*catalog, keep_ms);
+  const std::optional<Checkpoint> oldest = OldestNeeded(*catalog, keep_ms, index_max);
   if (!oldest) return names;
   const auto kept = catalog->checkpoints.find(*oldest);
   std::set<std::string> used;
@@ -43,6 +47,12 @@ absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int
     const absl::Status status = CheckCheckpoint(archive, *catalog, *checkpoint, &used);
     // A later checkpoint that is damaged is replaced by an earlier one and the log.
     if (!status.ok() && (checkpoint == kept || !absl::IsDataLoss(status))) return status;
+    const auto is_needed = [&](const std::string& name) {
+      return used.contains(name) || name == NameOf(*kept);
+    };
+    if (checkpoint == kept && std::ranges::any_of(damaged, is_needed)) {
+      return absl::DataLossError(NameOf(*kept) + " is damaged");
+    }
   }
   const std::uint64_t newest = catalog->Newest().index;
   const auto expire = [&names](auto& objects, auto is_expired, auto name_of) {
@@ -60,6 +70,9 @@ absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int
   expire(
       catalog->segments, [&](const Segment& each) { return each.last.index <= oldest->at.index; },
       name_of);
+  expire(
+      catalog->quiet, [&](const Position& each) { return each.index < oldest->at.index; },
+      QuietName);
   STELE_CHECK(catalog->Newest().index == newest && *catalog->checkpoints.begin() == *oldest);
   return names;
 }

@@ -13,7 +13,7 @@
 namespace stele::archive {
 namespace {
 
-using Profiles = std::map<std::string, S3Credentials>;
+using Profiles = std::map<std::string, S3Profile>;
 
 std::string ValueOf(absl::string_view text) {
   text = absl::StripAsciiWhitespace(text.substr(0, std::min(text.find(" #"), text.find(" ;"))));
@@ -36,23 +36,23 @@ Profiles ParseProfiles(const std::string& text) {
     if (separator == absl::string_view::npos) continue;
     const std::string name = absl::AsciiStrToLower(ValueOf(line.substr(0, separator)));
     const std::string value = ValueOf(line.substr(separator + 1));
-    if (name == "aws_access_key_id") profiles[section].access_key = value;
-    if (name == "aws_secret_access_key") profiles[section].secret_key = value;
-    if (name == "aws_session_token") profiles[section].session_token = value;
+    if (name == "credential_process") {  // the shell needs its quotes
+      profiles[section][name] = std::string(absl::StripAsciiWhitespace(line.substr(separator + 1)));
+    } else if (!name.starts_with('#') && !name.starts_with(';')) {
+      profiles[section][name] = value;
+    }
   }
   return profiles;
 }
 
-// The values go into HTTP headers.
-absl::StatusOr<S3Credentials> Checked(S3Credentials found) {
-  if (found.access_key.empty() || found.secret_key.empty()) {
-    return absl::InvalidArgumentError("needs aws_access_key_id and aws_secret_access_key");
-  }
-  const auto is_plain = [](unsigned char c) { return c > ' ' && c < 0x7f; };
-  if (!std::ranges::all_of(found.access_key + found.secret_key + found.session_token, is_plain)) {
-    return absl::InvalidArgumentError("has a space or a character that is not ASCII in a key");
-  }
-  return found;
+absl::StatusOr<S3Credentials> KeysIn(S3Profile profile) {
+  return CheckS3Credentials({profile["aws_access_key_id"], profile["aws_secret_access_key"],
+                             profile["aws_session_token"]});
+}
+
+std::string AwsFile(const char* variable, const char* name) {
+  const std::string path = Environment(variable);
+  return path.empty() ? absl::StrCat(Environment("HOME"), "/.aws/", name) : path;
 }
 
 absl::StatusOr<S3Credentials> From(const std::string& source, absl::StatusOr<S3Credentials> found) {
@@ -63,21 +63,48 @@ absl::StatusOr<S3Credentials> From(const std::string& source, absl::StatusOr<S3C
 
 }  // namespace
 
+absl::StatusOr<S3Credentials> CheckS3Credentials(S3Credentials found) {
+  if (found.access_key.empty() || found.secret_key.empty()) {
+    return absl::InvalidArgumentError("needs aws_access_key_id and aws_secret_access_key");
+  }
+  const auto is_plain = [](unsigned char c) { return c > ' ' && c < 0x7f; };
+  if (!std::ranges::all_of(found.access_key + found.secret_key + found.session_token, is_plain)) {
+    return absl::InvalidArgumentError("has a space or a character that is not ASCII in a key");
+  }
+  return found;
+}
+
+S3Profile ReadS3Profile(const std::string& path) {
+  const std::string name = Environment("AWS_PROFILE");
+  const auto read = [&](const std::string& file) {
+    Profiles profiles = ParseProfiles(text::ReadTextFile(file).value_or(""));
+    if (profiles.size() == 1 && name.empty() && !path.empty()) return profiles.begin()->second;
+    return profiles[name.empty() ? "default" : name];
+  };
+  if (!path.empty()) return read(path);
+  S3Profile profile = read(AwsFile("AWS_SHARED_CREDENTIALS_FILE", "credentials"));
+  profile.merge(read(AwsFile("AWS_CONFIG_FILE", "config")));
+  return profile;
+}
+
 absl::StatusOr<S3Credentials> ParseS3Credentials(const std::string& text,
                                                  const std::string& profile) {
   Profiles profiles = ParseProfiles(text);
+  std::erase_if(profiles,
+                [](const auto& each) { return !each.second.contains("aws_access_key_id"); });
   const std::string name = profile.empty() ? "default" : profile;
-  if (profiles.size() == 1 && profile.empty()) return Checked(profiles.begin()->second);
-  if (profiles.empty() || profiles.contains(name)) return Checked(profiles[name]);
+  if (profiles.size() == 1 && profile.empty()) return KeysIn(profiles.begin()->second);
+  if (profiles.empty() || profiles.contains(name)) return KeysIn(profiles[name]);
   return absl::InvalidArgumentError(
       absl::StrCat("has no profile [", name, "]; set AWS_PROFILE to another"));
 }
 
 absl::StatusOr<S3Credentials> ReadS3Credentials(const std::string& path) {
   if (path.empty() && !Environment("AWS_ACCESS_KEY_ID").empty()) {
-    return From("the environment", Checked({ValueOf(Environment("AWS_ACCESS_KEY_ID")),
-                                            ValueOf(Environment("AWS_SECRET_ACCESS_KEY")),
-                                            ValueOf(Environment("AWS_SESSION_TOKEN"))}));
+    return From("the environment",
+                CheckS3Credentials({ValueOf(Environment("AWS_ACCESS_KEY_ID")),
+                                    ValueOf(Environment("AWS_SECRET_ACCESS_KEY")),
+                                    ValueOf(Environment("AWS_SESSION_TOKEN"))}));
   }
   std::string file = path.empty() ? Environment("AWS_SHARED_CREDENTIALS_FILE") : path;
   const bool is_default = file.empty();
@@ -85,8 +112,8 @@ absl::StatusOr<S3Credentials> ReadS3Credentials(const std::string& path) {
   const absl::StatusOr<std::string> content = text::ReadTextFile(file);
   if (is_default && !content.ok()) {
     return absl::FailedPreconditionError(
-        "no S3 credentials were found; name a file with --s3-credentials-file, or set "
-        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+        "no S3 credentials were found; name a file with --s3-credentials-file, set "
+        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give --s3-instance-role");
   }
   if (!content.ok()) return From(file, content.status());
   return From(file, ParseS3Credentials(*content, Environment("AWS_PROFILE")));

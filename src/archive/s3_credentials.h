@@ -1,6 +1,7 @@
 // The keys of an S3 account, from where the AWS tools keep them.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -21,6 +22,14 @@ absl::StatusOr<S3Credentials> ParseS3Credentials(const std::string& text,
 // From `path`. If that is empty: from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, else from the
 // file AWS_SHARED_CREDENTIALS_FILE, else from ~/.aws/credentials.
 absl::StatusOr<S3Credentials> ReadS3Credentials(const std::string& path);
+
+// The values go into HTTP headers. The error continues a sentence about their source.
+absl::StatusOr<S3Credentials> CheckS3Credentials(S3Credentials found);
+
+// All settings of the profile AWS_PROFILE, with names in lower case. They are from `path` or, if
+// that is empty, from the credentials file and the configuration file of the AWS tools.
+using S3Profile = std::map<std::string, std::string>;
+S3Profile ReadS3Profile(const std::string& path);
 
 // The value of an environment variable, or "".
 std::string Environment(const char* name);

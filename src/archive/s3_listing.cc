@@ -15,6 +15,9 @@ namespace {
 // The texts of all elements, by paths such as "/Error/Code".
 using XmlTexts = std::map<std::string, std::vector<std::string>>;
 
+constexpr char kKeyPath[] = "/ListBucketResult/Contents/Key";
+constexpr char kClassPath[] = "/ListBucketResult/Contents/StorageClass";
+
 std::optional<XmlTexts> ParseXml(std::string_view xml) {
   struct State {
     std::string path;
@@ -35,6 +38,10 @@ std::optional<XmlTexts> ParseXml(std::string_view xml) {
       [](void* data, const char* /*name*/) {
         State& at = *static_cast<State*>(data);
         if (at.path.size() < 256) at.texts[at.path].push_back(std::exchange(at.text, {}));
+        // The class is optional, and must keep the position of its key.
+        if (at.path == "/ListBucketResult/Contents") {
+          at.texts[kClassPath].resize(at.texts[kKeyPath].size());
+        }
         at.path.erase(at.path.rfind('/'));
       });
   XML_SetCharacterDataHandler(parser.get(), [](void* data, const char* text, int size) {
@@ -58,7 +65,13 @@ absl::StatusOr<S3Listing> ParseS3Listing(std::string_view xml) {
     return absl::UnavailableError("the response is not a bucket listing; check --s3-endpoint");
   }
   S3Listing listing;
-  listing.keys = std::move((*texts)["/ListBucketResult/Contents/Key"]);
+  listing.keys = std::move((*texts)[kKeyPath]);
+  const std::vector<std::string>& classes = (*texts)[kClassPath];
+  for (std::size_t i = 0; i < std::min(classes.size(), listing.keys.size()); ++i) {
+    if (classes[i] == "GLACIER" || classes[i] == "DEEP_ARCHIVE") {
+      listing.cold_keys.push_back(listing.keys[i]);
+    }
+  }
   listing.folders = std::move((*texts)["/ListBucketResult/CommonPrefixes/Prefix"]);
   if (FirstText(*texts, "/ListBucketResult/IsTruncated") != "true") return listing;
   listing.next_token = FirstText(*texts, "/ListBucketResult/NextContinuationToken");
@@ -66,9 +79,13 @@ absl::StatusOr<S3Listing> ParseS3Listing(std::string_view xml) {
   return absl::UnavailableError("the server does not support ListObjectsV2");
 }
 
-std::string S3ErrorCode(std::string_view xml) {
+std::string XmlText(std::string_view xml, const std::string& path) {
   std::optional<XmlTexts> texts = ParseXml(xml);
-  const std::string code = texts ? FirstText(*texts, "/Error/Code").substr(0, 64) : "";
+  return texts ? FirstText(*texts, path) : "";
+}
+
+std::string S3ErrorCode(std::string_view xml) {
+  const std::string code = XmlText(xml, "/Error/Code").substr(0, 64);
   return std::ranges::all_of(code, [](unsigned char c) { return std::isalnum(c) != 0; }) ? code
                                                                                          : "";
 }

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/retention.h"
+#include "src/archive/time_search.h"
 
 namespace stele::archive {
 namespace {
@@ -18,16 +18,22 @@ constexpr std::int64_t kCheckpointPeriodMaxMs = std::int64_t{24} * 3600 * 1000;
 // A local checkpoint keeps the store's old files from being deleted.
 constexpr std::int64_t kStuckCheckpointMs = 60'000;
 constexpr std::size_t kIdleEntriesMax = 1000;
+constexpr std::int64_t kQuietPeriodMs = 60'000;
 
 // Whether a restored cluster is the same without the entry.
 bool IsIdle(const raft::Entry& entry) {
   if (entry.data.empty()) return true;
   stelepb::Command command;
   const std::string_view data = entry.data.view();
-  return entry.type == raft::EntryType::kNormal && data.size() < 4096 &&
+  return entry.type == raft::EntryType::kNormal && data.size() < 16384 &&
          command.ParseFromArray(data.data(), static_cast<int>(data.size())) &&
          (command.has_state_check() || command.has_member_attributes() ||
           command.setting().name() == kProgressSetting);
+}
+
+absl::StatusOr<bool> AndMore(const absl::Status& status) {
+  if (status.ok()) return true;
+  return status;
 }
 
 }  // namespace
@@ -38,13 +44,17 @@ bool IsCurrent(const stelepb::BackupProgress& progress, const stelepb::BackupCon
          progress.url() == config.url() && progress.key_id() == config.key_id();
 }
 
-Uploader::Uploader(UploadSource* source, Location location, stelepb::BackupConfig config,
-                   stelepb::BackupProgress progress)
+Uploader::Uploader(UploadSource* source, UploadProcess* process, Location location,
+                   Settings settings)
     : source_(*source),
+      process_(*process),
       location_(std::move(location)),
-      config_(std::move(config)),
-      progress_(std::move(progress)),
-      recorded_(progress_.SerializeAsString()) {}
+      config_(std::move(settings.config)),
+      progress_(std::move(settings.progress)),
+      recorded_(progress_.SerializeAsString()),
+      restored_(std::move(settings.restored)),
+      ownership_(
+          {source, process, &location_, &config_, &progress_, [this] { return Replicate(); }}) {}
 
 absl::StatusOr<bool> Uploader::Step(bool hurries) {
   absl::StatusOr<bool> more = Work(hurries);
@@ -62,12 +72,12 @@ absl::StatusOr<bool> Uploader::Step(bool hurries) {
 }
 
 absl::StatusOr<bool> Uploader::Work(bool hurries) {
-  const auto and_more = [](const absl::Status& status) -> absl::StatusOr<bool> {
-    if (status.ok()) return true;
-    return status;
-  };
-  if (!archive_) return and_more(Open());
-  if (needs_checkpoint_) return and_more(BeginCheckpoint());
+  // Nothing is written under an ID or a token that the cluster does not know.
+  if (absl::Status recorded = Replicate(); !recorded.ok()) return recorded;
+  if (!archive_) return Acquire();
+  if (hurries) defend_at_ms_ = 0;  // so that the last revocations are sealed too
+  if (absl::Status guarded = Guard(); !guarded.ok() || !archive_) return AndMore(guarded);
+  if (needs_checkpoint_) return AndMore(NoteCheckpoint(BeginCheckpoint()));
   // The upload itself takes a part of the interval.
   const bool is_due = std::abs(source_.NowMs() - cut_ms_) >= config_.interval_ms() * 4 / 5;
   if (hurries || has_backlog_ || is_due || source_.BytesAfter(progress_.index()) >= kSegmentBytes) {
@@ -75,47 +85,71 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
     if (!has_backlog.ok()) return has_backlog.status();
     has_backlog_ = *has_backlog;
     if (absl::Status recorded = Record(); !recorded.ok()) return recorded;
+    if (!has_backlog_) {
+      if (absl::Status marked = MarkQuiet(hurries); !marked.ok()) return marked;
+    }
     if (hurries || needs_checkpoint_) return has_backlog_;
   }
-  if (upload_ != nullptr) return and_more(ContinueCheckpoint());
-  if (!is_connected_) return and_more(BeginCheckpoint());
-  if (std::abs(source_.NowMs() - audited_ms_) >= config_.interval_ms()) {
-    return and_more(AuditPart());
+  return Maintain();
+}
+
+absl::StatusOr<bool> Uploader::Maintain() {
+  if (proof_) return AndMore(TakeProof());
+  if (upload_ != nullptr) return AndMore(NoteCheckpoint(ContinueCheckpoint()));
+  if (!is_connected_) return AndMore(NoteCheckpoint(BeginCheckpoint()));
+  if (std::abs(source_.NowMs() - audited_ms_) >= config_.interval_ms()) return AndMore(AuditPart());
+  if (may_expire_) return AndMore(PlanRemovals());
+  if (!removals_.empty() && source_.ElapsedMs() >= remove_at_ms_) return AndMore(RemoveNext());
+  return IsCheckpointDue() ? AndMore(NoteCheckpoint(BeginCheckpoint())) : has_backlog_;
+}
+
+absl::StatusOr<bool> Uploader::Acquire() {
+  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
+  if (!state.ok()) return state.status();
+  if (!IsCurrent(progress_, config_, state->history_id)) {
+    Origin::Cause cause = process_.is_forced && !restored_ ? Origin::FORCED : Origin::RESTORED;
+    if (progress_.history_id() == state->history_id) cause = Origin::RENEWED;
+    if (progress_.archive_id().empty() && !restored_) cause = Origin::FIRST;
+    return AndMore(BeginArchive(cause));
   }
-  if (may_expire_) return and_more(PlanRemovals());
-  if (removals_.empty()) return IsCheckpointDue() ? and_more(BeginCheckpoint()) : has_backlog_;
-  if (absl::Status removed = archive_->Remove(removals_.front()); !removed.ok()) return removed;
-  removals_.pop_front();
-  return true;
+  if (covered_ms_ == 0) covered_ms_ = std::min(progress_.newest_time_ms(), source_.NowMs());
+  if (config_.takes_over_from() == progress_.archive_id()) {
+    return AndMore(BeginArchive(Origin::TAKEN_OVER));
+  }
+  if (!ownership_.IsOwner()) {
+    const absl::StatusOr<Ownership::Fork> fork = ownership_.Claim();
+    if (!fork.ok()) return fork.status();
+    return *fork ? AndMore(BeginArchive(**fork)) : ownership_.IsOwner();
+  }
+  if (!progress_.has_origin()) {  // release 0.3.0 began the archive
+    Origin& origin = *progress_.mutable_origin();
+    origin.set_id(progress_.archive_id());
+    origin.set_family(progress_.archive_id());
+    origin.set_owner(process_.cluster_id);
+    origin.set_is_encrypted(location_.key.has_value());
+  }
+  progress_.set_key_file(config_.key_file());
+  return AndMore(Open());
 }
 
 absl::Status Uploader::Open() {
-  absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  const bool is_current = IsCurrent(progress_, config_, state->history_id);
-  if (is_current) covered_ms_ = std::max(covered_ms_, progress_.newest_time_ms());
   if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
   audited_ms_ = source_.NowMs();
-  progress_.set_history_id(state->history_id);
-  if (!is_current) {
-    BeginArchive();
-    return absl::OkStatus();
-  }
-  Archive archive(location_, progress_.archive_id());
+  Archive archive(location_, progress_.archive_id(), progress_.stretches_key());
   absl::StatusOr<Catalog> catalog = archive.List();
   if (!catalog.ok()) return catalog.status();
   const std::uint64_t newest = catalog->Newest().index;
-  if (absl::Status read = DropBrokenCheckpoints(archive, &*catalog); !read.ok()) return read;
+  if (absl::Status read = DropUnreadable(archive, &*catalog); !read.ok()) return read;
   if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
-  state = source_.Confirm();
+  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
   if (!state.ok()) return state.status();
+  if (newest > state->position.index) return BeginArchive(Origin::DIVERGED);
+  sealed_.reset();
   archive_ = std::move(archive);
   catalog_ = *std::move(catalog);
   removals_.clear();
   may_expire_ = true;
-  if (newest > state->position.index) {
-    BeginArchive();
-  } else if (!catalog_.checkpoints.empty()) {
+  if (!catalog_.checkpoints.empty()) {
     const std::uint64_t since = catalog_.checkpoints.rbegin()->at.index;
     // The names do not tell sizes. A segment without a time was full.
     bytes_since_checkpoint_ = 0;
@@ -131,28 +165,54 @@ absl::Status Uploader::Open() {
   return absl::OkStatus();
 }
 
-// Also if the archive has entries that this cluster never had: a copy of the cluster writes to it,
-// or the cluster's disks were put back to an earlier state.
-void Uploader::BeginArchive() {
+absl::Status Uploader::BeginArchive(Origin::Cause cause) {
+  archive_.reset();
+  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
+  if (!state.ok()) return state.status();
+  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+  stelepb::BackupRestored parent;
+  parent.set_archive_id(progress_.archive_id());
+  parent.set_index(progress_.index());
+  parent.set_revision(progress_.newest_revision());
+  if (!progress_.archive_id().empty() && config_.takes_over_from() == progress_.archive_id() &&
+      progress_.history_id() == state->history_id) {
+    cause = Origin::TAKEN_OVER;
+  }
+  const absl::StatusOr<Origin> origin =
+      ownership_.NewOrigin(cause, restored_.value_or(parent), state->position);
+  if (!origin.ok()) return origin.status();
   stelepb::BackupProgress fresh;
-  fresh.set_history_id(progress_.history_id());
+  fresh.set_history_id(state->history_id);
   fresh.set_url(config_.url());
   fresh.set_key_id(config_.key_id());
-  fresh.set_archive_id(source_.NewId());
-  if (archive_) {
-    source_.Warn(
-        absl::StrCat("archive ", archive_->id(),
-                     " has entries of another copy of this cluster; it stays as it is, and "
-                     "this cluster continues in archive ",
-                     fresh.archive_id()));
+  fresh.set_key_file(config_.key_file());
+  fresh.set_archive_id(origin->id());
+  fresh.set_stretches_key(location_.key && state->is_finalized);
+  fresh.set_parent_key_id(progress_.key_id());
+  fresh.set_owes_parent_key(location_.key && origin->parent() == progress_.archive_id() &&
+                            !origin->parent().empty() && progress_.key_id() != config_.key_id());
+  fresh.set_doubtful_until_ms(progress_.doubtful_until_ms());
+  *fresh.mutable_origin() = *origin;
+  *fresh.mutable_writer() = process_.self;
+  fresh.mutable_writer()->set_token(source_.NewId());
+  if (cause == Origin::MOVED || cause == Origin::COPIED || cause == Origin::DIVERGED) {
+    source_.Warn(absl::StrCat("archive ", progress_.archive_id(),
+                              " belongs to another copy of this cluster; it stays as it is, and "
+                              "this cluster continues in archive ",
+                              fresh.archive_id()));
   }
   progress_ = std::move(fresh);
-  archive_.emplace(location_, progress_.archive_id());
+  archive_.emplace(location_, progress_.archive_id(), progress_.stretches_key());
+  restored_.reset();
+  sealed_.reset();
+  known_files_.clear();
+  defend_at_ms_ = watch_at_ms_ = 0;
   catalog_ = {};
   upload_.reset();
   removals_.clear();
   covered_ms_ = 0;
   needs_checkpoint_ = true;
+  return Record();
 }
 
 // Returns whether entries are left.
@@ -160,6 +220,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   const std::int64_t cut_ms = source_.NowMs();
   const absl::StatusOr<UploadSource::State> state = source_.Confirm();
   if (!state.ok()) return state.status();
+  NoteClock(*state);
   const std::uint64_t first = progress_.index() + 1;
   absl::StatusOr<std::vector<raft::Entry>> entries = std::vector<raft::Entry>();
   if (first <= state->position.index) {
@@ -176,9 +237,12 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   const bool reaches_end =
       entries->empty() || entries->back().id.index.value == state->position.index;
   const bool leads_to_checkpoint = upload_ != nullptr && upload_->checkpoint().at.index >= first;
+  // A clock that was set back gets a mark at once, so that later times can be found.
+  const bool is_set_back =
+      !entries->empty() && progress_.newest_time_ms() - cut_ms > kClockToleranceMs;
   const bool is_idle =
       reaches_end && entries->size() <= kIdleEntriesMax && std::ranges::all_of(*entries, IsIdle);
-  if (!is_idle || leads_to_checkpoint) {
+  if (!is_idle || leads_to_checkpoint || is_set_back) {
     absl::StatusOr<bool> has_moved = AdoptSegments();
     if (!has_moved.ok() || *has_moved) return has_moved;
     Segment segment{{.index = entries->back().id.index.value}, first};
@@ -201,6 +265,41 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   return false;
 }
 
+void Uploader::NoteClock(const UploadSource::State& state) {
+  const std::int64_t now_ms = state.position.time_ms;
+  const std::int64_t last_ms = progress_.newest_time_ms();
+  if (last_ms == 0 || (!state.has_wrong_time && last_ms - now_ms <= kClockToleranceMs)) return;
+  // The clock may have been wrong since any time before. The margin saves records.
+  const std::int64_t until_ms = std::max(now_ms, last_ms) + config_.interval_ms();
+  if (until_ms > progress_.doubtful_until_ms()) {
+    progress_.set_doubtful_until_ms(until_ms + kQuietPeriodMs);
+  }
+}
+
+// Without this, a restore could not tell a quiet cluster from a backup that had stopped.
+absl::Status Uploader::MarkQuiet(bool hurries) {
+  const Position now{progress_.index(), cut_ms_, progress_.newest_revision()};
+  std::int64_t marked_ms = progress_.newest_time_ms();
+  std::optional<Position> former;
+  if (!catalog_.quiet.empty() && catalog_.quiet.rbegin()->index == now.index) {
+    former = *catalog_.quiet.rbegin();
+    marked_ms = former->time_ms;
+  }
+  if (!is_connected_ || cut_ms_ - marked_ms < (hurries ? 1 : kQuietPeriodMs)) {
+    return absl::OkStatus();
+  }
+  absl::Status status = CheckMarker();
+  if (status.ok()) status = archive_->Write(QuietName(now), {}, /*compresses=*/false);
+  if (!status.ok()) return status;
+  // The last mark before a pause or a jump of the clock stays.
+  if (former && cut_ms_ - marked_ms < 2 * kQuietPeriodMs + config_.interval_ms()) {
+    removals_.push_back(QuietName(*former));
+    catalog_.quiet.erase(*former);
+  }
+  catalog_.quiet.insert(now);
+  return status;
+}
+
 // The next segment may exist: from a former leader, from an upload whose response was lost, or from
 // a copy of this cluster. Returns whether the uploader's position has changed.
 absl::StatusOr<bool> Uploader::AdoptSegments() {
@@ -221,10 +320,7 @@ absl::StatusOr<bool> Uploader::AdoptSegments() {
     const auto ours =
         source_.Entries(first, std::min(segment.last.index, state->position.index), UINT64_MAX);
     if (!ours.ok()) return ours.status();
-    if (*ours != theirs->entries) {
-      BeginArchive();
-      return true;
-    }
+    if (*ours != theirs->entries) return AndMore(BeginArchive(Origin::DIVERGED));
     catalog_.segments.insert(segment);
     progress_.set_index(segment.last.index);
     has_moved = true;
@@ -259,18 +355,20 @@ bool Uploader::IsRestorable() const {
 
 bool Uploader::IsCheckpointDue() {
   if (catalog_.checkpoints.empty()) return true;
+  if (catalog_.checkpoints.rbegin()->at.index < config_.checkpoint_index()) return true;
   const std::uint64_t bytes_max = config_.checkpoint_bytes() > 0
                                       ? static_cast<std::uint64_t>(config_.checkpoint_bytes())
                                       : std::max(kCheckpointBytesMin, 4 * source_.StoreBytes());
   const std::int64_t age_ms =
       progress_.newest_time_ms() - catalog_.checkpoints.rbegin()->at.time_ms;
   return bytes_since_checkpoint_ >= bytes_max ||
-         age_ms >= std::min(kCheckpointPeriodMaxMs, config_.keep_ms() / 4);
+         std::abs(age_ms) >= std::min(kCheckpointPeriodMaxMs, config_.keep_ms() / 4);
 }
 
 absl::Status Uploader::BeginCheckpoint() {
   upload_.reset();
-  removals_.clear();  // the new checkpoint may use a chunk again
+  // The new checkpoint may use a chunk again.
+  std::erase_if(removals_, [](const std::string& name) { return name.starts_with("chunks/"); });
   absl::StatusOr<LocalCheckpoint> local = source_.MakeCheckpoint();
   if (!local.ok()) return local.status();
   upload_ = std::make_unique<CheckpointUpload>(source_.files(), *std::move(local), &known_files_);
@@ -284,38 +382,21 @@ absl::Status Uploader::ContinueCheckpoint() {
   // A new leader may remove the chunks of a checkpoint that it does not know.
   if (absl::Status leads = source_.Confirm().status(); !leads.ok()) return leads;
   const absl::StatusOr<bool> is_complete = upload_->Step(*archive_, &catalog_);
+  // A bucket with a retention policy does not let a damaged chunk be overwritten.
+  if (absl::IsFailedPrecondition(is_complete.status()) && !progress_.damaged().empty() &&
+      Probe(location_.storage.get()).ok()) {
+    return BeginArchive(Origin::RENEWED);
+  }
+  if (is_complete.ok()) checkpoint_failures_ = 0;
   if (!is_complete.ok() || !*is_complete) return is_complete.status();
+  auto& damaged = *progress_.mutable_damaged();
+  damaged.erase(
+      std::remove_if(damaged.begin(), damaged.end(),
+                     [this](const std::string& name) { return catalog_.chunks.contains(name); }),
+      damaged.end());
   upload_.reset();
   may_expire_ = true;
   has_backlog_ = true;
-  return Record();
-}
-
-absl::Status Uploader::PlanRemovals() {
-  const std::optional<Checkpoint> oldest = OldestNeeded(catalog_, config_.keep_ms());
-  if (!oldest || *oldest == *catalog_.checkpoints.begin()) {
-    may_expire_ = false;
-    return absl::OkStatus();
-  }
-  // What is removed must not depend on what this member remembers of the archive.
-  absl::StatusOr<Catalog> listed = archive_->List();
-  if (!listed.ok()) return listed.status();
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  if (listed->Newest().index > state->position.index) {
-    BeginArchive();
-    return absl::OkStatus();
-  }
-  absl::StatusOr<std::vector<std::string>> expired = Expire(*archive_, config_.keep_ms(), &*listed);
-  if (!expired.ok() && !absl::IsDataLoss(expired.status())) return expired.status();
-  if (absl::Status read = DropBrokenCheckpoints(*archive_, &*listed); !read.ok()) return read;
-  if (expired.ok()) {
-    removals_.assign(expired->begin(), expired->end());
-  } else {
-    source_.Warn(absl::StrCat("nothing expires for now: ", expired.status().message()));
-  }
-  catalog_ = *std::move(listed);
-  may_expire_ = false;
   return Record();
 }
 
@@ -327,7 +408,13 @@ absl::Status Uploader::Record() {
   progress_.set_oldest_time_ms(intervals.front().first.time_ms);
   progress_.set_newest_revision(intervals.back().last.revision);
   progress_.set_newest_time_ms(intervals.back().last.time_ms);
+  progress_.set_checkpoint_index(
+      catalog_.checkpoints.empty() ? 0 : catalog_.checkpoints.rbegin()->at.index);
   progress_.set_gaps(std::ssize(intervals) - 1);
+  return Replicate();
+}
+
+absl::Status Uploader::Replicate() {
   std::string record = progress_.SerializeAsString();
   if (record == recorded_) return absl::OkStatus();
   absl::Status status = source_.Record(progress_);

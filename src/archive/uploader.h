@@ -7,44 +7,17 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "src/archive/archive.h"
 #include "src/archive/audit.h"
 #include "src/archive/checkpoint_upload.h"
+#include "src/archive/ownership.h"
+#include "src/archive/proof.h"
 
 namespace stele::archive {
-
-// The member, as the uploader sees it. Calls may block.
-class UploadSource {
- public:
-  struct State {
-    Position position;
-    storage::StateDigest digest;
-    std::uint64_t history_id = 0;
-  };
-
-  virtual ~UploadSource() = default;
-  virtual std::int64_t NowMs() = 0;
-  // 16 random hexadecimal digits.
-  virtual std::string NewId() = 0;
-  // A state with every entry that was committed before the call. Aborted if the member does not
-  // lead.
-  virtual absl::StatusOr<State> Confirm() = 0;
-  // Applied entries from `first` to `last`, of about `bytes_max` at most and at least one.
-  // OutOfRange if the log has released `first`.
-  virtual absl::StatusOr<std::vector<raft::Entry>> Entries(std::uint64_t first, std::uint64_t last,
-                                                           std::uint64_t bytes_max) = 0;
-  // The size of the entries after `index`.
-  virtual std::uint64_t BytesAfter(std::uint64_t index) = 0;
-  virtual std::uint64_t StoreBytes() = 0;
-  virtual absl::StatusOr<LocalCheckpoint> MakeCheckpoint() = 0;
-  virtual storage::FileSystem* files() = 0;
-  // Replicates the record. Aborted if another leader has written it meanwhile.
-  virtual absl::Status Record(const stelepb::BackupProgress& progress) = 0;
-  virtual void Warn(const std::string& text) = 0;
-};
 
 // Whether the record belongs to this cluster and configuration.
 bool IsCurrent(const stelepb::BackupProgress& progress, const stelepb::BackupConfig& config,
@@ -52,9 +25,16 @@ bool IsCurrent(const stelepb::BackupProgress& progress, const stelepb::BackupCon
 
 class Uploader {
  public:
-  // `progress` is the replicated record, current or not. `source` outlives the uploader.
-  Uploader(UploadSource* source, Location location, stelepb::BackupConfig config,
-           stelepb::BackupProgress progress);
+  // The replicated settings.
+  struct Settings {
+    stelepb::BackupConfig config;
+    stelepb::BackupProgress progress;  // current or not
+    // Set if the store was restored from an archive after `progress` was written.
+    std::optional<stelepb::BackupRestored> restored;
+  };
+
+  // `source` and `process` outlive the uploader.
+  Uploader(UploadSource* source, UploadProcess* process, Location location, Settings settings);
 
   // Does the most urgent piece of work, and returns whether more is waiting. After Aborted, make a
   // new uploader; after other errors, call again later. `hurries` uploads the log although it is
@@ -63,11 +43,28 @@ class Uploader {
 
   // Every write that was acknowledged before this time can be restored; 0 if there is none yet.
   std::int64_t covered_ms() const { return covered_ms_; }
+  // It waits whether an owner refuses its claim.
+  bool is_claiming() const { return !ownership_.IsOwner(); }
+  // Lasting failures that do not delay the log.
+  std::vector<std::string> Problems() const;
+  // The next steps record the result, and replace what is damaged.
+  void Accept(ProofResult result) { proof_ = std::move(result); }
 
  private:
   absl::StatusOr<bool> Work(bool hurries);
+  absl::StatusOr<bool> Maintain();
+  absl::StatusOr<bool> Acquire();
   absl::Status Open();
-  void BeginArchive();
+  absl::Status BeginArchive(Origin::Cause cause);
+  absl::Status Guard();
+  absl::Status SealSecrets();
+  absl::Status MarkQuiet(bool hurries);
+  void NoteClock(const UploadSource::State& state);
+  absl::Status TakeProof();
+  absl::Status DropUnreadable(const Archive& archive, Catalog* catalog) const;
+  absl::Status NoteCheckpoint(absl::Status status);
+  absl::Status RemoveNext();
+  absl::Status Replicate();
   absl::StatusOr<bool> UploadLog();
   absl::StatusOr<bool> AdoptSegments();
   absl::Status CheckMarker();
@@ -80,10 +77,23 @@ class Uploader {
   bool IsRestorable() const;
 
   UploadSource& source_;
+  UploadProcess& process_;
   const Location location_;
   const stelepb::BackupConfig config_;
   stelepb::BackupProgress progress_;
   std::string recorded_;  // the replicated form of progress_
+  std::optional<stelepb::BackupRestored> restored_;
+  Ownership ownership_;
+  std::optional<ProofResult> proof_;
+  std::optional<std::string> sealed_;  // the CAs in the archive, once they were read
+  std::string removal_error_;
+  std::string checkpoint_error_;
+  int checkpoint_failures_ = 0;
+  int removal_failures_ = 0;
+  // By ElapsedMs.
+  std::int64_t defend_at_ms_ = 0;
+  std::int64_t watch_at_ms_ = 0;
+  std::int64_t remove_at_ms_ = 0;
   std::optional<Archive> archive_;
   Catalog catalog_;
   Audit audit_;

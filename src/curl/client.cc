@@ -1,5 +1,7 @@
 #include "src/curl/client.h"
 
+#include <unistd.h>
+
 #include <array>
 #include <cstdlib>
 
@@ -15,6 +17,15 @@ std::size_t OnData(char* bytes, std::size_t /*one*/, std::size_t size, void* req
 int OnTick(void* request, curl_off_t /*unused*/, curl_off_t /*unused*/, curl_off_t /*unused*/,
            curl_off_t /*unused*/) {
   return static_cast<Request*>(request)->on_tick() ? 0 : 1;
+}
+
+// The static programs run on systems other than the one that built libcurl. Null if there is none.
+const char* SystemCaBundle() {
+  for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                           "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"}) {
+    if (access(path, R_OK) == 0) return path;
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -35,7 +46,11 @@ Outcome Client::Perform(Request request) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* ca_file = std::getenv("SSL_CERT_FILE");
   if (!request.ca_file.empty()) ca_file = request.ca_file.c_str();
-  if (ca_file != nullptr && *ca_file != 0) Set(CURLOPT_CAINFO, ca_file);
+  if (ca_file == nullptr || *ca_file == 0) ca_file = SystemCaBundle();
+  if (ca_file != nullptr) Set(CURLOPT_CAINFO, ca_file);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): as above
+  const char* const ca_directory = std::getenv("SSL_CERT_DIR");
+  if (ca_directory != nullptr && *ca_directory != 0) Set(CURLOPT_CAPATH, ca_directory);
   std::array<char, CURL_ERROR_SIZE> detail{};
   Set(CURLOPT_URL, request.url.c_str());
   Set(CURLOPT_PROTOCOLS_STR, "http,https");

@@ -189,8 +189,9 @@ absl::StatusOr<std::unique_ptr<stele::server::MemberPki>> JoinByItself(
     report.Turn("looking for the cluster", false);
     return StopAsked();
   };
+  static stele::server::SystemHost host;
   auto pki = stele::server::StartSecurely(
-      options, {stele::server::CheckAddresses, give_up, stele::server::NoHttpRoutes()});
+      options, {stele::server::CheckAddresses, give_up, stele::server::NoHttpRoutes(), &host});
   if (!pki.ok() || (*pki == nullptr && options->replicas == 0)) return pki;
   if (absl::Status found = stele::server::FindCluster(options, give_up); !found.ok()) return found;
   return pki;

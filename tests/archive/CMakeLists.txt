@@ -1,1 +1,2 @@
-stele_test(stele_archive_test SOURCES catalog_test.cc format_test.cc LIBS stele_archive)
+stele_test(stele_archive_test SOURCES catalog_test.cc format_test.cc lineage_test.cc
+  LIBS stele_archive)

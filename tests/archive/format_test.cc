@@ -44,7 +44,7 @@ TEST(EnvelopeTest, EveryChangedOrMissingByteIsFound) {
 TEST(EnvelopeTest, ANewerFormatAndAnUnencryptedObjectAreRefused) {
   std::string sealed = *Seal("name", {"content"}, false, std::nullopt);
   EXPECT_TRUE(absl::IsPermissionDenied(Unseal("name", sealed, ArchiveKey::FromText("k")).status()));
-  sealed.replace(0, 16, "stele archive 2\n");
+  sealed.replace(0, 16, "stele archive 3\n");
   EXPECT_TRUE(absl::IsUnimplemented(Unseal("name", WithNewChecksum("name", sealed), {}).status()));
 }
 

@@ -18,13 +18,7 @@ from workload import LOG
 
 ACTIONS = {}
 # Actions that the product does not survive yet, each with a part of the failure's text.
-KNOWN_FAILURES = {
-    "keep_certificates_after_total_loss": "the old certificate works",
-    "replace_the_backup_key": "the restore fails",
-    "restore_a_time_after_a_wrong_clock": "acknowledged writes are missing",
-    "restore_after_a_practice": "the restore fails",
-    "restore_twice": "revisions are used again",
-}
+KNOWN_FAILURES = {}
 
 
 def action(function):
@@ -227,6 +221,39 @@ def restore_beside_production(drill, site):
     copy.wipe()
 
 
+@action
+def practise_a_restore(drill, site):
+    site.restorable()
+    before = set(site.archive.glob("*/checkpoints"))
+    copy = site.restore("--drill")
+    copy.start("--init").ready()
+    site.admin("put", f"{LOG}practice", "x", members=[copy])
+    drill.endure()
+    copy.stop()
+    assert set(site.archive.glob("*/checkpoints")) == before, "the practice wrote to the URL"
+    copy.wipe()
+
+
+@action
+def damage_the_archive(drill, site):
+    chunks = sorted(site.archive.glob(f"{site.restorable()['archive_id']}/chunks/*"))
+    drill.random.choice(chunks).write_bytes(b"")
+    site.admin("backup", "now")
+    wait_until("a write is acknowledged", drill.load.write)
+
+
+@action
+def change_the_backup_key(_drill, site):
+    site.admin("put", "/drill/before-the-key", "old")
+    revision = site.restorable()["newest_revision"]
+    site.admin("put", "/drill/before-the-key", "new")
+    site.as_root("compaction", site.revision())
+    site.key.write_text(secrets.token_hex(32))
+    site.admin("backup", "enable", site.url)
+    assert "old" in site.admin("backup", "get", site.url, f"--key-file={site.key}",
+                               "/drill/before-the-key", f"--at={revision}")
+
+
 def lose_everything(drill, site, report):
     """Restores the latest point. Only writes after the reported one may be lost."""
     for member in site.members:
@@ -248,6 +275,7 @@ def restore_after_total_loss(drill, site, report=None):
 
 @action
 def keep_certificates_after_total_loss(drill, site):
+    site.admin("backup", "enable", site.url, "--include-cas")
     lose_everything(drill, site, site.restorable())
     wait_until("the old certificate works", lambda: site.run(
         drill.load.files, "get", LOG, members=site.members)[0] == 0, limit=10)

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/system/spawn.h"
+#include "src/base/spawn.h"
 
 namespace stele::fleet::dns {
 namespace {

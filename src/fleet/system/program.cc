@@ -16,8 +16,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "src/base/descriptor.h"
+#include "src/base/spawn.h"
 #include "src/client/boot_time.h"
-#include "src/fleet/system/spawn.h"
 
 namespace stele::fleet {
 namespace {

@@ -4,11 +4,13 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/restore.h"
 #include "src/base/archive_wait.h"
-#include "src/base/monotonic_time.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/check_method.h"
+#include "src/server/backup/leader_source.h"
 #include "src/storage/mvcc/key_codec.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
 namespace {
@@ -16,10 +18,12 @@ namespace {
 constexpr std::size_t kPastRangeBytesMax = std::size_t{256} << 20U;
 constexpr absl::Duration kCheckTime = absl::Seconds(20);
 
-// The revision of the archive's oldest checkpoint, or 0 without one.
+// The revision of the oldest checkpoint of the archive and its ancestors, or 0 without one.
 std::int64_t OldestArchived(const storage::ReadView& live) {
   const BackupSettings settings = BackupSettings::Of(live);
-  return settings.is_progress_current ? settings.progress.oldest_revision() : 0;
+  if (!settings.is_progress_current) return 0;
+  const std::int64_t ancestors = settings.progress.ancestors_revision();
+  return ancestors > 0 ? ancestors : settings.progress.oldest_revision();
 }
 
 // The newest revision that the request may list.
@@ -69,8 +73,11 @@ absl::Status ListGap(const storage::ReadView& live, stelepb::HistoryRequest requ
   request.set_min_revision(std::max(request.min_revision(), gap_after + 1));
   absl::Status status = live.ReadChangeLog(request, response);
   if (!status.ok() || !response->next_page().empty()) return status;
-  response->set_archive_note(absl::StrCat("The archive has a gap after revision ", gap_after,
-                                          ", so changes may be missing there."));
+  response->set_archive_note(
+      NewestAsked(request) - gap_after >= archive::kRevisionBump
+          ? absl::StrCat("The cluster was restored to revision ", gap_after, ".")
+          : absl::StrCat("The archive has a gap after revision ", gap_after,
+                         ", so changes may be missing there."));
   if (goes_on) {
     storage::EncodeRevisionKey({gap_after, storage::kSubMax}, response->mutable_next_page());
   }
@@ -95,8 +102,8 @@ absl::Status ArchiveReader::History(const storage::ReadView& live,
   const std::int64_t newest = NewestAsked(request);
   Reader::View past;
   if (request.use_archive() && newest <= live.compact_revision() && has_older(live)) {
-    absl::StatusOr<Reader::View> found =
-        Find({{archive::Point::Kind::kRevision, std::max(newest, oldest)}, /*lists_changes=*/true});
+    absl::StatusOr<Reader::View> found = Find(
+        {{archive::Point::Kind::kRevision, std::max(newest, oldest + 1)}, /*lists_changes=*/true});
     if (!found.ok()) return found.status();
     past = *std::move(found);
     if (past->current_revision() < newest) {
@@ -117,11 +124,31 @@ absl::Status ArchiveReader::History(const storage::ReadView& live,
 absl::Status ArchiveReader::RevisionAt(const storage::ReadView& live, std::int64_t time_ms,
                                        stelepb::RevisionAtResponse* response) {
   absl::Status status = live.RevisionAt(time_ms, response);
-  if (!status.ok() || response->outcome() != stelepb::RevisionAtResponse::COMPACTED ||
-      OldestArchived(live) == 0) {
+  if (!status.ok() || OldestArchived(live) == 0) return status;
+  const std::int64_t now_ms = member_.host->UnixMilliseconds();
+  const stelepb::BackupProgress progress = BackupSettings::Of(live).progress;
+  // The store's times never fall, so one wrong clock spoils those of later writes too.
+  const bool is_doubtful = time_ms <= progress.doubtful_until_ms() || HasWrongTime(live, now_ms);
+  if (time_ms >= now_ms ||
+      (response->outcome() == stelepb::RevisionAtResponse::FOUND && !is_doubtful)) {
     return status;
   }
-  const absl::StatusOr<Reader::View> past = Find({{archive::Point::Kind::kTime, time_ms}});
+  const absl::StatusOr<Reader::View> exact = stores_.Find({{archive::Point::Kind::kTime, time_ms}});
+  if (exact.ok()) {
+    status = (*exact)->RevisionAt(time_ms, response);
+    if (response->revision() != (*exact)->current_revision()) response->clear_time_ms();
+    response->set_outcome(stelepb::RevisionAtResponse::FOUND);
+    response->set_revision((*exact)->current_revision());
+    return status;
+  }
+  if (IsArchiveWait(exact.status())) return exact.status();
+  if (!absl::IsNotFound(exact.status()) && !absl::IsOutOfRange(exact.status())) {
+    return ArchiveReadError(exact.status().message());
+  }
+  if (response->outcome() != stelepb::RevisionAtResponse::COMPACTED) return status;
+  // The log lacks the time, but the next checkpoint has a history of its own.
+  const absl::StatusOr<Reader::View> past =
+      Find({{archive::Point::Kind::kTime, time_ms}, /*lists_changes=*/true});
   return past.ok() ? (*past)->RevisionAt(time_ms, response) : past.status();
 }
 
@@ -148,9 +175,21 @@ absl::Status ArchiveReader::Range(const storage::ReadView& live,
 
 absl::StatusOr<stelepb::CheckBackupResponse> ArchiveReader::Check(
     const stelepb::CheckBackupRequest& request) {
-  return CheckBackup(request, member_.data_dir, [this, until = MonotonicNow() + kCheckTime] {
-    return is_stopping_ || MonotonicNow() > until;
-  });
+  const Reader::View view = member_.reader->Serializable();
+  stelepb::BackupConfig config;
+  if (config.ParseFromString(request.config()) &&
+      std::ranges::count(BackupSettings::Of(*view).restored.forbidden_urls(), config.url()) > 0) {
+    return absl::FailedPreconditionError(
+        "this cluster was restored with --drill, and must not write to production's URL");
+  }
+  absl::StatusOr<stelepb::CheckBackupResponse> response =
+      CheckBackup(request, member_.data_dir, [this, until = member_.host->Now() + kCheckTime] {
+        return is_stopping_ || member_.host->Now() > until;
+      });
+  if (!response.ok()) return response;
+  response->set_is_finalized(storage::IsFinalized(*view));
+  response->set_has_cas(!member_.authorities(*view).empty());
+  return response;
 }
 
 void ArchiveReader::Stop() {

@@ -1,13 +1,20 @@
 #include "src/server/backup/archiver.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/base/sha256.h"
 #include "src/server/backup/leader_source.h"
 #include "src/text/printable.h"
+#include "src/text/text_file.h"
 
 namespace stele::server {
 namespace {
@@ -15,6 +22,17 @@ namespace {
 constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
 constexpr absl::Duration kRetryPauseMax = absl::Seconds(5);
 constexpr absl::Duration kLastUploadTime = absl::Seconds(2);
+
+// The same after a restart or a rename, and different in a copy of the files or on a new system. An
+// exact copy of a machine is told apart by its claim.
+std::string PlaceOf(const std::string& directory) {
+  struct statx found {};
+  if (statx(AT_FDCWD, directory.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return "";
+  return Sha256Of(absl::StrCat(found.stx_ino, " ", found.stx_btime.tv_sec, " ",
+                               found.stx_btime.tv_nsec, " ",
+                               text::ReadTextFile("/etc/machine-id").value_or("")))
+      .substr(0, 8);
+}
 
 }  // namespace
 
@@ -28,30 +46,50 @@ void Archiver::OnSettings() {
   if (config_version_.exchange(settings.config_version) == settings.config_version) return;
   if (thread_ == nullptr && give_up_at_ns_ == 0) {
     thread_ = member_.host->StartWorker("backup", [this] { Run(); });
+    verifier_thread_ = member_.host->StartWorker("backup-proof", [this] { verifier_.Run(); });
   }
+  verifier_.Wake();
   changed_->Notify();
 }
 
 void Archiver::Stop() {
   std::unique_ptr<Worker> thread;
+  std::unique_ptr<Worker> verifier_thread;
+  verifier_.Stop();
   {
     const std::lock_guard lock(mutex_);
     give_up_at_ns_ = absl::ToInt64Nanoseconds(member_.host->Now() + kLastUploadTime);
     thread = std::move(thread_);
+    verifier_thread = std::move(verifier_thread_);
   }
   changed_->Notify();
   if (thread != nullptr) thread->Join();
+  if (verifier_thread != nullptr) verifier_thread->Join();
 }
 
 bool Archiver::IsCancelled() const {
-  return give_up_at_ns_ != 0 && absl::ToInt64Nanoseconds(member_.host->Now()) >= give_up_at_ns_;
+  return give_up_at_ns_ != 0 &&
+         absl::ToInt64Nanoseconds(member_.host->Now()) >= give_up_at_ns_ + claim_time_ns_;
 }
 
 void Archiver::Pause(absl::Duration duration) {
   if (give_up_at_ns_ == 0) changed_->Wait(config_version_ == 0 ? absl::Hours(1) : duration);
 }
 
+void Archiver::RememberKey(const std::string& path) {
+  if (path.empty()) return;
+  const absl::StatusOr<archive::ArchiveKey> key = archive::ArchiveKey::Read(path);
+  if (key.ok() && std::ranges::count(process_.keys, key->id(), &archive::ArchiveKey::id) == 0) {
+    process_.keys.push_back(*key);
+  }
+}
+
 void Archiver::Run() {
+  process_.self.set_run(absl::StrCat(absl::Hex(member_.host->RandomId())));
+  process_.self.set_member_id(member_.facts->member_id());
+  process_.self.set_place(PlaceOf(member_.store_dir));
+  process_.cluster_id = member_.facts->cluster_id();
+  process_.is_forced = member_.is_forced;
   for (bool is_last = false; !is_last;) {
     is_last = give_up_at_ns_ != 0;
     if (config_version_ != 0 && member_.raft->facts().is_leader) {
@@ -63,6 +101,7 @@ void Archiver::Run() {
       leads_ = false;
       covered_ms_ = 0;
       error_.clear();
+      problems_.clear();
     }
     Pause(kPollInterval);
   }
@@ -83,10 +122,18 @@ void Archiver::Lead(const BackupSettings& settings) {
   const auto step = [&](bool hurries) -> absl::StatusOr<bool> {
     if (!uploader) {
       absl::StatusOr<archive::Location> location = member_.open_location(
-          *settings.config, {.is_cancelled = is_over, .data_dir = member_.data_dir});
+          *settings.config,
+          {.is_cancelled = is_over, .data_dir = member_.data_dir, .hides_cold_objects = true});
       if (!location.ok()) return location.status();
-      uploader.emplace(&source, *std::move(location), *settings.config, settings.progress);
+      RememberKey(settings.progress.key_file());
+      RememberKey(settings.config->key_file());
+      uploader.emplace(
+          &source, &process_, *std::move(location),
+          archive::Uploader::Settings{
+              *settings.config, settings.progress,
+              settings.is_newly_restored ? std::optional(settings.restored) : std::nullopt});
     }
+    if (auto result = verifier_.TakeResult()) uploader->Accept(*std::move(result));
     return uploader->Step(hurries);
   };
   const absl::Duration interval = absl::Milliseconds(settings.config->interval_ms());
@@ -95,7 +142,13 @@ void Archiver::Lead(const BackupSettings& settings) {
     const bool is_stopping = give_up_at_ns_ != 0;
     const absl::StatusOr<bool> more = step(is_stopping);
     if (absl::IsAborted(more.status()) || is_over()) return;
-    Note(more.status(), uploader ? uploader->covered_ms() : 0);
+    Note(more.status(), uploader);
+    if (is_stopping && more.ok() && uploader->is_claiming()) {
+      claim_time_ns_ =
+          absl::ToInt64Nanoseconds(absl::Milliseconds(archive::ClaimWaitMs(*settings.config)));
+      member_.host->Sleep(absl::Milliseconds(50));
+      continue;
+    }
     if (is_stopping && !more.value_or(false)) return;
     if (more.ok()) {
       retry_pause = absl::Milliseconds(50);
@@ -108,9 +161,19 @@ void Archiver::Lead(const BackupSettings& settings) {
 }
 
 // An error stands until the archive has caught up, because a retry begins with steps that succeed.
-void Archiver::Note(const absl::Status& status, std::int64_t covered_ms) {
+void Archiver::Note(const absl::Status& status, const std::optional<archive::Uploader>& uploader) {
+  const std::int64_t covered_ms = uploader ? uploader->covered_ms() : 0;
+  std::vector<std::string> problems = uploader ? uploader->Problems() : std::vector<std::string>();
   const std::lock_guard lock(mutex_);
-  const bool has_advanced = covered_ms > covered_ms_;
+  if (problems.size() > problems_.size()) {
+    for (const std::string& problem : problems) {
+      spdlog::warn("backup: {}", text::Printable(problem));
+    }
+  }
+  problems_ = std::move(problems);
+  const bool has_advanced = covered_ms != 0 && covered_ms != covered_ms_;
+  // The clock may have been set back.
+  leads_since_ms_ = std::min(leads_since_ms_, member_.host->UnixMilliseconds());
   covered_ms_ = covered_ms == 0 ? covered_ms_ : covered_ms;
   if (status.ok()) {
     if (has_advanced && !std::exchange(error_, "").empty()) spdlog::info("backup: works again");
@@ -133,16 +196,28 @@ void Archiver::Report(stelepb::BackupReport* report) const {
     report->set_newest_revision(settings.progress.newest_revision());
     report->set_newest_time_ms(settings.progress.newest_time_ms());
     report->set_gaps(settings.progress.gaps());
+    report->set_proven_time_ms(settings.progress.proof().time_ms());
+    report->set_proven_revision(settings.progress.proof().revision());
+    report->set_holds_cas(settings.progress.holds_cas());
+  }
+  if (const std::string problem = verifier_.problem(); !problem.empty()) {
+    report->add_problems(problem);
   }
   const std::lock_guard lock(mutex_);
   report->set_failures(failures_);
   if (!leads_) return;
   report->set_uploads(true);
   report->set_error(error_);
+  for (const std::string& problem : problems_) report->add_problems(problem);
+  if (settings.is_progress_current && !settings.progress.proof().error().empty()) {
+    report->add_problems(
+        absl::StrCat("the last test of a restore failed: ", settings.progress.proof().error(),
+                     "; a new checkpoint replaces it"));
+  }
   // Until its first attempt has ended, a new leader of an idle cluster would report hours.
   const bool is_known = covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !error_.empty());
   const std::int64_t since_ms = is_known ? covered_ms_ : leads_since_ms_;
-  report->set_lag_ms(std::max<std::int64_t>(member_.host->UnixMilliseconds() - since_ms, 0));
+  report->set_lag_ms(std::abs(member_.host->UnixMilliseconds() - since_ms));
 }
 
 }  // namespace stele::server

@@ -6,11 +6,15 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
+#include "src/archive/uploader.h"
 #include "src/server/backup/backup_member.h"
 #include "src/server/backup/backup_settings.h"
+#include "src/server/backup/verifier.h"
 
 namespace stelepb {
 class BackupReport;
@@ -29,7 +33,8 @@ class Archiver {
 
   // Call it before Raft runs, and whenever the settings may have changed.
   void OnSettings();
-  // Uploads the newest entries if that takes no more than two seconds. REQUIRES: Raft still runs.
+  // Uploads the newest entries if that takes no more than two seconds, after a claim that is in
+  // progress. REQUIRES: Raft still runs.
   void Stop();
 
   // Leaves `report` empty if backup is off.
@@ -39,7 +44,8 @@ class Archiver {
   void Run();
   // Until the term, the configuration or the member ends.
   void Lead(const BackupSettings& settings);
-  void Note(const absl::Status& status, std::int64_t covered_ms);
+  void RememberKey(const std::string& path);
+  void Note(const absl::Status& status, const std::optional<archive::Uploader>& uploader);
   void Pause(absl::Duration duration);
   bool IsCancelled() const;
 
@@ -47,9 +53,14 @@ class Archiver {
   const std::shared_ptr<Wakeup> changed_ = member_.host->MakeWakeup();
   std::atomic<std::uint64_t> config_version_ = 0;  // 0: off
   std::atomic<std::int64_t> give_up_at_ns_ = 0;    // of the monotonic clock; 0 until Stop
+  std::atomic<std::int64_t> claim_time_ns_ = 0;    // which a stop allows in addition
+  Verifier verifier_{&member_};
+  archive::UploadProcess process_;  // the thread's
 
   mutable std::mutex mutex_;  // guards what follows
   std::unique_ptr<Worker> thread_;
+  std::unique_ptr<Worker> verifier_thread_;
+  std::vector<std::string> problems_;
   std::uint64_t held_index_ = 0;
   bool leads_ = false;
   std::int64_t covered_ms_ = 0;

@@ -32,6 +32,10 @@ struct BackupMember {
   // How much of the log, which is in memory, may wait for the archive.
   std::uint64_t hold_bytes = 0;
   OpenLocation open_location = archive::OpenLocation;
+  const NodeFacts* facts = nullptr;
+  bool is_forced = false;  // by --force-new-cluster
+  // As archive::PackAuthorities; empty without managed TLS.
+  std::function<std::string(const storage::ReadView&)> authorities;
 };
 
 }  // namespace stele::server

@@ -12,6 +12,9 @@ BackupSettings BackupSettings::Of(const storage::ReadView& view) {
     if (setting.name() == archive::kProgressSetting) {
       if (!settings.progress.ParseFromString(setting.value())) settings.progress.Clear();
       settings.progress_version = setting.version();
+    } else if (setting.name() == archive::kRestoredSetting) {  // listed after the progress
+      settings.is_newly_restored = settings.restored.ParseFromString(setting.value()) &&
+                                   setting.version() >= settings.progress_version;
     } else if (setting.name() == archive::kConfigSetting) {
       stelepb::BackupConfig& config = settings.config.emplace();
       // An empty URL is reported as the backup's error.

@@ -1,4 +1,4 @@
-// The two settings of continuous backup, as a view has them.
+// The settings of continuous backup, as a view has them.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,8 @@ struct BackupSettings {
   stelepb::BackupProgress progress;
   std::uint64_t progress_version = 0;
   bool is_progress_current = false;  // not of another cluster, URL or key
+  stelepb::BackupRestored restored;
+  bool is_newly_restored = false;  // `restored` is newer than `progress`
 };
 
 }  // namespace stele::server

@@ -44,9 +44,11 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(const stelepb::CheckBac
   const absl::StatusOr<std::string> marker =
       archive::ReadMarker(location->storage.get(), request.creates());
   if (absl::IsNotFound(marker.status()) && !request.creates()) return response;
-  absl::Status status = marker.ok() ? archive::Probe(location->storage.get()) : marker.status();
+  const absl::StatusOr<bool> deletes =
+      marker.ok() ? archive::Probe(location->storage.get()) : marker.status();
   // Unavailable would make the client try another member.
-  if (!status.ok()) return absl::FailedPreconditionError(status.message());
+  if (!deletes.ok()) return absl::FailedPreconditionError(deletes.status().message());
+  response.set_cannot_delete(!*deletes);
   response.set_marker(Sha256Of(*marker));
   if (location->key) response.set_key_id(location->key->id());
   response.set_shares_disk(archive::AreOnOneFileSystem(directory, data_dir));

@@ -3,10 +3,22 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/archive/time_search.h"
+#include "src/server/rpc/setting_port.h"
 #include "src/server/runtime/awaited.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
+
+bool HasWrongTime(const storage::ReadView& view, std::int64_t now_ms) {
+  stelepb::RevisionAtResponse now;
+  return view.current_revision() > view.compact_revision() &&
+         view.RevisionAt(now_ms + archive::kClockToleranceMs, &now).ok() &&
+         (now.outcome() != stelepb::RevisionAtResponse::FOUND ||
+          now.revision() != view.current_revision());
+}
 
 template <class Result, class Start>
 absl::StatusOr<Result> LeaderSource::Await(Start start) {
@@ -34,7 +46,9 @@ absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
   if ((*view)->history_id() == 0) return absl::AbortedError("the cluster has no history ID yet");
   return State{{(*view)->applied_index().value, NowMs(), (*view)->current_revision()},
                (*view)->digest(),
-               (*view)->history_id()};
+               (*view)->history_id(),
+               storage::IsFinalized(**view),
+               HasWrongTime(**view, NowMs())};
 }
 
 absl::StatusOr<std::vector<raft::Entry>> LeaderSource::Entries(std::uint64_t first,
@@ -90,17 +104,11 @@ absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
 }
 
 absl::Status LeaderSource::Record(const stelepb::BackupProgress& progress) {
-  stelepb::Command command;
-  command.mutable_caller()->set_server(true);
-  stelepb::SettingChange& change = *command.mutable_setting();
-  change.set_name(archive::kProgressSetting);
-  change.set_value(progress.SerializeAsString());
-  change.set_check_version(true);
-  change.set_if_version(progress_version_);
   const absl::StatusOr<std::uint64_t> version = Await<std::uint64_t>([&](auto done) {
-    member_.proposer->Propose(&command, [done](const storage::CommandResult& result) {
-      result.status.ok() ? done(result.index.value) : done(result.status);
-    });
+    ProposeSetting(
+        member_.proposer,
+        SettingPut(archive::kProgressSetting, progress.SerializeAsString(), progress_version_),
+        std::move(done));
   });
   progress_version_ = version.value_or(progress_version_);
   return version.status();

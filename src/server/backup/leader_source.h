@@ -11,6 +11,9 @@
 
 namespace stele::server {
 
+// Whether the newest change has a time in the future, or none because an earlier one has.
+bool HasWrongTime(const storage::ReadView& view, std::int64_t now_ms);
+
 class LeaderSource final : public archive::UploadSource {
  public:
   // Waiting ends with Cancelled once `is_cancelled` says so.
@@ -22,6 +25,7 @@ class LeaderSource final : public archive::UploadSource {
         progress_version_(progress_version) {}
 
   std::int64_t NowMs() override;
+  std::int64_t ElapsedMs() override { return absl::ToInt64Milliseconds(member_.host->Now()); }
   std::string NewId() override;
   absl::StatusOr<State> Confirm() override;
   absl::StatusOr<std::vector<raft::Entry>> Entries(std::uint64_t first, std::uint64_t last,
@@ -31,6 +35,9 @@ class LeaderSource final : public archive::UploadSource {
   absl::StatusOr<archive::LocalCheckpoint> MakeCheckpoint() override;
   storage::FileSystem* files() override { return member_.disk->files(); }
   absl::Status Record(const stelepb::BackupProgress& progress) override;
+  std::string Authorities() override {
+    return member_.authorities(*member_.reader->Serializable());
+  }
   void Warn(const std::string& text) override;
 
   // In the term in which this object was made.

@@ -5,12 +5,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "src/base/archive_wait.h"
-#include "src/base/monotonic_time.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/leader_source.h"
-#include "src/storage/posix_file_system.h"
 
 namespace stele::server {
 namespace {
@@ -34,51 +31,20 @@ bool Serves(const storage::ReadView& view, const PastStores::Question& question)
          question.point.value >= view.compact_revision() + (question.lists_changes ? 1 : 0);
 }
 
-// Where replay starts for the question, and where it ends. The end may be in the member's own log.
-struct PastPlan {
-  std::vector<archive::Checkpoint> starts;
-  Point point;
-  bool needs_own_log = false;
-};
-
-absl::StatusOr<PastPlan> PlanFor(const PastStores::Question& question,
-                                 const archive::Catalog& catalog) {
-  PastPlan plan{.starts = {}, .point = question.point};
-  const bool is_time = plan.point.kind == Point::Kind::kTime;
-  const std::vector<archive::Interval> intervals = catalog.Intervals();
-  const auto end_of = [is_time](const archive::Interval& interval) {
-    return is_time ? interval.last.time_ms : interval.last.revision;
-  };
-  // A checkpoint has the history since its own last compaction.
-  const auto holds = [&](const archive::Checkpoint& checkpoint) {
-    return !is_time && plan.point.value <= checkpoint.at.revision &&
-           plan.point.value >= checkpoint.compact_revision + (question.lists_changes ? 1 : 0);
-  };
-  if (const auto found = std::ranges::find_if(catalog.checkpoints, holds);
-      found != catalog.checkpoints.end()) {
-    plan.starts = {*found};
-    return plan;
+absl::StatusOr<archive::ReplayPlan> PlanFor(const PastStores::Question& question,
+                                            archive::Line* line,
+                                            const archive::SegmentContent* tail) {
+  using Purpose = archive::Line::Purpose;
+  if (!question.lists_changes) return line->Plan(question.point, Purpose::kRead, tail);
+  if (question.point.kind != Point::Kind::kTime) {
+    return line->Plan(question.point, Purpose::kListChanges, tail);
   }
-  Point within = plan.point;
-  for (const archive::Interval& interval : intervals) {
-    const bool is_newest = &interval == &intervals.back();
-    if (plan.point.value > end_of(interval) && is_newest) {
-      within = {Point::Kind::kIndex, static_cast<std::int64_t>(interval.last.index)};
-      plan.needs_own_log = true;
-    } else if (plan.point.value > end_of(interval) && question.lists_changes &&
-               plan.point.value < std::max((&interval + 1)->first.revision,
-                                           (&interval + 1)->compact_revision + 1)) {
-      within = plan.point = {Point::Kind::kRevision, interval.last.revision};
-    } else if (is_time && plan.point.value < interval.first.time_ms &&
-               (&interval == intervals.data() || plan.point.value > end_of(*(&interval - 1)))) {
-      within = {Point::Kind::kIndex, static_cast<std::int64_t>(interval.first.index)};
-      plan.point = within;
-    }
+  for (const archive::Checkpoint& next : line->newest().catalog.checkpoints) {
+    if (next.at.time_ms <= question.point.value) continue;
+    return archive::ReplayPlan{&line->newest(), {next}, {Point::Kind::kRevision, next.at.revision}};
   }
-  absl::StatusOr<std::vector<archive::Checkpoint>> starts = catalog.StartsFor(within);
-  if (!starts.ok()) return starts.status();
-  plan.starts = *std::move(starts);
-  return plan;
+  return absl::OutOfRangeError(archive::Describe(question.point) +
+                               " is after the end of the archive");
 }
 
 }  // namespace
@@ -99,7 +65,7 @@ struct PastStores::Store {
 };
 
 absl::StatusOr<Reader::View> PastStores::Find(const Question& question) {
-  const absl::Time now = MonotonicNow();
+  const absl::Duration now = member_.host->Now();
   const std::lock_guard lock(mutex_);
   answers_.remove_if([now](const Answer& answer) {
     return !answer.view.ok() && now - answer.used > kErrorKeptFor;
@@ -107,15 +73,18 @@ absl::StatusOr<Reader::View> PastStores::Find(const Question& question) {
   for (Answer& answer : answers_) {
     if (AreEqual(answer.question, question) ||
         (answer.view.ok() && Serves(**answer.view, question))) {
-      if (answer.view.ok()) answer.used = now;
+      // The next question of the same request may depend on this error.
+      if (answer.view.ok() || (question_ && question.point.kind == Point::Kind::kTime)) {
+        answer.used = now;
+      }
       return answer.view;
     }
   }
   if (!question_ && !is_stopping_) {
     question_ = question;
     progress_ = "listing";
-    if (!thread_.joinable()) thread_ = std::thread([this] { Run(); });
-    changed_.notify_all();
+    if (thread_ == nullptr) thread_ = member_.host->StartWorker("archive-reads", [this] { Run(); });
+    changed_->Notify();
   }
   if (!question_ || !AreEqual(*question_, question)) {
     return ArchiveWaitError("waiting for another read");
@@ -125,18 +94,17 @@ absl::StatusOr<Reader::View> PastStores::Find(const Question& question) {
 }
 
 void PastStores::Stop() {
-  std::thread thread;
+  std::unique_ptr<Worker> thread;
   {
     const std::lock_guard lock(mutex_);
     is_stopping_ = true;
     thread = std::move(thread_);
   }
-  changed_.notify_all();
-  if (thread.joinable()) thread.join();
+  changed_->Notify();
+  if (thread != nullptr) thread->Join();
 }
 
 void PastStores::Run() {
-  pthread_setname_np(pthread_self(), "archive-reads");
   std::unique_lock lock(mutex_);
   while (!is_stopping_) {
     std::list<Answer> dropped;
@@ -146,11 +114,11 @@ void PastStores::Run() {
       absl::StatusOr<Reader::View> view = Prepare(question);
       lock.lock();
       if (!absl::IsCancelled(view.status())) {
-        answers_.push_front({question, std::move(view), MonotonicNow()});
+        answers_.push_front({question, std::move(view), member_.host->Now()});
       }
       question_.reset();
     }
-    const absl::Time now = MonotonicNow();
+    const absl::Duration now = member_.host->Now();
     while (!answers_.empty() &&
            (answers_.size() > kPastStoresMax || member_.is_disk_short() ||
             std::ranges::max(answers_, {}, &Answer::used).used + kKeptFor < now)) {
@@ -164,13 +132,8 @@ void PastStores::Run() {
     lock.unlock();
     dropped.clear();
     if (is_idle) stores_.clear();
+    if (!is_stopping_) changed_->Wait(is_idle ? absl::Hours(1) : absl::Seconds(1));
     lock.lock();
-    const auto is_asked = [this] { return question_ || is_stopping_; };
-    if (is_idle) {
-      changed_.wait(lock, is_asked);
-    } else {
-      changed_.wait_for(lock, std::chrono::seconds(1), is_asked);
-    }
   }
   answers_.clear();
   stores_.clear();
@@ -178,35 +141,50 @@ void PastStores::Run() {
 
 absl::Status PastStores::NoteProgress(const char* task, std::int64_t done, std::int64_t total) {
   if (member_.is_disk_short() ||
-      storage::AvailableBytes(member_.store_dir) < kFreeBytesMin + member_.apply->store_bytes()) {
+      member_.disk->Measure(member_.store_dir).value_or(DiskSize()).available <
+          kFreeBytesMin + member_.apply->store_bytes()) {
     return absl::FailedPreconditionError(
         "this member has too little disk space to read the archive; use another member, or `stele "
         "snapshot restore` on another machine");
   }
   const std::lock_guard lock(mutex_);
   progress_ = absl::StrCat(task, ", ", 100 * done / std::max<std::int64_t>(total, 1), "%");
-  if (is_stopping_ || MonotonicNow() - asked_ > kAbandonedAfter) return absl::CancelledError();
+  if (is_stopping_ || member_.host->Now() - asked_ > kAbandonedAfter) return absl::CancelledError();
   return absl::OkStatus();
 }
 
 absl::StatusOr<Reader::View> PastStores::Prepare(const Question& question) {
   const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
   if (!settings.is_progress_current) return absl::FailedPreconditionError("backup is off");
-  absl::StatusOr<archive::Location> location = archive::OpenLocation(
+  absl::StatusOr<archive::Location> location = member_.open_location(
       *settings.config, {.attempts = 4, .is_cancelled = [this] { return is_stopping_.load(); }});
   if (!location.ok()) return location.status();
   const archive::Archive archive(*std::move(location), settings.progress.archive_id());
-  const absl::StatusOr<archive::Catalog> catalog = archive.List();
+  // The WAL may release these entries once they are uploaded, so they are read before the listing.
+  std::optional<archive::SegmentContent> tail = OwnLogAfter(settings.progress.index());
+  absl::StatusOr<archive::Catalog> catalog = archive.List();
   if (!catalog.ok()) return catalog.status();
-  const absl::StatusOr<PastPlan> plan = PlanFor(question, *catalog);
+  const absl::StatusOr<archive::Lineage> lineage = archive::Lineage::Read(archive.location());
+  if (!lineage.ok()) return lineage.status();
+  const std::uint64_t archived = catalog->Newest().index;
+  if (archived < settings.progress.index()) tail.reset();
+  if (tail) {
+    std::erase_if(tail->entries,
+                  [archived](const raft::Entry& each) { return each.id.index.value <= archived; });
+    tail->closed_ms = member_.host->UnixMilliseconds();
+  }
+  archive::Line line({archive, *std::move(catalog)}, *lineage);
+  const absl::StatusOr<archive::ReplayPlan> plan =
+      PlanFor(question, &line, tail ? &*tail : nullptr);
   if (!plan.ok()) return plan.status();
-  const absl::StatusOr<std::shared_ptr<Store>> store = StoreAt(archive, plan->starts);
+  const absl::StatusOr<std::shared_ptr<Store>> store = StoreAt(*plan);
   if (!store.ok()) return store.status();
   archive::Replay* const replay = (*store)->replay.get();
-  const auto archived = static_cast<std::int64_t>(catalog->Intervals().back().last.index);
-  absl::Status status = replay->AdvanceTo(
-      plan->needs_own_log ? Point{Point::Kind::kIndex, archived} : plan->point, *catalog);
-  if (status.ok() && plan->needs_own_log) status = ReplayOwnLog(replay, plan->point);
+  absl::Status status = replay->AdvanceTo(plan->point, plan->from->catalog);
+  if (absl::IsOutOfRange(status) && tail && plan->from == &line.newest()) {
+    const absl::StatusOr<bool> is_reached = replay->Apply(*tail, plan->point);
+    if (is_reached.value_or(true)) status = is_reached.status();
+  }
   const absl::StatusOr<Reader::View> view = status.ok() ? replay->UncompactedView() : status;
   if (!view.ok()) {
     if (!absl::IsCancelled(status)) stores_.remove(*store);
@@ -219,30 +197,27 @@ absl::StatusOr<Reader::View> PastStores::Prepare(const Question& question) {
 }
 
 absl::StatusOr<std::shared_ptr<PastStores::Store>> PastStores::StoreAt(
-    const archive::Archive& archive, std::span<const archive::Checkpoint> starts) {
+    const archive::ReplayPlan& plan) {
+  const archive::Archive& archive = plan.from->archive;
   const auto found = std::ranges::find_if(stores_, [&](const std::shared_ptr<Store>& store) {
-    return store->archive_id == archive.id() && store->replay->start() == starts.front();
+    return store->archive_id == archive.id() && store->replay->start() == plan.starts.front() &&
+           (plan.point.kind != Point::Kind::kIndex ||
+            std::cmp_less_equal(store->replay->position().index, plan.point.value));
   });
   if (found != stores_.end()) {
     stores_.splice(stores_.begin(), stores_, found);
     return stores_.front();
   }
   if (stores_.size() == kPastStoresMax) stores_.pop_back();
-  constexpr std::size_t kCacheBytes = std::size_t{1} << 20U;
-  archive::ReplayOptions options;
-  options.engine.block_cache_bytes = 8 * kCacheBytes;
-  options.engine.memtable_bytes = 8 * kCacheBytes;
-  options.engine.open_files_max = 64;
-  options.store.meta_cache_bytes = 4 * kCacheBytes;
-  options.store.value_cache_bytes = kCacheBytes;
-  options.store.written_value_bytes = kCacheBytes;
+  archive::ReplayOptions options = archive::SmallReplayOptions();
   options.removes_compacted = false;
   options.progress = [this](const char* task, std::int64_t done, std::int64_t total) {
     return NoteProgress(task, done, total);
   };
   auto store = std::make_shared<Store>(
-      member_.disk->files(), absl::StrCat(member_.store_dir, "/past-", archive::RandomId()));
-  auto replay = archive::Replay::Open(archive, starts, member_.disk, store->dir, options);
+      member_.disk->files(),
+      absl::StrCat(member_.store_dir, "/past-", absl::Hex(member_.host->RandomBits())));
+  auto replay = archive::Replay::Open(archive, plan.starts, member_.disk, store->dir, options);
   if (!replay.ok()) return replay.status();
   store->archive_id = archive.id();
   store->replay = *std::move(replay);
@@ -251,20 +226,13 @@ absl::StatusOr<std::shared_ptr<PastStores::Store>> PastStores::StoreAt(
 }
 
 // The entries of the last seconds are not in the archive yet.
-absl::Status PastStores::ReplayOwnLog(archive::Replay* replay, const Point& point) {
-  constexpr std::uint64_t kBytesAtOnce = std::uint64_t{8} << 20U;
+std::optional<archive::SegmentContent> PastStores::OwnLogAfter(std::uint64_t index) {
   LeaderSource source(&member_, [this] { return is_stopping_.load(); });
   const std::uint64_t last = member_.apply->applied_index();
-  while (replay->position().index < last) {
-    auto entries = source.Entries(replay->position().index + 1, last, kBytesAtOnce);
-    if (!entries.ok()) {
-      return absl::OutOfRangeError(archive::Describe(point) + " is after the end of the archive");
-    }
-    const absl::StatusOr<bool> is_reached =
-        replay->Apply({*std::move(entries), source.NowMs(), std::nullopt}, point);
-    if (!is_reached.ok() || *is_reached) return is_reached.status();
-  }
-  return absl::OkStatus();
+  if (last <= index) return archive::SegmentContent();
+  auto entries = source.Entries(index + 1, last, member_.hold_bytes);
+  if (!entries.ok() || entries->back().id.index.value != last) return std::nullopt;
+  return archive::SegmentContent{*std::move(entries), 0, std::nullopt};
 }
 
 }  // namespace stele::server

@@ -3,16 +3,15 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <list>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "absl/time/time.h"
+#include "src/archive/line.h"
 #include "src/archive/replay.h"
 #include "src/server/backup/backup_member.h"
 
@@ -25,6 +24,7 @@ class PastStores {
     archive::Point point;  // a revision or a time
     // For listing changes: the view should have what preceded the revision. If the archive lacks
     // the revision, the newest one before it will do.
+    // For a time, the view ends exactly there; with this flag it is the next checkpoint instead.
     bool lists_changes = false;
   };
 
@@ -43,25 +43,24 @@ class PastStores {
   struct Answer {
     Question question;
     absl::StatusOr<Reader::View> view;
-    absl::Time used;
+    absl::Duration used;
   };
 
   void Run();
   absl::StatusOr<Reader::View> Prepare(const Question& question);
-  absl::StatusOr<std::shared_ptr<Store>> StoreAt(const archive::Archive& archive,
-                                                 std::span<const archive::Checkpoint> starts);
-  absl::Status ReplayOwnLog(archive::Replay* replay, const archive::Point& point);
+  absl::StatusOr<std::shared_ptr<Store>> StoreAt(const archive::ReplayPlan& plan);
+  std::optional<archive::SegmentContent> OwnLogAfter(std::uint64_t index);
   absl::Status NoteProgress(const char* task, std::int64_t done, std::int64_t total);
 
   const BackupMember& member_;
+  const std::shared_ptr<Wakeup> changed_ = member_.host->MakeWakeup();
   std::atomic<bool> is_stopping_ = false;
   std::list<std::shared_ptr<Store>> stores_;  // the thread's; last used first
 
   std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
-  std::thread thread_;
+  std::unique_ptr<Worker> thread_;
   std::optional<Question> question_;  // being prepared
-  absl::Time asked_;                  // when a client last waited for it
+  absl::Duration asked_;              // when a client last waited for it
   std::string progress_;
   std::list<Answer> answers_;  // newest first
 };

@@ -1,37 +1,40 @@
 #include "src/server/enrolment/blocking_replica.h"
 
 #include <algorithm>
-#include <chrono>
-#include <future>
-#include <memory>
 
 #include "src/server/api/member_rules.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/rpc/setting_port.h"
+#include "src/server/runtime/awaited.h"
 
 namespace stele::server {
 namespace {
 
 // `start` gets the function that delivers the result.
 template <class Result, class Start>
-Result AwaitResult(Start start) {
-  constexpr std::chrono::seconds kPatience(3);
-  const auto promise = std::make_shared<std::promise<Result>>();
-  std::future<Result> result = promise->get_future();
-  start([promise](Result value) { promise->set_value(std::move(value)); });
-  if (result.wait_for(kPatience) != std::future_status::ready) return TimeoutError();
-  return result.get();
+Result AwaitResult(Host* host, Start start) {
+  const Awaited<Result> result(host);
+  start([result](Result value) { result.Set(std::move(value)); });
+  return result.WaitFor(absl::Seconds(3)).value_or(TimeoutError());
+}
+
+absl::Status AwaitSetting(const BlockingReplica& replica, const stelepb::SettingChange& change) {
+  return AwaitResult<absl::StatusOr<std::uint64_t>>(
+             replica.host,
+             [&](auto deliver) { ProposeSetting(replica.proposer, change, std::move(deliver)); })
+      .status();
 }
 
 }  // namespace
 
 absl::StatusOr<Reader::View> BlockingReplica::Read() const {
   return AwaitResult<absl::StatusOr<Reader::View>>(
-      [this](auto deliver) { reader->Linearizable(std::move(deliver)); });
+      host, [this](auto deliver) { reader->Linearizable(std::move(deliver)); });
 }
 
 absl::Status BlockingReplica::Propose(stelepb::Command command) const {
   command.mutable_caller()->set_server(true);
-  return AwaitResult<absl::Status>([&](const auto& deliver) {
+  return AwaitResult<absl::Status>(host, [&](const auto& deliver) {
     proposer->Propose(&command,
                       [deliver](const storage::CommandResult& result) { deliver(result.status); });
   });
@@ -39,27 +42,21 @@ absl::Status BlockingReplica::Propose(stelepb::Command command) const {
 
 absl::Status BlockingReplica::ChangeMembers(stelepb::Command change) const {
   change.mutable_caller()->set_server(true);
-  return AwaitResult<absl::Status>([&](const auto& deliver) {
+  return AwaitResult<absl::Status>(host, [&](const auto& deliver) {
     members->Change(std::move(change), [deliver](const auto& result) { deliver(result.status()); });
   });
 }
 
 absl::Status BlockingReplica::Put(const std::string& name, const std::string& value,
                                   std::optional<std::uint64_t> if_version) const {
-  stelepb::Command command;
-  stelepb::SettingChange* const change = command.mutable_setting();
-  change->set_name(name);
-  change->set_value(value);
-  change->set_check_version(if_version.has_value());
-  change->set_if_version(if_version.value_or(0));
-  return Propose(std::move(command));
+  return AwaitSetting(*this, SettingPut(name, value, if_version));
 }
 
 absl::Status BlockingReplica::Remove(const std::string& name) const {
-  stelepb::Command command;
-  command.mutable_setting()->set_name(name);
-  command.mutable_setting()->set_remove(true);
-  return Propose(std::move(command));
+  stelepb::SettingChange change;
+  change.set_name(name);
+  change.set_remove(true);
+  return AwaitSetting(*this, change);
 }
 
 std::optional<stelepb::Setting> FindSetting(const storage::ReadView& view,

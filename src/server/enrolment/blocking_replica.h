@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/server/rpc/ports.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
@@ -18,6 +19,7 @@ struct BlockingReplica {
   Reader* reader;
   Proposer* proposer;
   MemberChanger* members;
+  Host* host;
 
   // Linearizable.
   absl::StatusOr<Reader::View> Read() const;

@@ -57,7 +57,7 @@ MemberPki::MemberPki(std::string directory, pki::Address address,
       address_(std::move(address)),
       more_hosts_(std::move(more_hosts)) {}
 
-absl::StatusOr<std::unique_ptr<MemberPki>> MemberPki::Open(std::string directory,
+absl::StatusOr<std::unique_ptr<MemberPki>> MemberPki::Open(Host* host, std::string directory,
                                                            stelepb::Enrolment state,
                                                            std::vector<std::string> more_hosts) {
   const absl::StatusOr<pki::Address> address = pki::ParseAddress(state.address());
@@ -68,7 +68,7 @@ absl::StatusOr<std::unique_ptr<MemberPki>> MemberPki::Open(std::string directory
   const absl::Status status = member->Update([&state](stelepb::Enrolment* own) { *own = state; });
   if (!status.ok()) return status;
   member->renewal_ = std::make_unique<RepeatingTask>(
-      "cannot renew this member's certificates",
+      host, "cannot renew this member's certificates",
       pki::RenewalInterval(absl::Seconds(state.authorities().lifetime_s())), [self = member.get()] {
         const std::lock_guard lock(self->mutex_);
         return self->WriteFiles();

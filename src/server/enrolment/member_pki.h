@@ -41,7 +41,7 @@ class MemberPki {
  public:
   // Writes `state` and all certificates that are missing or due, and renews them from then on.
   // `more_hosts` are further names under which clients reach the member.
-  static absl::StatusOr<std::unique_ptr<MemberPki>> Open(std::string directory,
+  static absl::StatusOr<std::unique_ptr<MemberPki>> Open(Host* host, std::string directory,
                                                          stelepb::Enrolment state,
                                                          std::vector<std::string> more_hosts);
 

@@ -106,7 +106,8 @@ absl::Status Protection::FollowAdoption() const {
 void Protection::Watch() {
   Warn(*around_.replica.reader->Serializable());
   if (around_.pki == nullptr) return;
-  watch_ = std::make_unique<RepeatingTask>("cannot follow the cluster's protection",
+  watch_ = std::make_unique<RepeatingTask>(around_.replica.host,
+                                           "cannot follow the cluster's protection",
                                            absl::Milliseconds(500), [this] { return RunOnce(); });
 }
 

@@ -1,38 +1,43 @@
 // Runs a task again and again on a thread of its own, and logs each new error once.
 #pragma once
 
-#include <condition_variable>
+#include <atomic>
 #include <functional>
-#include <mutex>
+#include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "spdlog/spdlog.h"
+#include "src/server/runtime/host.h"
 
 namespace stele::server {
 
 class RepeatingTask {
  public:
   // The first run is after `interval`. The destructor waits for a run that has begun.
-  RepeatingTask(std::string what, absl::Duration interval, std::function<absl::Status()> task)
+  RepeatingTask(Host* host, std::string what, absl::Duration interval,
+                std::function<absl::Status()> task)
       : what_(std::move(what)),
         interval_(interval),
         task_(std::move(task)),
-        thread_([this](const std::stop_token& stop) { Loop(stop); }) {}
+        stopped_(host->MakeWakeup()),
+        thread_(host->StartWorker("pki", [this] { Loop(); })) {}
+  ~RepeatingTask() {
+    is_stopping_ = true;
+    stopped_->Notify();
+    thread_->Join();
+  }
+  RepeatingTask(const RepeatingTask&) = delete;
+  RepeatingTask& operator=(const RepeatingTask&) = delete;
 
  private:
-  void Loop(const std::stop_token& stop) const {
-    std::mutex mutex;
-    std::condition_variable_any stopped;
-    std::unique_lock lock(mutex);
+  void Loop() const {
     absl::Status previous;
-    while (!stopped.wait_for(lock, stop, absl::ToChronoMilliseconds(interval_),
-                             [&stop] { return stop.stop_requested(); })) {
+    for (stopped_->Wait(interval_); !is_stopping_; stopped_->Wait(interval_)) {
       const absl::Status status = task_();
-      if (std::exchange(previous, status) != status && !status.ok() && !stop.stop_requested()) {
+      if (std::exchange(previous, status) != status && !status.ok() && !is_stopping_) {
         spdlog::warn("{}: {}; retrying", what_, std::string(status.message()));
       }
     }
@@ -41,7 +46,9 @@ class RepeatingTask {
   const std::string what_;
   const absl::Duration interval_;
   const std::function<absl::Status()> task_;
-  std::jthread thread_;
+  std::atomic<bool> is_stopping_ = false;
+  const std::shared_ptr<Wakeup> stopped_;
+  const std::unique_ptr<Worker> thread_;
 };
 
 }  // namespace stele::server

@@ -258,7 +258,7 @@ absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
   if (!status.ok()) return status;
   SetTlsFiles(directory, options);
   SetCluster(state, options);
-  return MemberPki::Open(directory, std::move(state), std::move(more_hosts));
+  return MemberPki::Open(start.host, directory, std::move(state), std::move(more_hosts));
 }
 
 std::string JoinListenAddress(const pki::Address& address) {

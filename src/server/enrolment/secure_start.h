@@ -19,6 +19,7 @@ struct SecureStart {
   std::function<bool()> give_up;
   // For the join port of a host that waits.
   HttpRoutes* no_routes;
+  Host* host;  // starts the thread that renews the certificates
 };
 
 // Null for a member that does not manage its certificates. Otherwise `options` gets the URLs, the

@@ -15,6 +15,12 @@ void AddBackupMetrics(const stelepb::BackupReport& report, Families* families) {
                   seconds(report.oldest_time_ms()));
   families->Gauge("stele_backup_gaps", "Periods after that time which cannot be restored.",
                   report.gaps());
+  families->Gauge("stele_backup_proven_timestamp_seconds",
+                  "When the cluster last restored its archive as a test.",
+                  seconds(report.proven_time_ms()));
+  families->Gauge("stele_backup_problems",
+                  "Problems of the backup that this member reports, apart from the lag.",
+                  std::int64_t{report.problems_size()});
   families->Counter("stele_backup_failures_total", "Failed attempts to update the archive.",
                     report.failures());
 }

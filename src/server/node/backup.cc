@@ -2,9 +2,13 @@
 
 #include <utility>
 
+#include "src/archive/sealed_authorities.h"
+#include "src/server/enrolment/member_pki.h"
+
 namespace stele::server {
 
-Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, OpenLocation open_location)
+Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, const MemberPki* pki,
+               OpenLocation open_location)
     : member_{.host = &common->host,
               .raft = &member->replica().raft_loop(),
               .apply = &member->replica().apply_loop(),
@@ -18,7 +22,13 @@ Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, OpenLoca
                     return space->level() != DiskSpace::Level::kEnough;
                   },
               .hold_bytes = common->memory_budget.cache_bytes(),
-              .open_location = std::move(open_location)} {
+              .open_location = std::move(open_location),
+              .facts = &member->replica(),
+              .is_forced = member->boot().record().forced(),
+              .authorities =
+                  [pki](const storage::ReadView& view) {
+                    return pki == nullptr ? "" : archive::PackAuthorities(pki->state(), view);
+                  }} {
   archiver_.OnSettings();
 }
 

@@ -7,10 +7,12 @@
 
 namespace stele::server {
 
+class MemberPki;
+
 class Backup {
  public:
-  // `member` has recovered, and does not run yet. All outlive this object.
-  Backup(const Common* common, Disk* disk, ClusterMember* member,
+  // `member` has recovered, and does not run yet. `pki` may be null. All outlive this object.
+  Backup(const Common* common, Disk* disk, ClusterMember* member, const MemberPki* pki,
          OpenLocation open_location = archive::OpenLocation);
 
   Archiver& archiver() { return archiver_; }

@@ -35,8 +35,9 @@ absl::Status JoinPort::Prepare(std::uint64_t cluster_id) {
 }
 
 absl::Status JoinPort::Serve() {
-  sync_thread_ = std::make_unique<RepeatingTask>(
-      "cannot follow the cluster's CAs", absl::Milliseconds(500), [this] { return sync_.Run(); });
+  sync_thread_ =
+      std::make_unique<RepeatingTask>(host_, "cannot follow the cluster's CAs",
+                                      absl::Milliseconds(500), [this] { return sync_.Run(); });
   return front_->Serve();
 }
 

@@ -16,7 +16,10 @@ class JoinPort {
  public:
   // The pointers outlive this object.
   JoinPort(MemberPki* member, const BlockingReplica& replica, PeerNetwork* network)
-      : member_(*member), sync_(member, replica, network), service_(member, replica) {}
+      : host_(replica.host),
+        member_(*member),
+        sync_(member, replica, network),
+        service_(member, replica) {}
 
   absl::Status Bind(const Options& options);
   // Makes the cluster know its CAs, if it is new or restored. Can be repeated after an error.
@@ -24,6 +27,7 @@ class JoinPort {
   absl::Status Serve();
 
  private:
+  Host* const host_;
   MemberPki& member_;
   AuthoritySync sync_;
   JoinService service_;

@@ -42,7 +42,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   status = member_->Recover(give_up);
   if (!status.ok()) return status;
   security_.MakeAuth(&member_->replica());
-  backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get());
+  backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
   services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
       &common_, &member_->threads(), &member_->replica(), &security_,
       &member_->peers().membership(), &member_->leadership(), &member_->maintenance(),
@@ -110,7 +110,8 @@ absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
 
 BlockingReplica Node::Blocking() const {
   Replica& replica = member_->replica();
-  return {&replica, &replica.reads(), &replica.proposals(), &member_->peers().membership()};
+  return {&replica, &replica.reads(), &replica.proposals(), &member_->peers().membership(),
+          &common_.host};
 }
 
 // What must be in the store before the first client is served.

@@ -7,6 +7,7 @@
 #include "spdlog/spdlog.h"
 #include "src/pki/setting_names.h"
 #include "src/raft/conf_change.h"
+#include "src/server/rpc/setting_port.h"
 #include "src/text/printable.h"
 
 namespace stele::server {
@@ -186,17 +187,14 @@ void Replacer::RemoveStaleSetting(const SpareFacts& facts) {
 }
 
 void Replacer::ChangeSetting(stelepb::SettingChange change, std::function<void()> then) {
-  stelepb::Command command;
-  *command.mutable_setting() = std::move(change);
-  command.mutable_caller()->set_server(true);
   is_changing_ = true;
-  replica_.proposals().Propose(
-      &command, [this, then = std::move(then)](const storage::CommandResult& result) {
-        peer_loop_.Post([this, then, has_succeeded = result.status.ok()] {
-          is_changing_ = false;
-          if (has_succeeded && then != nullptr) then();
-        });
-      });
+  ProposeSetting(&replica_.proposals(), std::move(change),
+                 [this, then = std::move(then)](const auto& version) {
+                   peer_loop_.Post([this, then, has_succeeded = version.ok()] {
+                     is_changing_ = false;
+                     if (has_succeeded && then != nullptr) then();
+                   });
+                 });
 }
 
 }  // namespace stele::server

@@ -11,6 +11,7 @@
 #include "src/stele/status/commands.h"
 #include "src/text/json_fields.h"
 #include "src/text/printable.h"
+#include "src/text/time_text.h"
 
 namespace stele::backup {
 namespace {
@@ -19,17 +20,25 @@ absl::Status NoArguments() {
   return cli::Failure(cli::kExitBadArguments, "this command takes no arguments");
 }
 
+absl::Status BackupIsOff() {
+  return cli::Failure(cli::kExitError, "backup is off; see `stele backup enable --help`");
+}
+
 struct DisableCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                           const cli::Arguments& arguments) {
     if (!arguments.empty()) return NoArguments();
-    const absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
+    absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
     if (!stored.ok()) return stored.status();
     if (!stored->config) {
       cli::Session::Write("Backup is off already.\n");
       return absl::OkStatus();
+    }
+    // A backup whose storage is gone must still be turned off.
+    if (const absl::Status uploaded = UploadLastWrites(caller, &*stored); !uploaded.ok()) {
+      cli::Warn(std::string(uploaded.message()));
     }
     stelepb::SettingChange change;
     change.set_name(archive::kConfigSetting);
@@ -41,6 +50,50 @@ struct DisableCommand {
                                      text::Printable(stored->config->url()),
                                      " and no longer expires.\n"));
     return absl::OkStatus();
+  }
+};
+
+std::string ProofText(const stelepb::BackupReport& report) {
+  return absl::StrCat(
+      report.proven_time_ms() == 0
+          ? "No restore was proven yet"
+          : absl::StrCat("Restore last proven ",
+                         text::TimeText(absl::FromUnixMillis(report.proven_time_ms())),
+                         " (revision ", report.proven_revision(), ")"),
+      report.holds_cas() ? "; the archive holds the CAs\n" : "\n");
+}
+
+struct NowCommand {
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& session, const client::Caller& caller,
+                          const cli::Arguments& arguments) {
+    if (!arguments.empty()) return NoArguments();
+    absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
+    if (!stored.ok()) return stored.status();
+    if (!stored->config) return BackupIsOff();
+    for (const status::MemberState& member : status::SurveyorOf(session).Run().members) {
+      if (!member.report || member.report->version() != "0.3.0") continue;
+      return cli::Failure(cli::kExitError, "this needs Stele 0.4.0 or later on every member");
+    }
+    // The first write finds an index that is after every acknowledged one.
+    absl::Status status = WriteConfig(caller, &*stored);
+    stored->config->set_checkpoint_index(stored->version);
+    if (status.ok()) status = WriteConfig(caller, &*stored);
+    if (!status.ok()) return status;
+    return AwaitLeader(session, caller, "Uploading a checkpoint and restoring it as a test",
+                       "the checkpoint is not proven yet",
+                       [&](const StoredConfig& now, const stelepb::BackupReport& report) {
+                         const stelepb::ArchiveProof& proof = now.progress.proof();
+                         if (proof.config_version() < stored->version ||
+                             proof.time_ms() == stored->progress.proof().time_ms() ||
+                             report.proven_time_ms() != proof.time_ms() ||
+                             !report.problems().empty()) {
+                           return false;
+                         }
+                         cli::Session::Write(status::BackupLine(report) + ProofText(report));
+                         return true;
+                       });
   }
 };
 
@@ -62,15 +115,16 @@ struct BackupStatusCommand {
     const status::Survey survey = status::SurveyorOf(session).Run();
     if (survey.members.empty()) return absl::UnavailableError(survey.error);
     const std::optional<stelepb::BackupReport> report = status::BackupOf(survey);
-    if (!report) {
-      return cli::Failure(cli::kExitError, "backup is off; see `stele backup enable --help`");
-    }
+    if (!report) return BackupIsOff();
     // The URL needs the root role and a quorum; the rest needs neither.
     const std::optional<stelepb::BackupConfig> config =
         survey.has_quorum ? ReadStoredConfig(caller).value_or(StoredConfig()).config : std::nullopt;
     std::string problem = status::BackupProblem(*report);
     if (!report->uploads()) problem = "no leader answers, so the lag is unknown";
     if (problem.empty() && report->oldest_revision() == 0) problem = "nothing can be restored yet";
+    for (const std::string& each : report->problems()) {
+      absl::StrAppend(&problem, problem.empty() ? "" : "; ", each);
+    }
     if (session.format() == cli::Format::kJson) {
       nlohmann::json json = status::BackupJson(*report);
       if (config) {
@@ -81,7 +135,7 @@ struct BackupStatusCommand {
       cli::Session::Write(text::JsonText(json) + "\n");
     } else {
       cli::Session::Write(status::BackupLine(*report) +
-                          (config ? ConfigText(*config, *report) : ""));
+                          (config ? ConfigText(*config, *report) : "") + ProofText(*report));
       if (problem.empty() && !report->error().empty()) {
         cli::Session::Write(absl::StrCat("Last error: ", text::Printable(report->error()), "\n"));
       }
@@ -103,15 +157,33 @@ std::vector<cli::Command> Commands() {
        "same\n"
        "URL to change a flag.\n",
        PrepareEnable},
-      {"backup disable", "", "Stops archiving, and leaves the archive as it is", "",
+      {"backup disable", "", "Uploads the last writes and stops archiving; the archive stays", "",
        cli::Prepare<DisableCommand>},
       {"backup status", "", "Shows what can be restored, and how far the archive lags",
-       "Exits with 1 if backup is off, has nothing to restore yet, or lags.\n",
+       "Exits with 1 if backup is off, has nothing to restore yet, lags or has another problem.\n",
        cli::Prepare<BackupStatusCommand>},
       {"backup verify", "[url]", "Restores an archive into a temporary directory and checks it",
        "Without a URL it uses the cluster's settings; give the flags whose paths differ on this\n"
        "machine. TMPDIR needs room for the store.\n",
        PrepareVerify},
+      {"backup now", "", "Uploads a checkpoint, and has the leader restore it as a test", "",
+       cli::Prepare<NowCommand>},
+      {"backup list", "<url>", "Lists the archives at a URL, and how they descend from each other",
+       "  stele backup list s3://bucket/prod\n\nNeeds no cluster and no key.\n", PrepareList,
+       /*is_local=*/true},
+      {"backup history", "<url> <key>", "Shows the changes of a key or a prefix in an archive",
+       "  stele backup history s3://bucket/prod --prefix /config/ --since 2h\n\n"
+       "Needs no cluster. TMPDIR needs room for the store.\n",
+       PrepareHistory, /*is_local=*/true},
+      {"backup get", "<url> <key>", "Reads a key or a prefix from an archive",
+       "  stele backup get s3://bucket/prod /config/db --at 1041\n\n"
+       "Needs no cluster. TMPDIR needs room for the store.\n",
+       PrepareGet, /*is_local=*/true},
+      {"backup prune", "<url>", "Removes an old archive, or the old part of one",
+       "  stele backup prune s3://bucket/prod --keep 30d --yes\n"
+       "  stele backup prune s3://bucket/prod --archive-id 0123456789abcdef --yes\n\n"
+       "Needs no cluster. It first restores what stays, so TMPDIR needs room for the store.\n",
+       PreparePrune, /*is_local=*/true},
   };
 }
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
+#include "src/base/finalization.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/stored_config.h"
@@ -18,8 +18,6 @@ namespace stele::backup {
 namespace {
 
 constexpr absl::Duration kMemberCheckTime = absl::Seconds(30);
-// An upload that fails for so long will not recover while the user waits.
-constexpr absl::Duration kFailurePatience = absl::Seconds(15);
 
 absl::Status MemberFailure(const status::MemberState& member, const std::string& text) {
   return cli::Failure(cli::kExitError,
@@ -27,11 +25,14 @@ absl::Status MemberFailure(const status::MemberState& member, const std::string&
 }
 
 // Any member may become the leader, so each must reach the same place with the same key.
-absl::Status CheckMembers(const cli::Session& session, stelepb::BackupConfig* config) {
+// Returns the first response.
+absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& session,
+                                                          stelepb::BackupConfig* config) {
   status::Surveyor surveyor = status::SurveyorOf(session);
   const status::Survey survey = surveyor.Run();
   std::optional<stelepb::CheckBackupResponse> first;
   std::string first_name;
+  bool keeps_objects = false;
   for (const status::MemberState& member : survey.members) {
     if (!member.report) {
       cli::Warn(absl::StrCat(status::NameOf(member),
@@ -61,6 +62,7 @@ absl::Status CheckMembers(const cli::Session& session, stelepb::BackupConfig* co
       return MemberFailure(member, absl::StrCat("has another key than ", first_name, " in ",
                                                 text::Printable(config->key_file())));
     }
+    keeps_objects |= checked->cannot_delete();
     if (checked->shares_disk()) {
       cli::Warn(absl::StrCat("the archive is on the same disk as the data of ",
                              status::NameOf(member), ", and would be lost with it"));
@@ -70,36 +72,36 @@ absl::Status CheckMembers(const cli::Session& session, stelepb::BackupConfig* co
     return absl::UnavailableError(survey.error.empty() ? "no member answers" : survey.error);
   }
   config->set_key_id(first->key_id());
-  return absl::OkStatus();
+  config->set_tolerates_kept_objects(keeps_objects);
+  if (keeps_objects) {
+    cli::Warn(
+        "the storage refuses to delete, so the archive may grow without a limit; run `stele backup "
+        "prune --keep` regularly with credentials that can delete");
+  }
+  if (!first->is_finalized() && (config->s3_virtual_hosted() || config->s3_instance_role() ||
+                                 !config->s3_encryption().empty())) {
+    return NotFinalizedError("each of --s3-virtual-hosted, --s3-instance-role and --s3-encryption");
+  }
+  return *first;
 }
 
 // Returns once the archive has everything that was written before the call.
 absl::Status AwaitFirstCheckpoint(const cli::Session& session, const client::Caller& caller,
-                                  const stelepb::BackupConfig& config) {
-  status::Surveyor surveyor = status::SurveyorOf(session);
-  const absl::Time began = absl::Now();
-  absl::Time last_good = began;
-  for (bool is_told = false;; absl::SleepFor(absl::Milliseconds(100))) {
-    const absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
-    const std::optional<stelepb::BackupReport> report = status::BackupOf(surveyor.Run());
-    std::string error = report ? report->error() : "backup was turned off meanwhile";
-    if (!stored.ok()) error = std::string(stored.status().message());
-    if (error.empty() && report->oldest_revision() > 0 && stored->progress.url() == config.url() &&
-        stored->progress.key_id() == config.key_id()) {
-      cli::Session::Write(status::BackupLine(*report));
-      return absl::OkStatus();
-    }
-    if (error.empty()) last_good = absl::Now();
-    if (absl::Now() - last_good > kFailurePatience) {
-      return cli::Failure(
-          cli::kExitError,
-          absl::StrCat("backup is on, but does not work yet: ", text::Printable(error),
-                       ". The leader keeps trying; see `stele backup status`"));
-    }
-    if (absl::Now() - began > absl::Seconds(2) && !std::exchange(is_told, true)) {
-      std::cerr << "Uploading the first checkpoint. This continues if you press Ctrl-C.\n";
-    }
-  }
+                                  const StoredConfig& written) {
+  const stelepb::BackupConfig& config = *written.config;
+  return AwaitLeader(
+      session, caller, "Uploading the first checkpoint", "backup is on, but does not work yet",
+      [&](const StoredConfig& now, const stelepb::BackupReport& report) {
+        if (report.newest_revision() < written.revision || now.progress.index() < written.version ||
+            report.archive_id() != now.progress.archive_id() ||
+            report.archive_id() == config.takes_over_from() || now.progress.url() != config.url() ||
+            now.progress.key_id() != config.key_id()) {
+          return false;
+        }
+        for (const std::string& problem : report.problems()) cli::Warn(problem);
+        cli::Session::Write(status::BackupLine(report));
+        return true;
+      });
 }
 
 class EnableCommand {
@@ -111,6 +113,14 @@ class EnableCommand {
     flags.Add(
         "checkpoint-bytes", &checkpoint_bytes_,
         "The log after which a checkpoint is made (default: 4 times the store, at least 256 MiB)");
+    flags.AddDuration("verify-every", &verify_period_,
+                      "How often the leader proves a restore (default: 12h, or half of --keep)");
+    flags.Add("include-cas", &includes_cas_,
+              "Keep the CAs of --init in the encrypted archive (default: yes for a first backup)");
+    flags.Add("take-over", &takes_over_,
+              "Declare this cluster production, among its copies at the URL");
+    flags.Add("s3-encryption", &s3_encryption_,
+              "Ask the server to encrypt: AES256, aws:kms, or the ID of a KMS key");
     flags.Add("yes", &is_confirmed_, "Allow a shorter --keep, or the end of encryption");
     flags.Shorthand('y');
     access_.Register(flags);
@@ -128,26 +138,66 @@ class EnableCommand {
                           "--keep is at least 1s, --interval is from 100ms to 1h, and "
                           "--checkpoint-bytes is not negative");
     }
-    const absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
+    if (verify_period_ != absl::ZeroDuration() && verify_period_ < absl::Seconds(1)) {
+      return cli::Failure(cli::kExitBadArguments, "--verify-every is at least 1s");
+    }
+    absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
     if (!stored.ok()) return stored.status();
     absl::StatusOr<stelepb::BackupConfig> config = MakeConfig(arguments[0], *stored);
     if (!config.ok()) return config.status();
-    if (absl::Status checked = CheckMembers(session, &*config); !checked.ok()) return checked;
-    stelepb::SettingChange change;
-    change.set_name(archive::kConfigSetting);
-    change.set_value(config->SerializeAsString());
-    change.set_check_version(true);
-    change.set_if_version(stored->version);
-    if (const auto changed = client::ChangeSetting(caller, change); !changed.ok()) {
-      return changed.status();
+    const absl::StatusOr<stelepb::CheckBackupResponse> checked = CheckMembers(session, &*config);
+    if (!checked.ok()) return checked.status();
+    if (absl::Status valid = DecideOnCas(*stored, checked->has_cas(), &*config); !valid.ok()) {
+      return valid;
     }
+    stored->config = *config;
+    if (absl::Status written = WriteConfig(caller, &*stored); !written.ok()) return written;
     if (!config->key_file().empty()) {
       std::cerr << "Keep a copy of the key elsewhere: without it, nothing can be restored.\n";
     }
-    return AwaitFirstCheckpoint(session, caller, *config);
+    return AwaitFirstCheckpoint(session, caller, *stored);
   }
 
  private:
+  // Whoever has the key of an existing backup must not gain the CAs without the operator's consent.
+  absl::Status DecideOnCas(const StoredConfig& stored, bool has_cas,
+                           stelepb::BackupConfig* config) const {
+    const bool is_possible = has_cas && !config->key_file().empty();
+    if (includes_cas_ && !is_possible) {
+      return cli::Failure(cli::kExitError,
+                          "nothing was changed: --include-cas needs --key-file, and a cluster of "
+                          "Stele 0.4.0 or later that was made with --init");
+    }
+    const bool by_default = stored.config ? stored.config->includes_cas()
+                                          : is_possible && (stored.progress.archive_id().empty() ||
+                                                            stored.progress.holds_cas());
+    config->set_includes_cas(!config->key_file().empty() &&
+                             (flags_->IsGiven("include-cas") ? includes_cas_ : by_default));
+    if (has_cas && config->includes_cas()) {
+      std::cerr
+          << "The archive holds the CAs, so anyone with it and the key controls the cluster.\n";
+    } else if (has_cas && !flags_->IsGiven("include-cas")) {
+      cli::Warn(
+          "the archive lacks the CAs, so clients need new certificates after a restore; to change "
+          "that, give --key-file and --include-cas");
+    }
+    return absl::OkStatus();
+  }
+
+  void SetGivenFlags(const StoredConfig& stored, stelepb::BackupConfig* config) const {
+    if (flags_->IsGiven("checkpoint-bytes")) config->set_checkpoint_bytes(checkpoint_bytes_);
+    if (flags_->IsGiven("verify-every")) {
+      config->set_verify_ms(absl::ToInt64Milliseconds(verify_period_));
+    }
+    if (flags_->IsGiven("s3-encryption")) config->set_s3_encryption(s3_encryption_);
+    if (flags_->IsGiven("s3-virtual-hosted")) {
+      config->set_s3_virtual_hosted(access_.s3_virtual_hosted);
+    }
+    if (flags_->IsGiven("s3-instance-role")) config->set_s3_instance_role(access_.s3_instance_role);
+    config->set_takes_over_from(takes_over_ ? stored.progress.archive_id() : "");
+    if (is_confirmed_) config->set_unencrypted_cluster_id(stored.cluster_id);
+  }
+
   // For the same URL, what is not given stays: a forgotten flag must not expire or expose the data.
   absl::StatusOr<stelepb::BackupConfig> MakeConfig(const std::string& url,
                                                    const StoredConfig& stored) const {
@@ -158,6 +208,7 @@ class EnableCommand {
     if (continues) {
       config = *stored.config;
       config.clear_key_id();
+      if (flags_->IsGiven("s3-credentials-file")) config.clear_s3_credentials_file();
       if (flags_->IsGiven("key-file")) config.clear_key_file();
       if (absl::Status valid = access_.Fill(&config); !valid.ok()) return valid;
     }
@@ -165,7 +216,7 @@ class EnableCommand {
     if (!continues || flags_->IsGiven("interval")) {
       config.set_interval_ms(absl::ToInt64Milliseconds(interval_));
     }
-    if (flags_->IsGiven("checkpoint-bytes")) config.set_checkpoint_bytes(checkpoint_bytes_);
+    SetGivenFlags(stored, &config);
     if (is_confirmed_) return config;
     const std::int64_t held_ms =
         stored.progress.newest_time_ms() - stored.progress.oldest_time_ms();
@@ -193,6 +244,10 @@ class EnableCommand {
   absl::Duration interval_ = absl::Seconds(10);
   std::int64_t checkpoint_bytes_ = 0;
   bool is_confirmed_ = false;
+  absl::Duration verify_period_;
+  bool includes_cas_ = false;
+  bool takes_over_ = false;
+  std::string s3_encryption_;
 };
 
 }  // namespace

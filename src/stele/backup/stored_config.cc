@@ -1,6 +1,16 @@
 #include "src/stele/backup/stored_config.h"
 
+#include <iostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "src/archive/location.h"
+#include "src/base/monotonic_time.h"
+#include "src/command/exit_status.h"
+#include "src/stele/status/backup_text.h"
+#include "src/stele/status/commands.h"
+#include "src/text/printable.h"
 
 namespace stele::backup {
 
@@ -9,6 +19,8 @@ absl::StatusOr<StoredConfig> ReadStoredConfig(const client::Caller& caller) {
       client::ListSettings(caller, "backup/");
   if (!listed.ok()) return ExplainOldServer(listed.status());
   StoredConfig stored;
+  stored.cluster_id = listed->header().cluster_id();
+  stored.revision = listed->header().revision();
   for (const stelepb::Setting& setting : listed->settings()) {
     if (setting.name() == archive::kConfigSetting) {
       stored.config.emplace().ParseFromString(setting.value());
@@ -19,6 +31,70 @@ absl::StatusOr<StoredConfig> ReadStoredConfig(const client::Caller& caller) {
     }
   }
   return stored;
+}
+
+absl::Status WriteConfig(const client::Caller& caller, StoredConfig* stored) {
+  stelepb::SettingChange change;
+  change.set_name(archive::kConfigSetting);
+  change.set_value(stored->config->SerializeAsString());
+  change.set_check_version(true);
+  change.set_if_version(stored->version);
+  const auto changed = client::ChangeSetting(caller, change);
+  if (changed.ok()) stored->version = changed->version();
+  return changed.status();
+}
+
+absl::Status UploadLastWrites(const client::Caller& caller, StoredConfig* stored) {
+  constexpr absl::Duration kStandstill = absl::Seconds(15);
+  if (absl::Status written = WriteConfig(caller, stored); !written.ok()) return written;
+  for (absl::Time moved = server::MonotonicNow(); server::MonotonicNow() < moved + kStandstill;) {
+    absl::SleepFor(absl::Milliseconds(50));
+    const absl::StatusOr<StoredConfig> now = ReadStoredConfig(caller);
+    if (!now.ok()) continue;
+    if (now->progress.newest_revision() != stored->progress.newest_revision()) {
+      moved = server::MonotonicNow();
+    }
+    stored->progress = now->progress;
+    if (stored->progress.index() >= stored->version &&
+        stored->progress.newest_revision() >= stored->revision) {
+      return absl::OkStatus();
+    }
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("the last writes could not be uploaded; the archive ends at revision ",
+                   stored->progress.newest_revision(), " of ", stored->revision));
+}
+
+absl::Status AwaitLeader(
+    const cli::Session& session, const client::Caller& caller, const char* task,
+    const char* failure,
+    const std::function<bool(const StoredConfig&, const stelepb::BackupReport&)>& is_done) {
+  // An upload that fails for so long will not recover while the user waits.
+  constexpr absl::Duration kFailurePatience = absl::Seconds(15);
+  status::Surveyor surveyor = status::SurveyorOf(session);
+  const absl::Time began = server::MonotonicNow();
+  absl::Time last_good = began;
+  for (bool is_told = false;; absl::SleepFor(absl::Milliseconds(100))) {
+    const absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
+    const std::optional<stelepb::BackupReport> report = status::BackupOf(surveyor.Run());
+    std::string error = report ? report->error() : "backup was turned off meanwhile";
+    if (!stored.ok()) error = std::string(stored.status().message());
+    if (error.empty() && is_done(*stored, *report)) return absl::OkStatus();
+    // Damage is a problem until the leader has replaced it, which is worth the wait.
+    if (error.empty() &&
+        report->problems_size() > (stored->progress.proof().error().empty() ? 0 : 1)) {
+      error = report->problems(0);
+    }
+    if (error.empty()) last_good = server::MonotonicNow();
+    if (server::MonotonicNow() - last_good > kFailurePatience) {
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat(failure, ": ", text::Printable(error),
+                                       ". The leader keeps trying; see `stele backup status`"));
+    }
+    if (server::MonotonicNow() - began > absl::Seconds(2) && !std::exchange(is_told, true)) {
+      std::cerr << task << ". This continues if you press Ctrl-C.\n";
+    }
+  }
 }
 
 absl::Status ExplainOldServer(const absl::Status& status) {

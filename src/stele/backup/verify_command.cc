@@ -1,39 +1,29 @@
 // stele backup verify.
-#include <cstdlib>
-#include <filesystem>
-#include <memory>
 #include <set>
 #include <string>
-#include <system_error>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "src/archive/retention.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
+#include "src/stele/backup/scratch_store.h"
 #include "src/stele/backup/stored_config.h"
 #include "src/stele/offline/archive_flags.h"
-#include "src/storage/posix_file_system.h"
 
 namespace stele::backup {
 namespace {
 
 // Restores from the checkpoint to the index, and reads the whole result.
 absl::Status VerifyReplay(const archive::ChosenArchive& from, const archive::Checkpoint& start,
-                          std::uint64_t index, const std::string& dir) {
-  storage::PosixFileSystem fs;
-  server::LocalDisk disk(&fs);
-  cli::ReplayProgress progress;
-  const auto replay =
-      archive::Replay::Open(from.archive, {&start, 1}, &disk, dir, progress.Options());
+                          std::uint64_t index) {
+  ScratchStore scratch;
+  const auto replay = scratch.Build(
+      {&from, {start}, {archive::Point::Kind::kIndex, static_cast<std::int64_t>(index)}},
+      /*removes_compacted=*/true);
   if (!replay.ok()) return replay.status();
-  absl::Status status = (*replay)->AdvanceTo(
-      {archive::Point::Kind::kIndex, static_cast<std::int64_t>(index)}, from.catalog);
-  if (!status.ok()) return status;
   const absl::StatusOr<storage::KvHash> hash = (*replay)->View()->HashKv(0);
   if (!hash.ok()) return hash.status();
-  progress.Clear();
   cli::Session::Write(
       absl::StrFormat("Restored %s from revision %d: %d state digests match, HashKV %d\n",
                       archive::Describe((*replay)->position()), start.at.revision,
@@ -66,7 +56,7 @@ class VerifyCommand {
  public:
   void Register(cli::FlagSet& flags) {
     flags.Add("all", &reads_all_, "Restore every checkpoint and replay the whole log");
-    flags.Add("archive-id", &archive_id_, "Which archive, if several clusters use the URL");
+    flags.Add("archive-id", &archive_id_, "Which archive at the URL (default: production's)");
     access_.Register(flags);
   }
 
@@ -90,6 +80,9 @@ class VerifyCommand {
       stored.progress.set_archive_id(archive_id_);
     }
     absl::Status status = Verify(*stored.config, stored.progress);
+    if (absl::IsDataLoss(status) && arguments.empty()) {
+      cli::Warn("`stele backup now` makes the present state restorable again");
+    }
     // The archive's errors are not those of a call to the cluster.
     if (!status.ok()) return cli::Failure(cli::kExitError, std::string(status.message()));
     cli::Session::Write("The archive is intact.\n");
@@ -99,15 +92,16 @@ class VerifyCommand {
  private:
   absl::Status Verify(const stelepb::BackupConfig& config,
                       const stelepb::BackupProgress& progress) const {
-    const absl::StatusOr<archive::ChosenArchive> from =
-        cli::OpenArchive(config, progress.archive_id());
-    if (!from.ok()) return from.status();
-    std::error_code error;
-    std::string dir = std::filesystem::temp_directory_path(error) / "stele-verify-XXXXXX";
-    if (error || mkdtemp(dir.data()) == nullptr) {
-      return absl::FailedPreconditionError("cannot make a temporary directory; set TMPDIR");
+    const auto inventory = cli::ReadInventory(config, !access_.s3_credentials_file.empty());
+    if (!inventory.ok()) return inventory.status();
+    const absl::StatusOr<archive::Line> line = cli::ChooseLine(*inventory, progress.archive_id());
+    if (!line.ok()) return line.status();
+    const archive::ChosenArchive* const from = &line->newest();
+    if (!from->catalog.authorities.empty()) {
+      const auto cas =
+          from->archive.Read(archive::AuthoritiesName(*from->catalog.authorities.rbegin()));
+      if (!cas.ok()) return cas.status();
     }
-    const absl::Cleanup remove = [&] { std::filesystem::remove_all(dir, error); };
     absl::Status whole = CheckIsWhole(*from, progress);
     const std::set<archive::Checkpoint>& checkpoints = from->catalog.checkpoints;
     const std::vector<archive::Interval> intervals = from->catalog.Intervals();
@@ -117,7 +111,7 @@ class VerifyCommand {
                             return each.last.index >= start->at.index;
                           })->last.index;
       if (std::next(start) != checkpoints.end()) end = std::min(end, std::next(start)->at.index);
-      if (absl::Status status = VerifyReplay(*from, *start, end, dir + "/store"); !status.ok()) {
+      if (absl::Status status = VerifyReplay(*from, *start, end); !status.ok()) {
         return status;
       }
     }

@@ -5,6 +5,14 @@
 
 #include "src/command/runner.h"
 
+namespace stelepb {
+class Change;
+}  // namespace stelepb
+
+namespace stele::values {
+struct ViewOptions;
+}  // namespace stele::values
+
 namespace stele::history {
 
 // What `apply --wait` waits for. The rollouts themselves are in a later folder.
@@ -19,5 +27,9 @@ std::vector<cli::Command> HistoryCommands();                   // history, diff,
 std::vector<cli::Command> UndoCommands();                      // undo
 std::vector<cli::Command> FileCommands(RolloutWaiter waiter);  // export, apply
 std::vector<cli::Command> EditCommands();                      // edit
+
+// As `stele history` prints them.
+void PrintChanges(const std::vector<stelepb::Change>& changes, bool is_json, bool shows_diffs,
+                  const values::ViewOptions& view);
 
 }  // namespace stele::history

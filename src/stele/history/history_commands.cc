@@ -105,6 +105,17 @@ void PrintAsDiff(const stelepb::Change& change, const values::ViewOptions& optio
   cli::Session::Write("\n");
 }
 
+void ShowChange(const stelepb::Change& change, bool is_json, bool shows_diffs,
+                const values::ViewOptions& view, HistoryTable* table) {
+  if (is_json) {
+    cli::Session::Write(cli::Serialize(cli::ToJson(change)) + "\n");
+  } else if (shows_diffs) {
+    PrintAsDiff(change, view);
+  } else {
+    table->Add(change);
+  }
+}
+
 class HistoryCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -142,13 +153,7 @@ class HistoryCommand {
         return client::FutureRevisionError(since, page->header().revision());
       }
       for (const stelepb::Change& change : page->changes()) {
-        if (is_json) {
-          cli::Session::Write(cli::Serialize(cli::ToJson(change)) + "\n");
-        } else if (shows_diffs_) {
-          PrintAsDiff(change, *view);
-        } else {
-          table.Add(change);
-        }
+        ShowChange(change, is_json, shows_diffs_, *view, &table);
       }
       if (!page->archive_note().empty()) std::cerr << text::Printable(page->archive_note()) << "\n";
       shown += page->changes_size();
@@ -306,6 +311,15 @@ class RevertCommand {
 };
 
 }  // namespace
+
+void PrintChanges(const std::vector<stelepb::Change>& changes, bool is_json, bool shows_diffs,
+                  const values::ViewOptions& view) {
+  HistoryTable table(view);
+  for (const stelepb::Change& change : changes) {
+    ShowChange(change, is_json, shows_diffs, view, &table);
+  }
+  table.Print();
+}
 
 std::vector<cli::Command> HistoryCommands() {
   return {

@@ -1,6 +1,7 @@
 #include "src/stele/offline/archive_flags.h"
 
 #include <filesystem>
+#include <iostream>
 #include <optional>
 #include <system_error>
 
@@ -21,6 +22,8 @@ void ArchiveFlags::Register(FlagSet& flags) {
   flags.Add("s3-credentials-file", &s3_credentials_file,
             "A file like ~/.aws/credentials (default: the AWS_ variables, or that file)");
   flags.Add("s3-ca-file", &s3_ca_file, "The CA of the S3 server (default: the system's)");
+  flags.Add("s3-virtual-hosted", &s3_virtual_hosted, "Address the bucket as BUCKET.ENDPOINT");
+  flags.Add("s3-instance-role", &s3_instance_role, "Get the keys from the EC2 instance's role");
   flags.Add("key-file", &key_file, "The key that encrypts the archive");
 }
 
@@ -33,6 +36,10 @@ absl::Status ArchiveFlags::Fill(stelepb::BackupConfig* config) const {
   set_path(s3_ca_file, config->mutable_s3_ca_file());
   set_path(key_file, config->mutable_key_file());
   if (!s3_endpoint.empty()) config->set_s3_endpoint(s3_endpoint);
+  if (s3_virtual_hosted) config->set_s3_virtual_hosted(true);
+  if (s3_instance_role || !s3_credentials_file.empty()) {
+    config->set_s3_instance_role(s3_instance_role);
+  }
   if (!s3_region.empty()) config->set_s3_region(s3_region);
   for (const char* name : {"AWS_REGION", "AWS_DEFAULT_REGION"}) {
     if (config->s3_region().empty()) config->set_s3_region(archive::Environment(name));
@@ -45,15 +52,44 @@ absl::Status ArchiveFlags::Fill(stelepb::BackupConfig* config) const {
   return valid.ok() ? valid : Failure(kExitBadArguments, std::string(valid.message()));
 }
 
-absl::StatusOr<archive::ChosenArchive> OpenArchive(const stelepb::BackupConfig& config,
-                                                   const std::string& id) {
-  const absl::StatusOr<archive::Location> location =
-      archive::OpenLocation(config, {.attempts = 12});
+absl::StatusOr<archive::Inventory> ReadInventory(const stelepb::BackupConfig& config,
+                                                 bool is_local) {
+  const auto on_outage = [](const absl::Status& status) {
+    Warn(absl::StrCat(status.message(), "; retrying for five minutes"));
+  };
+  const absl::StatusOr<archive::Location> location = archive::OpenLocation(
+      config, {.attempts = 12, .trusts_credentials_file = is_local, .on_outage = on_outage});
   if (!location.ok()) return location.status();
-  return archive::ChooseArchive(*location, id);
+  return archive::Inventory::Read(*location);
 }
 
-absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text) {
+absl::StatusOr<archive::Inventory> ReadInventory(const std::string& url,
+                                                 const ArchiveFlags& flags) {
+  stelepb::BackupConfig config;
+  config.set_url(url);
+  if (absl::Status valid = flags.Fill(&config); !valid.ok()) return valid;
+  return ReadInventory(config, /*is_local=*/true);
+}
+
+absl::StatusOr<archive::Line> ChooseLine(const archive::Inventory& inventory,
+                                         const std::string& id) {
+  absl::StatusOr<archive::ChosenArchive> chosen = inventory.Choose(id);
+  if (!chosen.ok()) return chosen.status();
+  const std::string& taken = chosen->archive.id();
+  if (id.empty() && inventory.lineage.Standings().at(taken) != archive::Standing::kProduction) {
+    Warn(
+        absl::StrCat("the cluster went on in an archive that has no checkpoint, so this uses the "
+                     "earlier archive ",
+                     taken));
+  } else if (id.empty() && inventory.catalogs.size() > 1) {
+    std::cerr << "Using production's archive " << taken << " ("
+              << archive::Describe(inventory.lineage.origins.at(taken))
+              << "); `stele backup list` shows the others.\n";
+  }
+  return archive::Line(*std::move(chosen), inventory.lineage);
+}
+
+absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text, const std::string& flag) {
   using Kind = archive::Point::Kind;
   const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
   if (word == "latest" || word == "now") return archive::Point{};
@@ -66,8 +102,9 @@ absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text) {
     return archive::Point{Kind::kTime, absl::ToUnixMillis(*time)};
   }
   return Failure(kExitBadArguments,
-                 "--to: expected `latest`, a revision (1042), a time ago (10m) or a time "
-                 "(2026-12-24T14:00:00Z)");
+                 flag +
+                     ": expected `latest`, a revision (1042), a time ago (10m) or a time "
+                     "(2026-12-24T14:00:00Z)");
 }
 
 archive::ReplayOptions ReplayProgress::Options() {

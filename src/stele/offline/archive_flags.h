@@ -21,14 +21,23 @@ struct ArchiveFlags {
   std::string s3_credentials_file;
   std::string s3_ca_file;
   std::string key_file;
+  bool s3_virtual_hosted = false;
+  bool s3_instance_role = false;
 };
 
-// `id` may be empty. Requests are repeated for about ten seconds.
-absl::StatusOr<archive::ChosenArchive> OpenArchive(const stelepb::BackupConfig& config,
-                                                   const std::string& id);
+// Lists all archives at the URL. Requests are repeated for about ten seconds, and for five minutes
+// once the storage has answered. `is_local`: the configuration is this user's, not a cluster's.
+absl::StatusOr<archive::Inventory> ReadInventory(const stelepb::BackupConfig& config,
+                                                 bool is_local);
+absl::StatusOr<archive::Inventory> ReadInventory(const std::string& url, const ArchiveFlags& flags);
+
+// `id` may be empty. Says which archive it takes if there are several.
+absl::StatusOr<archive::Line> ChooseLine(const archive::Inventory& inventory,
+                                         const std::string& id);
 
 // `latest`, a revision, `index:N`, or a time as text::ParseTime takes it.
-absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text);
+absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text,
+                                                 const std::string& flag = "--to");
 
 // Shows the progress of a replay and warns of damaged checkpoints.
 class ReplayProgress {

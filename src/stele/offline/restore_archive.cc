@@ -9,14 +9,19 @@ namespace stele::cli {
 
 void ArchiveRestore::Register(FlagSet& flags) {
   flags.Add("to", &to_, "For an archive: `latest`, a revision, a time, or `index:N`");
-  flags.Add("archive-id", &archive_id_, "Which archive, if several clusters use the URL");
+  flags.Add("archive-id", &archive_id_, "Which archive at the URL (default: production's)");
+  flags.Add("drill", &is_drill_, "For practice: the cluster gets other IDs, no CAs and no backup");
+  flags.Add("new-cas", &makes_new_cas_,
+            "Leave out the archive's CAs, so that --init makes new ones");
   access_.Register(flags);
 }
 
 absl::Status ArchiveRestore::CheckUnused() const {
-  if (to_ == "latest" && archive_id_.empty() && access_.key_file.empty()) return absl::OkStatus();
+  if (to_ == "latest" && archive_id_.empty() && access_.key_file.empty() && !is_drill_) {
+    return absl::OkStatus();
+  }
   return Failure(kExitBadArguments,
-                 "--to, --archive-id and --key-file need the URL of an archive, such as "
+                 "--to, --archive-id, --drill and --key-file need the URL of an archive, such as "
                  "file:///mnt/backup or s3://bucket/prod");
 }
 
@@ -28,13 +33,18 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
   stelepb::BackupConfig config;
   config.set_url(url);
   if (absl::Status valid = access_.Fill(&config); !valid.ok()) return valid;
-  const absl::StatusOr<archive::ChosenArchive> from = OpenArchive(config, archive_id_);
-  if (!from.ok()) return from.status();
+  const absl::StatusOr<archive::Inventory> inventory = ReadInventory(config, /*is_local=*/true);
+  if (!inventory.ok()) return inventory.status();
+  absl::StatusOr<archive::Line> line = ChooseLine(*inventory, archive_id_);
+  if (!line.ok()) return line.status();
+  const archive::RestoreChoices choices = {
+      *point, bumps, is_drill_ ? config.url() : "",
+      !is_drill_ && !makes_new_cas_ && request.members.size() == 1};
   storage::PosixFileSystem fs;
   server::LocalDisk disk(&fs);
   ReplayProgress progress;
   const absl::StatusOr<archive::RestoredPoint> restored =
-      archive::RestoreArchive(*from, *point, &disk, request, bumps, progress.Options());
+      archive::RestoreArchive(*inventory, &*line, choices, &disk, request, progress.Options());
   progress.Clear();
   if (!restored.ok()) return restored.status();
   std::cerr << "Restored " << archive::Describe(restored->position) << ".\n";
@@ -43,8 +53,24 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
               << " and earlier ones are compacted, so that clients reload.\n";
   }
   if (request.members.size() > 1) {
-    std::cerr << "Restore the other members with: --archive-id " << from->archive.id()
-              << " --to index:" << restored->position.index << "\n";
+    std::cerr << "Restore the other members with: --archive-id " << restored->archive_id
+              << " --to index:" << restored->position.index << (is_drill_ ? " --drill" : "");
+    // Once the first members run, their archive would raise the revision of the others.
+    if (bumps) {
+      std::cerr << " --bump-revision " << restored->new_revision - restored->position.revision
+                << " --mark-compacted";
+    }
+    std::cerr << "\n";
+  }
+  if (is_drill_) std::cerr << "This is a drill: the cluster writes nothing to the URL.\n";
+  if (restored->has_cas) {
+    std::cerr << "The CAs are restored, so existing certificates work. Start this member, and "
+                 "invite the others.\n";
+  } else if (restored->had_managed_tls) {
+    std::cerr << "The CAs are not restored"
+              << (choices.wants_cas ? ", because the archive lacks them" : "")
+              << (request.members.size() > 1 ? ", which takes a restore of a single member" : "")
+              << ". `steled --init` makes new ones, and clients then need new certificates.\n";
   }
   return restored->member;
 }

@@ -24,6 +24,8 @@ class ArchiveRestore {
   ArchiveFlags access_;
   std::string to_ = "latest";
   std::string archive_id_;
+  bool is_drill_ = false;
+  bool makes_new_cas_ = false;
 };
 
 }  // namespace stele::cli

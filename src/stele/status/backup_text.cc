@@ -16,11 +16,16 @@ std::string LagText(const stelepb::BackupReport& report) {
 
 std::optional<stelepb::BackupReport> BackupOf(const Survey& survey) {
   std::optional<stelepb::BackupReport> found;
+  std::vector<std::string> problems;
   for (const MemberState& member : survey.members) {
     if (!member.report || !member.report->has_backup()) continue;
     const bool leads = member.report->backup().uploads() && member.report->leader() == member.id;
     if (!found || leads) found = member.report->backup();
+    for (const std::string& problem : member.report->backup().problems()) {
+      problems.push_back(absl::StrCat(NameOf(member), ": ", text::Printable(problem)));
+    }
   }
+  if (found) found->mutable_problems()->Assign(problems.begin(), problems.end());
   return found;
 }
 
@@ -45,9 +50,13 @@ nlohmann::json BackupJson(const stelepb::BackupReport& report) {
                          {"oldest_time_ms", report.oldest_time_ms()},
                          {"newest_revision", report.newest_revision()},
                          {"newest_time_ms", report.newest_time_ms()},
-                         {"gaps", report.gaps()}};
+                         {"gaps", report.gaps()},
+                         {"proven_time_ms", report.proven_time_ms()},
+                         {"proven_revision", report.proven_revision()},
+                         {"holds_cas", report.holds_cas()}};
   if (report.uploads()) json["lag_ms"] = report.lag_ms();
   if (!report.error().empty()) json["error"] = report.error();
+  for (const std::string& problem : report.problems()) json["problems"].push_back(problem);
   return json;
 }
 

@@ -9,7 +9,8 @@
 
 namespace stele::status {
 
-// The leader's report if it answers, else another member's. None if backup is off.
+// The leader's report if it answers, else another member's. It has the problems of all members,
+// each with the member's name. None if backup is off.
 std::optional<stelepb::BackupReport> BackupOf(const Survey& survey);
 
 // The restorable interval and the lag, with a line end.

@@ -82,6 +82,10 @@ class Findings {
       Problem(BackupProblem(*backup),
               "repair the storage or the access to it; uploads then resume");
     }
+    const stelepb::BackupReport backup = BackupOf(survey_).value_or(stelepb::BackupReport());
+    for (const std::string& problem : backup.problems()) {
+      Problem(problem, "correct that, then run: stele backup now");
+    }
     CheckQuotas();
     if (versions.size() > 1) {
       Note("the members run different versions: " + absl::StrJoin(versions, ", "),

@@ -1,9 +1,13 @@
 """What the tests of continuous backup share."""
 
 import base64
+import datetime
 import json
+import secrets
 import sys
+import time
 
+from etcdctl_cluster import PATIENCE_S
 from gateway_client import b64
 from members import MembersTest
 from storages import Directory
@@ -29,6 +33,20 @@ def contents(member, revision=0):
 
 def compact(member):
     member.call("kv/compaction", revision=revision_of(member), physical=True)
+
+
+def now():
+    """A time that no write shares."""
+    time.sleep(0.01)
+    moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    time.sleep(0.01)
+    return moment
+
+
+def flip_a_bit(path):
+    data = bytearray(path.read_bytes())
+    data[len(data) // 2] ^= 1
+    path.write_bytes(data)
 
 
 class ArchiveCase(MembersTest):
@@ -71,6 +89,42 @@ class ArchiveCase(MembersTest):
             return int(report.get("newest_revision", 0)) >= revision
 
         member.wait_until(f"archived revision {revision}", is_archived)
+
+    def new_key(self, name="key"):
+        (self.root / name).write_text(secrets.token_hex(32))
+        return f"--key-file={self.root / name}"
+
+    def at_url(self, command, *words):
+        return self.stele("backup", command, self.storage.url, *self.storage.flags, *words)
+
+    def archived_value(self, key, *flags):
+        done = self.at_url("get", key, "--print-value-only", *flags)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout.strip()
+
+    def put_archived(self, member, key, value):
+        revision = put(member, key, value)
+        self.await_archived(member)
+        return revision
+
+    def await_proof(self, member, since_ms=1):
+        """The next one is hours away, so it does not repair what the test then damages."""
+        member.wait_until("proved a restore",
+                          lambda: self.status(member).get("proven_time_ms", 0) >= since_ms)
+
+    def await_problem(self, member, text):
+        member.wait_until(f"reported '{text}'",
+                          lambda: text in self.ask(member, "backup", "status").stderr)
+
+    def await_states(self, *states):
+        """Waits until the URL's archives are complete and have these states. Returns their IDs."""
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            listed = json.loads(self.at_url("list", "-w", "json").stdout or "[]")
+            if tuple(each["state"] for each in listed if each["intervals"]) == states:
+                return [each["archive_id"] for each in listed]
+            self.assertLess(time.monotonic(), deadline, listed)
+            time.sleep(0.1)
 
     def try_restore(self, member, *flags):
         return self.stele("snapshot", "restore", self.storage.url, *self.storage.flags, *flags,

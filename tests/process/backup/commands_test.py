@@ -3,32 +3,17 @@
 usage: commands_test.py --server STELED
 """
 
-import datetime
 import re
 import shutil
 import sys
 import time
 import unittest
 
-from archive_case import ArchiveCase, compact, contents, put, revision_of
+from archive_case import ArchiveCase, compact, contents, flip_a_bit, now, put, revision_of
 from gateway_client import b64
 from members import EARLY_SNAPSHOTS
 from shards import ShardLoader
 from storages import ACCESS_KEY, SECRET_KEY, Directory, MockS3
-
-
-def now():
-    """A time that no write shares."""
-    time.sleep(0.01)
-    moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
-    time.sleep(0.01)
-    return moment
-
-
-def flip_a_bit(path):
-    data = bytearray(path.read_bytes())
-    data[len(data) // 2] ^= 1
-    path.write_bytes(data)
 
 
 class RestoreTest(ArchiveCase):
@@ -53,9 +38,9 @@ class RestoreTest(ArchiveCase):
 
         restored.wait_until("began its own archive", lambda: self.status(restored).get(
             "newest_revision") == 2_000_000_000)
-        listed = self.assert_restore_fails("several clusters")
-        self.assertIn(member.peer_url, listed)
-        again = self.restore("--archive-id", self.status(member)["archive_id"])
+        self.await_states("production", "copy")
+        self.assertIn(member.peer_url, self.assert_restore_fails("no archive", "--archive-id=0"))
+        again = self.restore()
         self.assertEqual(contents(again)["a"], "bad")
 
     def test_three_members_restore_one_point_while_the_archive_grows(self):
@@ -83,8 +68,11 @@ class RestoreTest(ArchiveCase):
             put(member, "a", value)
             self.await_archived(member)
         *_, middle, newest = self.storage.objects("log")
+        self.await_proof(member)
+        changed = time.time() * 1000
         self.enable(member, "--interval=1h")  # so that the leader does not repair the archive
         member.wait_until("archived that", lambda: self.storage.objects("log")[-1] != newest)
+        self.await_proof(member, changed)
         self.assertIn("intact", self.ask_ok(member, "backup", "verify", "--all").stdout)
         self.assert_restore_fails("after the end of the archive", "--to", "99")
         self.assert_restore_fails("before the archive", "--to", "3d")
@@ -269,6 +257,7 @@ class OutageTest(ArchiveCase):
         self.enable(member)
         put(member, "a", "1")
         self.await_archived(member)
+        self.await_proof(member)
         before = set(self.storage.objects("checkpoints"))
         if while_stopped:
             member.stop()
@@ -285,6 +274,7 @@ class OutageTest(ArchiveCase):
         status = self.status(member)
         self.assertEqual((status["oldest_revision"], status["gaps"]),
                          (1, 1) if part == "log" else (2, 0))
+        self.assertEqual(self.try_restore(*self.prepare(1), "--to=2").returncode, 0)
         self.assertEqual(contents(self.restore()), {"a": "1", "b": "2"})
 
     def test_a_deleted_archive_is_made_again(self):

@@ -1,6 +1,6 @@
 """Archives that the first program of each format wrote can still be restored.
 
-STELE_REWRITE=1 writes them anew; only a new format version is a reason to do so.
+STELE_REWRITE=1 writes those that are missing.
 usage: golden_test.py --server STELED
 """
 
@@ -35,7 +35,7 @@ class GoldenTest(ArchiveCase):
 
     def check(self, name, flags):
         self.use(Directory(self.root))
-        if os.environ.get("STELE_REWRITE") == "1":
+        if os.environ.get("STELE_REWRITE") == "1" and not (GOLDEN / name).exists():
             return self.write(GOLDEN / name, flags)
         with tarfile.open(GOLDEN / name) as archive:
             archive.extractall(self.root)
@@ -53,6 +53,11 @@ class GoldenTest(ArchiveCase):
     def test_format_1_encrypted(self):
         (self.root / "key").write_text(KEY)
         self.check("format1_encrypted.tar.gz", [f"--key-file={self.root}/key"])
+
+    def test_format_2(self):
+        (self.root / "key").write_text(KEY)
+        self.check("format2.tar.gz", [f"--key-file={self.root}/key"])
+        self.assertIn(b"stele archive 2", self.storage.objects("chunks")[0].read_bytes())
 
 
 if __name__ == "__main__":

@@ -63,6 +63,7 @@ class HistoryTest(ArchiveCase):
     def test_permissions_are_those_of_today_and_a_broken_archive_hides_nothing(self):
         (member,) = self.bootstrap(1, ["--bcrypt-cost=4"])
         self.enable(member, "--interval=1h")
+        self.await_proof(member)
         old = put(member, "/app/a", "old")
         put(member, "/secret", "hidden")
         put(member, "/app/a", "new")

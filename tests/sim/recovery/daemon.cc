@@ -76,7 +76,7 @@ absl::Status Daemon::Start() {
   if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
   has_parts_ = true;
   backup_ = std::make_unique<server::Backup>(
-      &common_, around_.disk, member_.get(),
+      &common_, around_.disk, member_.get(), nullptr,
       [this](const auto&...) { return around_.program.open_archive(&host_); });
   around_.switchboard->Listen(options_.listen_peer_urls.front(),
                               {around_.machine, scheduler_, member_->peers().methods()});

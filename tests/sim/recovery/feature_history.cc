@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -9,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "src/archive/restore.h"
+#include "src/archive/time_search.h"
 #include "src/base/finalization.h"
 #include "src/base/quota_names.h"
 #include "src/server/backup/backup_settings.h"
@@ -52,12 +55,12 @@ class FeatureHistory {
     site_.SetWriteInterval(0);
     Machine* const first = site_.machines().front();
     Await("a rotation does not end", [this] { return rotation_.IsStable(); });
-    Await("the archive does not catch up", [first] {
-      return ProgressAt(first).newest_revision() == ViewOf(first)->current_revision();
-    });
+    AwaitArchived(first);
     site_.Check();
     site_.ledger().CheckComplete(
         "the archive", Restore(ProgressAt(first).archive_id(), ViewOf(first)->current_revision()));
+    if (random_.Chance(0.5)) RestoreATimeAfterAJump();
+    if (random_.Chance(0.5)) RunAClone();
     tally_["objects expired"] = bucket_.removals();
     tally_["rotations finished"] = rotation_.finished();
     tally_["writes refused by the quota"] = refused_.size();
@@ -74,6 +77,80 @@ class FeatureHistory {
 
   void Await(const char* otherwise, const std::function<bool()>& done) {
     if (!site_.RunUntil(done, 90 * kSecond)) throw Violation(absl::StrCat("stuck: ", otherwise));
+  }
+
+  void AwaitArchived(const Machine* machine) {
+    Await("the archive does not catch up", [machine] {
+      return machine->is_ready() &&
+             ProgressAt(machine).newest_revision() == ViewOf(machine)->current_revision();
+    });
+  }
+
+  // Returns the revision afterwards.
+  std::int64_t WriteFor(Micros time) {
+    site_.SetWriteInterval(300 * kMillisecond);
+    site_.RunFor(time);
+    site_.SetWriteInterval(0);
+    site_.RunFor(kSecond);
+    return ViewOf(Any())->current_revision();
+  }
+
+  // The restore may refuse a time, and must never give the state of another.
+  void RestoreATimeAfterAJump() {
+    Any()->daemon()->host().set_clock_offset(random_.Between(60, 7200) * kSecond);
+    WriteFor(2 * kSecond);
+    for (Machine* machine : site_.machines()) machine->daemon()->host().set_clock_offset(0);
+    const std::int64_t revision = WriteFor(2 * kSecond);
+    const archive::Point point{archive::Point::Kind::kTime, site_.now() / kMillisecond - 1};
+    WriteFor(2 * kSecond);
+    AwaitArchived(Any());
+    const archive::ChosenArchive chosen = Choose(ProgressAt(Any()).archive_id());
+    const auto index = archive::IndexAt(chosen.archive, chosen.catalog, point.value);
+    ++tally_[index.ok() ? "times restored after a clock jump" : "times refused after a clock jump"];
+    if (index.ok()) Restore(chosen.archive.id(), revision, point);
+  }
+
+  // Exact copies of all machines, or of one that is forced, on a network of their own.
+  void RunAClone() {
+    const std::string own = ProgressAt(Any()).archive_id();
+    const bool is_forced = random_.Chance(0.3);
+    for (Machine* machine : is_forced ? std::vector{Any()} : site_.machines()) {
+      const auto trace = [this](std::string_view, std::string_view line) {
+        site_.Trace("clone", line);
+      };
+      Machine& clone = *clones_.emplace_back(
+          std::make_unique<Machine>(machine->number(), machine->flags(),
+                                    Machine::Surroundings{&site_.queue(), &clone_network_,
+                                                          &site_.images(), random_.Next(), trace}));
+      clone.ReplaceDisk(*machine->CopyDisk());
+      clone.flags().force_new_cluster = is_forced;
+      clone.program().open_archive = [this](server::Host* host) {
+        return bucket_.Open(host, &changed_by_clones_);
+      };
+    }
+    if (random_.Chance(0.5)) WriteFor(2 * kSecond);
+    for (const auto& clone : clones_) clone->Start();
+    stelepb::Command put;
+    put.mutable_put()->set_key("experiment");
+    Machine* const clone = clones_.front().get();
+    Await("a clone takes no write", [&] { return site_.Propose(clone, put).ok(); });
+    AwaitArchived(clone);
+    for (int i = 0; i < 8; ++i) {  // for longer than the archive is kept
+      site_.Propose(clone, put).IgnoreError();
+      site_.RunFor(2 * kSecond);
+    }
+    for (const std::string& name : changed_by_clones_) {
+      if (name.starts_with(own)) throw Violation("clone: it changed " + name);
+    }
+    if (Choose("").archive.id() != own) throw Violation("clone: a restore takes its archive");
+    site_.ledger().CheckComplete("the archive", Restore(own, ViewOf(Any())->current_revision()));
+    ++tally_["action: run a clone"];
+  }
+
+  archive::ChosenArchive Choose(const std::string& archive_id) {
+    const auto chosen = archive::Inventory::Read(bucket_.Open()).value().Choose(archive_id);
+    if (!chosen.ok()) throw Violation(absl::StrCat("unrestorable: ", chosen.status().message()));
+    return *chosen;
   }
 
   // The leader, if it has just committed an entry.
@@ -199,22 +276,24 @@ class FeatureHistory {
   }
 
   // Replay compares the digests on its way. Returns the keys.
-  std::vector<std::string> Restore(const std::string& archive_id, std::int64_t revision) {
+  std::vector<std::string> Restore(const std::string& archive_id, std::int64_t revision,
+                                   std::optional<archive::Point> point = std::nullopt) {
     const auto require = [revision](const absl::Status& status) {
       if (status.ok()) return;
       throw Violation(absl::StrCat("unrestorable: revision ", revision, ": ", status.message()));
     };
     ++tally_["restores"];
-    const archive::Point point{archive::Point::Kind::kRevision, revision};
-    const auto chosen = archive::ChooseArchive(bucket_.Open(), archive_id);
-    require(chosen.status());
-    const auto starts = chosen->catalog.StartsFor(point);
-    require(starts.status());
+    archive::Line line(Choose(archive_id), {});
+    const auto plan =
+        line.Plan(point.value_or(archive::Point{archive::Point::Kind::kRevision, revision}),
+                  archive::Line::Purpose::kRestore);
+    require(plan.status());
     SimFileSystem files(0);
     ImageDisk disk(&files, &site_.images());
-    const auto replay = archive::Replay::Open(chosen->archive, *starts, &disk, "/restored", {});
+    const auto replay =
+        archive::Replay::Open(plan->from->archive, plan->starts, &disk, "/restored", {});
     require(replay.status());
-    require((*replay)->AdvanceTo(point, chosen->catalog));
+    require((*replay)->AdvanceTo(plan->point, plan->from->catalog));
     if ((*replay)->position().revision != revision) require(absl::UnknownError("another revision"));
     return site_.ledger().CheckState("the archive", *(*replay)->View());
   }
@@ -230,6 +309,9 @@ class FeatureHistory {
   int limited_puts_ = 0;
   std::set<std::string> refused_;
   std::map<std::int64_t, std::int64_t> reported_;  // revisions by their time
+  Switchboard clone_network_{1};
+  std::set<std::string> changed_by_clones_;
+  std::vector<std::unique_ptr<Machine>> clones_;
 };
 
 }  // namespace

@@ -11,14 +11,17 @@ namespace stele::sim {
 
 class SimBucket::Connection final : public archive::ObjectStorage {
  public:
-  Connection(SimBucket* bucket, server::Host* host) : bucket_(bucket), host_(host) {}
+  Connection(SimBucket* bucket, server::Host* host, std::set<std::string>* changed)
+      : bucket_(bucket), host_(host), changed_(changed) {}
 
   absl::Status Put(const std::string& name, std::string_view bytes) override {
-    return Change(
-        [bucket = bucket_, name, copy = std::string(bytes)] { bucket->objects_[name] = copy; });
+    return Change(name, [bucket = bucket_, name, copy = std::string(bytes)] {
+      bucket->objects_[name] = copy;
+    });
   }
   absl::Status Remove(const std::string& name) override {
-    return Change([bucket = bucket_, name] { bucket->removals_ += bucket->objects_.erase(name); });
+    return Change(name,
+                  [bucket = bucket_, name] { bucket->removals_ += bucket->objects_.erase(name); });
   }
 
   absl::StatusOr<std::string> Get(const std::string& name) override {
@@ -55,7 +58,8 @@ class SimBucket::Connection final : public archive::ObjectStorage {
                                                  : absl::OkStatus();
   }
 
-  absl::Status Change(const std::function<void()>& effect) {
+  absl::Status Change(const std::string& name, const std::function<void()>& effect) {
+    if (changed_ != nullptr) changed_->insert(name);
     absl::Status sent = Travel();
     if (sent.ok()) {
       effect();
@@ -68,6 +72,7 @@ class SimBucket::Connection final : public archive::ObjectStorage {
 
   SimBucket* const bucket_;
   server::Host* const host_;
+  std::set<std::string>* const changed_;
 };
 
 SimBucket::SimBucket(EventQueue* queue, std::uint64_t seed)
@@ -75,8 +80,8 @@ SimBucket::SimBucket(EventQueue* queue, std::uint64_t seed)
   STELE_CHECK(archive::ReadMarker(Open().storage.get(), /*creates=*/true).ok());
 }
 
-archive::Location SimBucket::Open(server::Host* host) {
-  return {std::make_shared<Connection>(this, host), std::nullopt};
+archive::Location SimBucket::Open(server::Host* host, std::set<std::string>* changed) {
+  return {std::make_shared<Connection>(this, host, changed), std::nullopt};
 }
 
 }  // namespace stele::sim

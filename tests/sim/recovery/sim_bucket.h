@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "src/archive/location.h"
@@ -19,7 +20,8 @@ class SimBucket {
   SimBucket(EventQueue* queue, std::uint64_t seed);
 
   // Without a host, calls take no time and never fail.
-  archive::Location Open(server::Host* host = nullptr);
+  // `changed`, if not null, collects the names that the connection writes or removes.
+  archive::Location Open(server::Host* host = nullptr, std::set<std::string>* changed = nullptr);
   void set_failure_rate(double rate) { failure_rate_ = rate; }
   std::uint64_t removals() const { return removals_; }
 

@@ -86,11 +86,17 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         mock.answering.wait()
         url = urllib.parse.urlsplit(self.path)
-        bucket, _, key = urllib.parse.unquote(url.path)[1:].partition("/")
+        path = urllib.parse.unquote(url.path)
+        is_in_host = self.headers["Host"].startswith("bucket.")
+        bucket, _, key = ("bucket" + path if is_in_host else path[1:]).partition("/")
         if not self.is_signed(body):
             return self.refuse(403, "SignatureDoesNotMatch")
         if bucket != "bucket":
             return self.refuse(404, "NoSuchBucket")
+        if refusal := mock.rule(self.command, key, self.headers):
+            return self.refuse(*refusal)
+        if self.command == "GET" and key in mock.cold:
+            return self.refuse(403, "InvalidObjectState")
         if mock.random.random() < mock.failure_rate:
             return self.refuse(503, "SlowDown")
         result = mock.perform(self.command, key, dict(urllib.parse.parse_qsl(url.query)), body)
@@ -108,6 +114,8 @@ class MockS3:
     def __init__(self, root, address="127.0.0.1", tls_pair=None):
         self.objects = {}
         self.puts = []
+        self.cold = set()
+        self.rule = lambda method, key, headers: None  # may return a status and an error code
         self.random = random.Random(1)
         self.failure_rate = 0
         self.lock = threading.Lock()
@@ -131,6 +139,7 @@ class MockS3:
             if method == "PUT":
                 self.objects[key] = body
                 self.puts.append(key)
+                self.cold.discard(key)
             else:
                 self.objects.pop(key, None)
             return b""
@@ -138,13 +147,14 @@ class MockS3:
     def listing(self, query):
         prefix = query.get("prefix", "")
         names = {key for key in self.objects if key.startswith(prefix)}
-        form = "<Contents><Key>{}</Key></Contents>"
+        form = "<Contents><Key>{}</Key><StorageClass>{}</StorageClass></Contents>"
         if "delimiter" in query:
             names = {key[:key.index("/", len(prefix)) + 1] for key in names
                      if "/" in key[len(prefix):]}
             form = "<CommonPrefixes><Prefix>{}</Prefix></CommonPrefixes>"
         names = sorted(name for name in names if name > query.get("continuation-token", ""))
-        text = "".join(form.format(escape(name)) for name in names[:7])
+        text = "".join(form.format(escape(name), "GLACIER" if name in self.cold else "STANDARD")
+                       for name in names[:7])
         if len(names) > 7:
             text += ("<IsTruncated>true</IsTruncated>"
                      f"<NextContinuationToken>{escape(names[6])}</NextContinuationToken>")

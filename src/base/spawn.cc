@@ -1,4 +1,4 @@
-#include "src/fleet/system/spawn.h"
+#include "src/base/spawn.h"
 
 #include <fcntl.h>
 #include <spawn.h>
@@ -8,7 +8,7 @@
 
 #include "src/base/descriptor.h"
 
-namespace stele::fleet {
+namespace stele {
 
 int Spawn(SpawnRequest request, pid_t* pid) {
   std::vector<char*> arguments;
@@ -46,4 +46,4 @@ int Spawn(SpawnRequest request, pid_t* pid) {
   return error;
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace stele::fleet {
+namespace stele {
 
 struct SpawnRequest {
   std::string program;  // searched in PATH unless it has a slash
@@ -19,4 +19,4 @@ struct SpawnRequest {
 // Returns 0 or an errno.
 int Spawn(SpawnRequest request, pid_t* pid);
 
-}  // namespace stele::fleet
+}  // namespace stele

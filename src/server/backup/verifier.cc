@@ -1,0 +1,174 @@
+#include "src/server/backup/verifier.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "spdlog/spdlog.h"
+#include "src/text/printable.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kProbePeriod = absl::Hours(12);
+constexpr std::uint64_t kProofSpareBytes = std::uint64_t{32} << 20U;
+// A proof rests three times as long as it works. A nice value would be inherited by the threads
+// that RocksDB shares with the live store, and would not limit the reads.
+constexpr int kRestFactor = 3;
+
+}  // namespace
+
+void Verifier::Attempts::Note(const absl::Status& result, absl::Duration next_at) {
+  status = result;
+  failures = result.ok() ? 0 : failures + 1;
+  due = next_at;
+}
+
+bool Verifier::Attempts::HasFailed() const {
+  return failures >= (absl::IsUnavailable(status) ? 3 : 1);
+}
+
+void Verifier::Stop() {
+  is_stopping_ = true;
+  Wake();
+}
+
+std::optional<archive::ProofResult> Verifier::TakeResult() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(result_, std::nullopt);
+}
+
+bool Verifier::HasResult() const {
+  const std::lock_guard lock(mutex_);
+  return result_.has_value();
+}
+
+std::string Verifier::problem() const {
+  const std::lock_guard lock(mutex_);
+  return problem_;
+}
+
+void Verifier::Run() {
+  while (!is_stopping_) {
+    const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
+    const std::string found = settings.config ? text::Printable(Check(settings)) : "";
+    if (is_stopping_) return;
+    {
+      const std::lock_guard lock(mutex_);
+      if (std::exchange(problem_, found).empty() && !found.empty()) {
+        spdlog::warn("backup: {}", found);
+      }
+    }
+    changed_->Wait(settings.config ? std::min(absl::Seconds(1),
+                                              absl::Milliseconds(settings.config->interval_ms()))
+                                   : absl::Hours(1));
+  }
+}
+
+std::string Verifier::Check(const BackupSettings& settings) {
+  if (std::exchange(config_version_, settings.config_version) != settings.config_version) {
+    access_ = proof_ = {};
+  }
+  const Host& host = *member_.host;
+  const absl::Duration pause =
+      std::min(absl::Milliseconds(settings.config->interval_ms()), absl::Seconds(10));
+  const absl::StatusOr<archive::Location> location = member_.open_location(
+      *settings.config, {.attempts = 4,
+                         .is_cancelled = [this] { return is_stopping_.load(); },
+                         .data_dir = member_.data_dir});
+  if (!location.ok()) {
+    access_.Note(location.status(), host.Now());
+  } else if (host.Now() >= access_.due) {
+    const absl::Status status = CheckAccess(settings, *location);
+    access_.Note(status, host.Now() + (status.ok() ? 6 : 1) * pause);
+  }
+  if (access_.HasFailed()) return absl::StrCat("cannot use the backup: ", access_.status.message());
+  if (!IsProofDue(settings)) {
+    proof_ = {};
+    TakeResult();
+  } else if (access_.status.ok() && !HasResult() && host.Now() >= proof_.due) {
+    const absl::Duration began = host.Now();
+    const absl::Status status = Prove(settings, *location);
+    // A proof that keeps failing must not keep the member busy.
+    const absl::Duration rest = (pause + host.Now() - began) * (1 << std::min(proof_.failures, 6));
+    if (!absl::IsCancelled(status)) proof_.Note(status, host.Now() + rest);
+  }
+  return proof_.HasFailed() ? absl::StrCat("cannot prove a restore: ", proof_.status.message())
+                            : "";
+}
+
+absl::Status Verifier::CheckAccess(const BackupSettings& settings,
+                                   const archive::Location& location) {
+  absl::Status status = archive::ReadMarker(location.storage.get(), /*creates=*/false).status();
+  // The leader's uploads show the rest.
+  if (!status.ok() || member_.raft->facts().is_leader) return status;
+  if (settings.is_progress_current && settings.progress.oldest_revision() > 0) {
+    const auto catalog =
+        archive::Archive(location, settings.progress.archive_id()).List("checkpoints/");
+    if (!catalog.ok()) return catalog.status();
+    if (catalog->checkpoints.empty()) {
+      return absl::UnavailableError(
+          "it does not see the leader's archive; all members need the same storage");
+    }
+  }
+  if (member_.host->Now() < probe_due_) return status;
+  status = archive::Probe(location.storage.get()).status();
+  if (status.ok()) probe_due_ = member_.host->Now() + kProbePeriod;
+  return status;
+}
+
+bool Verifier::IsProofDue(const BackupSettings& settings) const {
+  const stelepb::ArchiveProof& last = settings.progress.proof();
+  return member_.raft->facts().is_leader && settings.is_progress_current &&
+         settings.progress.oldest_revision() > 0 &&
+         settings.progress.checkpoint_index() >= settings.config->checkpoint_index() &&
+         (last.config_version() != settings.config_version || !last.error().empty() ||
+          std::abs(member_.host->UnixMilliseconds() - last.time_ms()) >=
+              archive::ProofPeriodMs(*settings.config));
+}
+
+absl::Status Verifier::Prove(const BackupSettings& settings, const archive::Location& location) {
+  Host& host = *member_.host;
+  const auto has_room = [this](std::uint64_t stores) {
+    return !member_.is_disk_short() &&
+           member_.disk->Measure(member_.store_dir).value_or(DiskSize()).available >=
+               stores * member_.apply->store_bytes() + kProofSpareBytes;
+  };
+  const absl::Status no_room =
+      absl::ResourceExhaustedError("it needs free disk space of twice the store's size");
+  archive::ProofRequest request{
+      settings.progress,
+      settings.config_version,
+      host.UnixMilliseconds(),
+      has_room(2) ? member_.disk : nullptr,
+      absl::StrCat(member_.store_dir, "/proof-", absl::Hex(host.RandomBits())),
+      archive::SmallReplayOptions()};
+  absl::Duration resumed = host.Now();
+  request.options.progress = [&](const char*, std::int64_t, std::int64_t) -> absl::Status {
+    if (!is_stopping_) {
+      changed_->Wait(std::min(kRestFactor * (host.Now() - resumed), absl::Seconds(2)));
+    }
+    resumed = host.Now();
+    if (is_stopping_ || !member_.raft->facts().is_leader ||
+        BackupSettings::Of(*member_.reader->Serializable()).config_version !=
+            settings.config_version) {
+      return absl::CancelledError();
+    }
+    return request.disk == nullptr || has_room(0) ? absl::OkStatus() : no_room;
+  };
+  absl::StatusOr<archive::ProofResult> result =
+      archive::Prove(archive::Archive(location, settings.progress.archive_id()), request);
+  member_.disk->files()->RemoveTree(request.dir).IgnoreError();
+  if (!result.ok()) return result.status();
+  // Damage is reported through the uploader's record, and counts here only to delay the next try.
+  absl::Status status = result->proof.error().empty()
+                            ? absl::OkStatus()
+                            : absl::UnavailableError(result->proof.error());
+  if (request.disk == nullptr) status = no_room;
+  const std::lock_guard lock(mutex_);
+  result_ = *std::move(result);
+  return status;
+}
+
+}  // namespace stele::server

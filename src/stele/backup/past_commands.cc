@@ -1,0 +1,174 @@
+// stele backup get and history, which need no cluster.
+#include <algorithm>
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "src/command/printer.h"
+#include "src/stele/backup/commands.h"
+#include "src/stele/backup/scratch_store.h"
+#include "src/stele/history/command_parts.h"
+#include "src/stele/history/commands.h"
+
+namespace stele::backup {
+namespace {
+
+using Purpose = archive::Line::Purpose;
+using Kind = archive::Point::Kind;
+
+struct PastFlags {
+  void Register(cli::FlagSet& flags) {
+    keys.Register(flags);
+    flags.Add("archive-id", &archive_id, "Which archive at the URL (default: production's)");
+    access.Register(flags);
+  }
+
+  absl::StatusOr<archive::Line> Open(const std::string& url) const {
+    const absl::StatusOr<archive::Inventory> inventory = cli::ReadInventory(url, access);
+    if (!inventory.ok()) return inventory.status();
+    return cli::ChooseLine(*inventory, archive_id);
+  }
+
+  history::KeyArgument keys;
+  std::string archive_id;
+  cli::ArchiveFlags access;
+};
+
+class PastGetCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("at", &at_, "`latest`, a revision or a time");
+    flags.Add("keys-only", &keys_only_, "Get only the keys");
+    flags.Add("print-value-only", &values_only_, "Print only the values");
+    past_.Register(flags);
+  }
+
+  absl::Status Run(cli::Session& session, const std::string& url,
+                   const cli::Arguments& arguments) const {
+    const absl::StatusOr<client::KeyRange> range = past_.keys.Range(arguments);
+    if (!range.ok()) return range.status();
+    const absl::StatusOr<archive::Point> point = cli::ParseArchivePoint(at_, "--at");
+    if (!point.ok()) return point.status();
+    absl::StatusOr<archive::Line> line = past_.Open(url);
+    if (!line.ok()) return line.status();
+    const absl::StatusOr<archive::ReplayPlan> plan = line->Plan(*point, Purpose::kRead);
+    if (!plan.ok()) return plan.status();
+    ScratchStore scratch;
+    const absl::StatusOr<archive::Replay*> replay =
+        scratch.Build(*plan, /*removes_compacted=*/true);
+    if (!replay.ok()) return replay.status();
+    etcdserverpb::RangeRequest request;
+    request.set_key(range->key);
+    request.set_range_end(range->end);
+    request.set_keys_only(keys_only_);
+    request.set_revision(point->kind == Kind::kRevision ? point->value
+                                                        : (*replay)->position().revision);
+    etcdserverpb::RangeResponse response;
+    if (absl::Status read = (*replay)->View()->Range(request, &response); !read.ok()) return read;
+    response.mutable_header()->set_revision(request.revision());
+    cli::Session::Write(session.MakePrinter(values_only_)->Range(response));
+    return absl::OkStatus();
+  }
+
+ private:
+  PastFlags past_;
+  std::string at_ = "latest";
+  bool keys_only_ = false;
+  bool values_only_ = false;
+};
+
+class PastHistoryCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("since", &since_, "Only changes after this revision or time, such as 1h");
+    flags.Add("limit", &limit_, "The most changes to show; 0 for all");
+    flags.Add("diff", &shows_diffs_, "Show each change as a diff");
+    view_.Register(flags);
+    past_.Register(flags);
+  }
+
+  absl::Status Run(cli::Session& session, const std::string& url, const cli::Arguments& arguments) {
+    const absl::StatusOr<client::KeyRange> range = past_.keys.Range(arguments);
+    if (!range.ok()) return range.status();
+    const absl::StatusOr<values::ViewOptions> view = view_.Options();
+    if (!view.ok()) return view.status();
+    const auto since = cli::ParseArchivePoint(since_.empty() ? "1" : since_, "--since");
+    if (!since.ok()) return since.status();
+    if (since->kind != Kind::kRevision && since->kind != Kind::kTime) {
+      return cli::Failure(cli::kExitBadArguments, "--since: expected a revision or a time");
+    }
+    absl::StatusOr<archive::Line> line = past_.Open(url);
+    if (!line.ok()) return line.status();
+    stelepb::HistoryRequest request;
+    request.set_key(range->key);
+    request.set_range_end(range->end);
+    request.set_with_values(true);
+    if (since->kind == Kind::kTime) request.set_since_ms(since->value + 1);
+    absl::Status status = Collect(&*line, request, since->kind == Kind::kTime ? 1 : since->value);
+    history::PrintChanges(changes_, session.format() == cli::Format::kJson, shows_diffs_, *view);
+    if (IsFull()) std::cerr << "There may be older changes; --limit 0 shows all.\n";
+    if (changes_.empty() && status.ok()) std::cerr << "No changes.\n";
+    return status;
+  }
+
+ private:
+  bool IsFull() const { return limit_ > 0 && std::ssize(changes_) >= limit_; }
+
+  // Goes back one checkpoint at a time, down to the revision `after`.
+  absl::Status Collect(archive::Line* line, stelepb::HistoryRequest request, std::int64_t after) {
+    ScratchStore scratch;
+    for (std::int64_t newest = line->newest().catalog.Newest().revision;
+         newest > after && !IsFull();) {
+      const auto plan = line->Plan({Kind::kRevision, newest}, Purpose::kListChanges);
+      if (absl::IsNotFound(plan.status())) {
+        std::cerr << "The archive has no history up to revision " << newest << ".\n";
+        break;
+      }
+      if (!plan.ok()) return plan.status();
+      if (plan->point.value < newest && newest - plan->point.value < archive::kRevisionBump) {
+        cli::Warn(
+            absl::StrCat("the archive lacks revisions ", plan->point.value + 1, " to ", newest));
+      }
+      const auto replay = scratch.Build(*plan, /*removes_compacted=*/false);
+      if (!replay.ok()) return replay.status();
+      const auto past = (*replay)->UncompactedView();
+      if (!past.ok()) return past.status();
+      newest = std::min((*past)->compact_revision(), newest - 1);
+      request.set_min_revision(std::max(after, newest) + 1);
+      request.set_max_revision(plan->point.value);
+      if (absl::Status read = ReadPages(**past, request); !read.ok()) return read;
+      stelepb::RevisionAtResponse since;
+      if (request.since_ms() > 0 && (*past)->RevisionAt(request.since_ms() - 1, &since).ok() &&
+          since.outcome() == stelepb::RevisionAtResponse::FOUND) {
+        break;
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadPages(const storage::ReadView& past, stelepb::HistoryRequest request) {
+    do {
+      request.set_limit(limit_ <= 0 ? 1000 : limit_ - std::ssize(changes_));
+      stelepb::HistoryResponse page;
+      if (absl::Status read = past.ReadChangeLog(request, &page); !read.ok()) return read;
+      changes_.insert(changes_.end(), page.changes().begin(), page.changes().end());
+      request.set_page(page.next_page());
+    } while (!request.page().empty() && !IsFull());
+    return absl::OkStatus();
+  }
+
+  PastFlags past_;
+  history::ViewFlags view_;
+  std::string since_;
+  std::int64_t limit_ = 100;
+  bool shows_diffs_ = false;
+  std::vector<stelepb::Change> changes_;
+};
+
+}  // namespace
+
+cli::Runner PrepareGet(cli::FlagSet& flags) { return PrepareForUrl<PastGetCommand>(flags); }
+cli::Runner PrepareHistory(cli::FlagSet& flags) { return PrepareForUrl<PastHistoryCommand>(flags); }
+
+}  // namespace stele::backup

@@ -1,0 +1,173 @@
+"""A secure cluster loses all disks, and its clients go on with the files that they have.
+
+usage: total_loss_test.py --server STELED --minio PROGRAM [TEST...]
+"""
+
+import json
+import os
+import pathlib
+import re
+import secrets
+import shlex
+import shutil
+import sys
+import tarfile
+import time
+import unittest
+
+from api_server import ApiServer
+from archive_case import option
+from etcdctl_cluster import JUDGES_SPEED
+from secure_clients import SecureClientsTest
+from secure_members import Repeater
+from storages import Minio
+
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/restoring.md"
+GOLDEN = pathlib.Path(__file__).with_name("golden") / "lineage_with_cas.tar.gz"
+CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+INTERVAL_S = 10
+
+
+class TotalLossCase(SecureClientsTest):
+    server = option("--server")
+
+    def setUp(self):
+        super().setUp()
+        self.key = self.root / "backup.key"
+        self.key.write_text(secrets.token_hex(32))
+
+
+class AuthoritiesTest(TotalLossCase):
+    def write_golden(self, archive):
+        member = self.init()
+        for value in "first", "second":
+            self.key.write_text(f"the {value} key of the golden archive, which protects nothing")
+            self.stele("backup", "enable", *archive)
+            self.stele("put", "k", value)
+            self.stele("put", "other", value)
+            self.stele("backup", "now")
+        member.stop()
+        with tarfile.open(GOLDEN, "w:gz") as packed:
+            packed.add(self.root / "archive", "archive")
+
+    def test_the_golden_line_gives_its_parents_data_and_the_cas(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        if os.environ.get("STELE_REWRITE") == "1" and not GOLDEN.exists():
+            self.write_golden(archive)
+        with tarfile.open(GOLDEN) as packed:
+            packed.extractall(self.root)
+        self.key.write_text("the second key of the golden archive, which protects nothing")
+        (self.root / "env").touch()
+        said = self.stele("snapshot", "restore", *archive, "--to=2", files=self.root)
+        self.assertRegex(said, r"renewed from \w+ at revision 3.*\nRestored revision 2 ")
+        self.assertIn(b"PRIVATE KEY", (self.root / "default.stele/pki/state").read_bytes())
+
+    def test_an_early_point_gets_the_newest_cas_and_revocations_after_consent(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        member = self.init()
+        self.stele("backup", "enable", *archive, "--interval=200ms", "--include-cas=false")
+        self.assertIn("lacks the CAs", self.stele("backup", "enable", *archive))
+        self.assertEqual(list(self.root.glob("archive/*/authorities")), [])
+        self.stele("backup", "enable", *archive, "--include-cas")
+        self.stele("user", "add", "app", "--no-password")
+        self.stele("user", "grant-role", "app", "root")
+        self.stele("put", "k", "early")
+        self.stele("cert", "rotate-ca")
+        kept, lost = self.issue("app", "kept"), self.issue("app", "lost")
+        self.stele("cert", "revoke", lost)
+        self.stele("put", "k", "late")
+        member.stop()
+        member.wipe()
+        for path in self.root.glob("archive/*/*/*"):
+            self.assertFalse(path.is_file() and b"PRIVATE KEY" in path.read_bytes())
+
+        self.stele("snapshot", "restore", *archive, "--drill", "--data-dir=drill", files=kept)
+        self.assertFalse((self.root / "drill/pki").exists())
+        self.stele("snapshot", "restore", *archive, "--to=2", "--data-dir", member.data_dir,
+                   files=kept)
+        member.start().ready()
+        self.assertIn("early", self.stele("get", "k", files=kept))
+        self.assertNotEqual(self.run_client("stele", "get", "k", files=lost).returncode, 0)
+
+
+@unittest.skipUnless(shutil.which("kube-apiserver") and shutil.which(option("--minio")),
+                     "needs Kubernetes and MinIO; see ./dev test --long")
+class RunbookTest(TotalLossCase):
+    def follow_the_manual(self, members, storage, files):
+        """Runs the printed commands with this test's addresses and paths."""
+        text = MANUAL.read_text().split("## Runbook: a secure cluster")[1].split("\n## ")[0]
+        endpoint, credentials = (flag.split("=")[1] for flag in storage.flags)
+        for host, line in re.findall(r"(?m)^ +host(\d)\$ (.*)", text.replace("\\\n", "")):
+            member = members[int(host) - 1]
+            places = {"https://s3.example:9000": endpoint, "/etc/stele/s3": credentials,
+                      "/etc/stele/backup.key": self.key, "default.stele": member.data_dir,
+                      "10.0.0.1": members[0].address, "token2": self.root / "token2",
+                      "token3": self.root / "token3"}
+            program, *words = (str(places.get(word, word)) for word in shlex.split(line))
+            if program == "steled":
+                member.flags = []
+                member.start(*words).ready()
+            elif program == ".":
+                files = member.data_dir / pathlib.Path(words[0]).parent.relative_to("default.stele")
+            else:
+                print(f"$ {line}\n{self.stele(*words, files=files)}")
+
+    def test_kubernetes_and_an_agent_return_with_their_files(self):
+        storage = Minio(self.root, option("--minio"))
+        self.addCleanup(storage.close)
+        members = self.cluster(3)
+        self.stele("backup", "enable", "s3://bucket/prod", *storage.flags, "--key-file", self.key)
+        files = self.issue("kubernetes", "kubernetes")
+        api = ApiServer(self.root / "api", None, f"--etcd-cafile={files}/ca.crt",
+                        f"--etcd-certfile={files}/client.crt", f"--etcd-keyfile={files}/client.key",
+                        servers=",".join(f"https://{each.address}" for each in members))
+        self.addCleanup(api.end)
+        api.await_ready()
+        agent, _ = self.start_agent()
+        self.first.wait_until("had the agent", self.host_record)
+
+        def client_files():
+            return {path: path.read_bytes() for path in
+                    [*files.iterdir(), *self.root.glob("agent/pki/c*")] if path.is_file()}
+
+        def create(number):
+            status, _ = api.call("POST", CONFIG_MAPS, {"metadata": {"name": f"c{number}"}})
+            return status == 201 and (f"c{number}", time.monotonic())
+
+        def cached_names():
+            listed = api.call("GET", f"{CONFIG_MAPS}?resourceVersion=0")[1]
+            return {each["metadata"]["name"] for each in listed.get("items", [])}
+
+        before = client_files()
+        with Repeater(create) as load:
+            time.sleep(2.5 * INTERVAL_S)  # the length of the load
+        lost_at = time.monotonic()
+        for member in members:
+            member.process.kill()
+        for member in members:
+            member.wipe()
+
+        self.follow_the_manual(members, storage, files)
+        self.assertEqual(len(self.listed()), 3)
+        api.await_ready()
+        self.first.wait_until("took a write", lambda: create("-after"))
+        stored = set(re.findall(r"default/(.*)", self.stele(
+            "get", "--prefix", "--keys-only", "/registry/configmaps/default/")))
+        self.first.wait_until("refilled the watch cache", lambda: cached_names() == stored)
+        record = json.loads(self.stele("get", "/stele/fleet/hosts/h1/agent", "-w", "json"))
+        for each in record.get("kvs", []):
+            self.stele("lease", "revoke", f"{each['lease']:x}")
+        self.first.wait_until("had the agent again", self.host_record)
+        self.assertIsNone(agent.poll())
+        self.assertEqual(client_files(), before)
+        written = dict(filter(None, load.results))
+        lost = [at for name, at in written.items() if name not in stored]
+        window = lost_at - min(lost, default=lost_at)
+        print(f"lost {len(lost)} of {len(written)} objects, those of the last {window:.1f} s")
+        self.assertLess(len(lost), len(written))
+        if JUDGES_SPEED:
+            self.assertLessEqual(window, INTERVAL_S)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[5:])
