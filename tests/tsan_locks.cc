@@ -22,6 +22,10 @@ template <class Signature>
 void NoteAcquire(const void* address) asm("__tsan_acquire");
 void NoteRelease(const void* address) asm("__tsan_release");
 
+// gRPC also hands OpenSSL's state between threads. tsan.supp would hide the daemon's use of it too.
+const char* AgentSuppressions() asm("__tsan_default_suppressions");
+const char* AgentSuppressions() { return "race:libssl.so\nrace:libcrypto.so\n"; }
+
 // For std::timed_mutex. The sanitizer of g++ 12 knows only the older function.
 extern "C" int pthread_mutex_clocklock(pthread_mutex_t* mutex, clockid_t clockid,
                                        const timespec* abstime) noexcept {
