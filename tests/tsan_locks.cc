@@ -22,9 +22,13 @@ template <class Signature>
 void NoteAcquire(const void* address) asm("__tsan_acquire");
 void NoteRelease(const void* address) asm("__tsan_release");
 
-// gRPC also hands OpenSSL's state between threads. tsan.supp would hide the daemon's use of it too.
+// gRPC also hands OpenSSL's state and Abseil's statuses between threads, and loads a time zone
+// behind a guard that the sanitizer cannot see. tsan.supp would hide the daemon's use of these
+// libraries too.
 const char* AgentSuppressions() asm("__tsan_default_suppressions");
-const char* AgentSuppressions() { return "race:libssl.so\nrace:libcrypto.so\n"; }
+const char* AgentSuppressions() {
+  return "race:libssl.so\nrace:libcrypto.so\nrace:libabsl_status.so\nrace:libabsl_time_zone.so\n";
+}
 
 // For std::timed_mutex. The sanitizer of g++ 12 knows only the older function.
 extern "C" int pthread_mutex_clocklock(pthread_mutex_t* mutex, clockid_t clockid,

@@ -35,7 +35,10 @@ sanitizer_part() {
   shift
   tests=$(grep -v '^#' tools/sanitized_tests.txt | paste -sd'|')
   rm -f "$report"
-  with_sanitized_programs "$sanitizer" ctest --test-dir build/release -R "^stele_($tests)\$" \
+  mkdir -p "build/$sanitizer/part"
+  ctest --test-dir build/release --show-only=json-v1 -R "^stele_($tests)\$" | sed -n '/^{/,$p' |
+    python3 -B tools/with_more_time.py >"build/$sanitizer/part/CTestTestfile.cmake"
+  with_sanitized_programs "$sanitizer" ctest --test-dir "build/$sanitizer/part" \
     -j$((2 * $(tools/job_count --cpus))) --output-on-failure --output-junit "$report" "$@" || code=$?
   [[ -s $report ]] || fail "the test tool left no report"
   python3 -B tools/summarize_tests.py "$report" "$code" default
