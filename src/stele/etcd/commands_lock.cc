@@ -192,8 +192,7 @@ absl::Status RunElect(HolderFlags flags, Session& session, Arguments arguments) 
 Runner PrepareLock(FlagSet& set) {
   auto flags = std::make_shared<HolderFlags>();
   flags->ttl = absl::StrCat(kProgramTtlSeconds);
-  // Scripts under `etcdctl lock` call etcdctl with the credentials that they inherit.
-  flags->options = {.policy = {.role = supervisor::Role::kLock}, .passes_credentials = true};
+  flags->options.policy.role = supervisor::Role::kLock;
   set.Add("ttl", &flags->ttl,
           "TTL of the session in seconds; the lock is released when it expires");
   flags->Register(set);
@@ -207,6 +206,7 @@ Runner PrepareElect(FlagSet& set) {
   flags->options.policy = {.role = supervisor::Role::kElect,
                            .stop_timeout = supervisor::kDefaultStopTimeout,
                            .ends_leftovers = true};
+  flags->options.passes_credentials = false;
   set.Add("listen", &flags->listens, "Observe the election instead of campaigning");
   set.Shorthand('l');
   set.Add("ttl", &flags->ttl, "TTL of the session; by default 10s with a program, otherwise 60s");

@@ -196,8 +196,7 @@ absl::Status RunLocked(const Invocation& call) {
   if (claim.addresses.empty()) claim.addresses = OwnAddresses();
   if (absl::Status acquired = Acquire(call, claim); !acquired.ok()) return acquired;
   const supervisor::Options options = {.policy = {.role = supervisor::Role::kTask},
-                                       .command = call.arguments,
-                                       .passes_credentials = true};
+                                       .command = call.arguments};
   const auto outcome = supervisor::Supervisor(options, call.wakeups, nullptr).Run();
   absl::Status end = outcome.cause == supervisor::Cause::kCancelled
                          ? cli::Failure(cli::kExitInterrupted, "interrupted before the command ran")

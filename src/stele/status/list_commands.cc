@@ -1,4 +1,6 @@
 // stele watchers and stele locks.
+#include <unistd.h>
+
 #include <cstdint>
 #include <iostream>
 #include <optional>
@@ -83,10 +85,12 @@ stelepb::Change CreationOf(const client::Caller& caller, const mvccpb::KeyValue&
 
 class LocksCommand {
  public:
-  void Register(cli::FlagSet& /*flags*/) {}
+  void Register(cli::FlagSet& flags) {
+    flags.Add("hosts", &shows_hosts_, "Add the column HOST; the default on a terminal");
+  }
 
-  static absl::Status Run(cli::Session& session, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
     if (arguments.size() > 1) {
       return cli::Failure(cli::kExitBadArguments, "name one prefix at most");
     }
@@ -108,8 +112,14 @@ class LocksCommand {
                         kv.value().substr(0, kValueBytesMax), place["host"]});
       }
     }
+    if (!shows_hosts_) {
+      for (text::Words& row : rows) row.pop_back();
+    }
     return cli::PrintListing(session, rows, json);
   }
+
+ private:
+  bool shows_hosts_ = isatty(STDOUT_FILENO) != 0;  // scripts take the rest of a line for the value
 };
 
 }  // namespace

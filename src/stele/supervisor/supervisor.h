@@ -17,7 +17,8 @@ struct Options {
   std::string precondition = {};
   std::string program_check = {};
   CheckTiming timing = {};
-  bool passes_credentials = false;
+  // Existing scripts call etcdctl and stele with the credentials that they inherit.
+  bool passes_credentials = true;
 
   // The flags that all roles have, with the present values as their defaults.
   void Register(cli::FlagSet& flags);

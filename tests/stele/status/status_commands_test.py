@@ -85,6 +85,8 @@ class ActivityTest(CommandCase):
         self.assertEqual([(each["name"], each["state"], each["value"]) for each in listed],
                          [("boss", "leads", "ann"), ("deploy", "holds", ""),
                           ("deploy", "waits", "")])
+        self.assertIn(" VALUE\n", self.stele("locks"))
+        self.assertIn(" HOST\n", self.stele("locks", "--hosts"))
         self.assertEqual(json.loads(self.stele("locks", "dep", "-w", "json")), listed[1:])
         self.assertGreater(listed[1]["since_ms"], 0)
 

@@ -106,12 +106,12 @@ class SupervisorTest(DeliveryCase):
         self.assertIn("half", self.stele("lock", "l", "--grace=6s", "true", code=128))
         self.assertIn("tcp://", self.stele("lock", "l", "--check=db:5432", "true", code=128))
 
-    def test_the_password_stays_with_the_wrapper(self):
+    def test_only_the_commands_of_earlier_releases_pass_the_password_by_default(self):
         self.environment.update(ETCDCTL_USER="root:hunter2")
         for name, words in WRAPPERS.items():
-            self.assertEqual("hunter2" in self.stele(*words, "--", "env"), name == "lock", name)
-        self.assertIn("hunter2", self.stele(*WRAPPERS["exec"], "--pass-credentials", "env"))
-        self.assertNotIn("hunter2", self.stele("lock", "l", "--pass-credentials=false", "env"))
+            self.assertEqual("hunter2" in self.stele(*words, "--", "env"), name != "elect", name)
+            self.assertNotIn("hunter2", self.stele(*words, "--pass-credentials=false", "--", "env"))
+        self.assertIn("hunter2", self.stele(*WRAPPERS["elect"], "--pass-credentials", "--", "env"))
 
     def test_checks_gate_the_leadership(self):
         leader = self.follow(*WRAPPERS["elect"], *FAST, "--check=test -e ok", "--",
