@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/stele/history/command_parts.h"
+#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
 #include "src/stele/values/json_text.h"
 
@@ -45,7 +46,10 @@ Json Plans::Offer(client::ChangePlan plan, const values::ViewOptions& view) {
   for (std::size_t i = 0; i < kKeysPreviewed; ++i) {
     if (i < plan.changes.size()) {
       const client::KeyChange& change = plan.changes[i];
-      Json& shown = preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}, view));
+      values::ViewOptions options = view;
+      history::NotePairedSecret(caller_, change, options);
+      Json& shown =
+          preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}, options));
       shown["type"] = !change.before ? "create" : change.after ? "update" : "delete";
     }
     if (i < plan.skipped.size()) preview["skipped"].push_back(Encoded(plan.skipped[i]));

@@ -39,7 +39,13 @@ class Execution {
 
   // Returns when the program has ended, with its exit code.
   absl::Status Run(Replica& replica, const Snapshot& first) {
-    const absl::StatusOr<text::Words> variables = VariablesOf(first);
+    absl::StatusOr<text::Words> variables = VariablesOf(first);
+    if (!variables.ok() && options_.program.policy.repeats) {
+      const Condition failure = {Health::kFailing, std::string(variables.status().message())};
+      if (const std::optional<Snapshot> good = replica.Step(failure)) {
+        variables = VariablesOf(*good);
+      }
+    }
     if (!variables.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(variables.status().message()));
     }
@@ -114,9 +120,13 @@ class ExecCommand {
     if (!signal_.empty() && options.signal == 0) {
       return cli::Failure(cli::kExitBadArguments, "--signal must be a name such as HUP or USR1");
     }
-    if (feed_.rollout.empty() ? !options.program.program_check.empty() : options.signal != 0) {
+    if (feed_.rollout.empty() && !options.program.program_check.empty()) {
+      return cli::Failure(cli::kExitBadArguments, "--check needs --rollout NAME");
+    }
+    if (!feed_.rollout.empty() && options.signal != 0) {
       return cli::Failure(cli::kExitBadArguments,
-                          "--check needs --rollout NAME, and --rollout excludes --signal");
+                          "--rollout must restart the program to give it new variables; remove "
+                          "--signal, or use `stele render --rollout` with --reload");
     }
     if (!feed_.rollout.empty()) {
       options.program.policy.repeats = options.program.policy.ends_leftovers = true;

@@ -1,5 +1,6 @@
 #include "src/stele/delivery/expressions.h"
 
+#include <cmath>
 #include <cstdlib>
 #include <lua.hpp>
 #include <utility>
@@ -68,6 +69,39 @@ void Descend(lua_State* state, int depth) {
   luaL_checkstack(state, 4, nullptr);
 }
 
+// A table holds no nulls, and an empty one is no more an object than a list. So its metatable keeps
+// an object with the null fields, or a list of the indexes of the nulls.
+void RememberNulls(lua_State* state, const Json& value) {
+  Json nulls(value.type());
+  lua_Integer index = 0;
+  for (auto child = value.begin(); child != value.end(); ++child) {
+    ++index;
+    if (child->is_null() && value.is_object()) nulls[child.key()] = nullptr;
+    if (child->is_null() && value.is_array()) nulls.push_back(index);
+  }
+  if (nulls.empty() && !value.empty()) return;
+  lua_newtable(state);
+  PushString(state, text::JsonText(nulls));
+  lua_setfield(state, -2, "nulls");
+  lua_setmetatable(state, -2);
+}
+
+Json RememberedNulls(lua_State* state) {
+  if (luaL_getmetafield(state, -1, "nulls") == LUA_TNIL) return Json::array();
+  Json nulls = Json::parse(StringAt(state, -1));
+  lua_pop(state, 1);
+  return nulls;
+}
+
+Json NumberOnTop(lua_State* state) {
+  if (lua_isinteger(state, -1) == 0 && std::abs(lua_tonumber(state, -1)) >= 0x1p63) {
+    luaL_error(state, "a number is too large to stay exact; store it as a string");
+  }
+  int is_whole = 0;
+  const lua_Integer whole = lua_tointegerx(state, -1, &is_whole);
+  return is_whole != 0 ? Json(whole) : Json(lua_tonumber(state, -1));
+}
+
 void PushValue(lua_State* state, const Json& value, int depth = 0) {
   Descend(state, depth);
   if (value.is_string()) return PushString(state, value.get_ref<const std::string&>());
@@ -78,6 +112,7 @@ void PushValue(lua_State* state, const Json& value, int depth = 0) {
     return;
   }
   lua_newtable(state);
+  RememberNulls(state, value);
   lua_Integer count = 0;
   for (auto child = value.begin(); child != value.end(); ++child) {
     if (value.is_object()) {
@@ -102,11 +137,16 @@ Json PopValue(lua_State* state, std::size_t& bytes, int depth = 0) {
   } else if (type == LUA_TBOOLEAN) {
     value = lua_toboolean(state, -1) != 0;
   } else if (type == LUA_TNUMBER) {
-    int is_whole = 0;
-    const lua_Integer whole = lua_tointegerx(state, -1, &is_whole);
-    value = is_whole != 0 ? Json(whole) : Json(lua_tonumber(state, -1));
+    value = NumberOnTop(state);
   } else if (type == LUA_TTABLE) {
     std::map<lua_Integer, Json> list;
+    const Json nulls = RememberedNulls(state);
+    bytes += 8 * sizeof(Json) * nulls.size();
+    if (nulls.is_object()) {
+      value = nulls;
+    } else {
+      for (const Json& index : nulls) list[index.get<lua_Integer>()] = nullptr;
+    }
     for (lua_pushnil(state); lua_next(state, -2) != 0;) {
       Json child = PopValue(state, bytes, depth + 1);
       const bool is_named = lua_type(state, -1) == LUA_TSTRING;

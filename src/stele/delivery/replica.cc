@@ -48,6 +48,23 @@ Replica::Replica(const client::Caller& caller, const FeedOptions& options, const
       decisions_(id_, group_),
       record_(*caller.client, ReplicaKey(options.rollout, id_), kReplicaTtl, wakeups) {}
 
+Replica::~Replica() {
+  if (!may_be_on_roster_) return;
+  const auto request = client::DeleteOf(client::KeyRange::One(RosterKey(options_.rollout, id_)));
+  if (caller_.client->DeleteRange(request, {absl::Seconds(5)}).ok()) return;
+  Log("the store has not learned of this stop; run `stele rollout forget " + options_.rollout +
+      "`");
+}
+
+void Replica::JoinRoster() {
+  may_be_on_roster_ = true;
+  const std::string entry = EncodeReplica({.group = group_, .prefixes = options_.prefix});
+  NoteProblem(
+      caller_.client->Put(client::PutOf(RosterKey(options_.rollout, id_), entry), caller_.options)
+          .status());
+  next_write_at_ = client::BootTime() + absl::Seconds(1);
+}
+
 absl::StatusOr<Snapshot> Replica::Start() {
   absl::StatusOr<Snapshot> first = feed_.Start();
   if (!first.ok() || options_.rollout.empty()) return first;
@@ -63,6 +80,7 @@ absl::StatusOr<Snapshot> Replica::Start() {
     return absl::PermissionDeniedError("the user needs permission to write the prefix " +
                                        RolloutPrefix(options_.rollout));
   }
+  JoinRoster();
   Log(absl::StrCat("replica ", id_, " starts with revision ", running_.revision));
   return Current();
 }
@@ -117,6 +135,9 @@ bool Replica::Decide(const Condition& condition) {
         WriteRollout(caller_, options_.rollout, view_, *orders.state, group_, orders.good);
     if (!absl::IsAborted(written)) NoteProblem(written);
     next_write_at_ = client::BootTime() + absl::Seconds(1);
+  } else if (view_.replicas.contains(id_) && !view_.roster.contains(id_) &&
+             client::BootTime() >= next_write_at_) {
+    JoinRoster();
   }
   return orders.run.has_value();
 }

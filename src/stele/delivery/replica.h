@@ -15,6 +15,8 @@ namespace stele::delivery {
 class Replica {
  public:
   Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups);
+  // Leaves the roster.
+  ~Replica();
 
   // As Feed::Start.
   absl::StatusOr<Snapshot> Start();
@@ -27,6 +29,7 @@ class Replica {
   absl::Status Take(Snapshot snapshot);
   // Returns whether the configuration to run has changed.
   bool Decide(const Condition& condition);
+  void JoinRoster();
   Snapshot Current() const;
   void NoteProblem(const absl::Status& status);
 
@@ -46,6 +49,7 @@ class Replica {
   std::string unusable_digest_;
   absl::Duration next_write_at_;
   absl::Status logged_;
+  bool may_be_on_roster_ = false;
 };
 
 }  // namespace stele::delivery

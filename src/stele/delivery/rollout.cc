@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace stele::delivery {
 namespace {
@@ -37,6 +38,14 @@ Configuration RolloutView::GoodOf(const std::string& group) const {
   return found == good.end() ? Configuration() : found->second;
 }
 
+text::Words RolloutView::LostOf(const std::string& group) const {
+  text::Words lost;
+  for (const auto& [id, replica] : roster) {
+    if (replica.group == group && !replicas.contains(id)) lost.push_back(id);
+  }
+  return lost;
+}
+
 ReplicaDecisions::ReplicaDecisions(std::string id, std::string group)
     : id_(std::move(id)), group_(std::move(group)) {}
 
@@ -46,7 +55,7 @@ ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
   Orders orders;
   const Configuration good = view.GoodOf(group_);
   if (running_.digest.empty()) {
-    Run(good.digest.empty() ? latest : good, orders);
+    Begin(view, latest, orders);
     return orders;
   }
   condition_ = condition;
@@ -76,6 +85,22 @@ ReplicaRecord ReplicaDecisions::Record() const {
           .health = condition_.health,
           .reason = condition_.reason,
           .skipped = skipped_};
+}
+
+// A good configuration that no replica runs may be long out of date, so it is only the way back.
+void ReplicaDecisions::Begin(const RolloutView& view, const Configuration& latest, Orders& orders) {
+  const Configuration good = view.GoodOf(group_);
+  if (good.digest.empty()) return Run(latest, orders);
+  const Attempt* const rejection = view.state.RejectionOf(group_);
+  const bool is_in_doubt = (rejection != nullptr && rejection->digest == latest.digest) ||
+                           IsAttemptAt(view.state.turn, latest.digest);
+  const bool is_another_behind = std::ranges::any_of(view.replicas, [&](const auto& each) {
+    return each.second.group == group_ && each.second.digest != latest.digest;
+  });
+  if (is_in_doubt || is_another_behind || latest.digest == good.digest) return Run(good, orders);
+  fallback_ = good;
+  was_healthy_ = true;
+  Run(latest, orders);
 }
 
 void ReplicaDecisions::Run(const Configuration& configuration, Orders& orders) {
@@ -156,7 +181,7 @@ bool ReplicaDecisions::HaveOthersTaken(const RolloutView& view, const std::strin
 
 std::optional<absl::Status> ResultOf(const RolloutView& view, const std::string& group,
                                      const std::string& digest) {
-  if (view.state.turn) return std::nullopt;
+  if (view.state.turn && !view.replicas.empty()) return std::nullopt;
   const Attempt* const rejection = view.state.RejectionOf(group);
   const bool is_rejected = rejection != nullptr && rejection->digest == digest;
   const std::string good = view.GoodOf(group).digest;
@@ -174,8 +199,13 @@ std::optional<absl::Status> ResultOf(const RolloutView& view, const std::string&
       result.Update(FailureOf({id, group, target, replica.revision, replica.reason}));
     }
   }
+  if (has_replica && result.ok() && good != digest) return std::nullopt;
+  if (const text::Words lost = view.LostOf(group); !lost.empty()) {
+    result.Update(
+        absl::UnavailableError(absl::StrCat("no contact with ", absl::StrJoin(lost, ", "),
+                                            ", which may still run an older configuration")));
+  }
   if (!has_replica) result.Update(absl::NotFoundError("no replica is running"));
-  if (result.ok() && good != digest) return std::nullopt;
   return result;
 }
 

@@ -61,8 +61,12 @@ struct RolloutView {
   std::int64_t state_revision = 0;
   std::map<std::string, Configuration> good = {};      // by group
   std::map<std::string, ReplicaRecord> replicas = {};  // by ID
+  // The group and the prefixes of each replica that has started and has not stopped cleanly.
+  std::map<std::string, ReplicaRecord> roster = {};
 
   Configuration GoodOf(const std::string& group) const;
+  // The IDs on the roster whose leases have expired. Their programs may still run.
+  text::Words LostOf(const std::string& group) const;
 };
 
 class ReplicaDecisions {
@@ -85,6 +89,7 @@ class ReplicaDecisions {
   ReplicaRecord Record() const;
 
  private:
+  void Begin(const RolloutView& view, const Configuration& latest, Orders& orders);
   void Run(const Configuration& configuration, Orders& orders);
   void JudgeTrial(const Configuration& good, absl::Duration now, Orders& orders);
   void UpdateRejections(const RolloutView& view, const Configuration& latest, RolloutState& state);

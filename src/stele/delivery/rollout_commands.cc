@@ -1,4 +1,4 @@
-// stele rollout status and retry, and the waiting of apply --wait.
+// stele rollout status, retry and forget, and the waiting of apply --wait.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -22,10 +22,14 @@ struct GroupReport {
   Configuration latest;
   Configuration good;
   std::optional<absl::Status> result;
+  text::Words lost;  // these are among `replicas`
 
   const char* State() const { return !result ? "rolling" : result->ok() ? "complete" : "failed"; }
 
-  std::string Headline() const {
+  std::string Headline(bool hides_reason = false) const {
+    if (hides_reason && result && absl::IsAborted(*result)) {
+      return "Rollout " + text::Printable(name) + ": failed; `stele rollout status` says why";
+    }
     if (result && !result->ok()) {
       return text::Printable(absl::StrCat("Rollout ", name, ": ", result->message()));
     }
@@ -59,7 +63,9 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
     const absl::StatusOr<RolloutView> view = DecodeRollout(name, *records);
     if (!view.ok()) return view.status();
     std::map<std::string, std::map<std::string, ReplicaRecord>> groups;
-    for (const auto& [id, replica] : view->replicas) {
+    std::map<std::string, ReplicaRecord> known = view->replicas;
+    known.insert(view->roster.begin(), view->roster.end());
+    for (const auto& [id, replica] : known) {
       if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
     }
     for (const auto& [group, replicas] : groups) {
@@ -67,8 +73,8 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
       if (!keys.ok()) return keys.status();
       const Configuration good = view->GoodOf(group);
       const Configuration latest = ConfigurationOf(*keys, good);
-      reports.push_back(
-          {name, group, replicas, latest, good, ResultOf(*view, group, latest.digest)});
+      reports.push_back({name, group, replicas, latest, good, ResultOf(*view, group, latest.digest),
+                         view->LostOf(group)});
     }
   }
   return reports;
@@ -78,7 +84,7 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
 class RolloutWait {
  public:
   // None while it goes on.
-  std::optional<absl::Status> Take(const std::vector<GroupReport>& reports) {
+  std::optional<absl::Status> Take(const std::vector<GroupReport>& reports, bool hides_reasons) {
     absl::Status result;
     bool is_over = true;
     for (const GroupReport& report : reports) {
@@ -89,12 +95,17 @@ class RolloutWait {
                             "the keys were changed again before the rollout ended; see `stele "
                             "rollout status`");
       }
-      const std::string line = report.Headline();
+      const std::string line = report.Headline(hides_reasons);
       if (std::exchange(seen.line, line) != line) cli::Session::Write(line + "\n");
       is_over &= report.result.has_value();
       if (report.result) result.Update(*report.result);
     }
     if (!is_over) return std::nullopt;
+    if (absl::IsUnavailable(result)) {
+      return cli::Failure(cli::kExitError,
+                          "a lost replica takes the change when it returns; if it is gone for "
+                          "good, run `stele rollout forget NAME`");
+    }
     if (!result.ok()) {
       return cli::Failure(cli::kExitError,
                           "the rollout failed, and the store still has the change; correct the "
@@ -140,8 +151,10 @@ class RolloutStatusCommand {
     for (const GroupReport& report : *reports) {
       text::Json replicas = text::Json::array();
       for (const auto& [id, replica] : report.replicas) {
-        const std::string health = text::ToJson(replica.health);
-        rows.push_back({report.name, id, absl::StrCat(replica.revision), health, replica.reason});
+        const bool is_lost = std::ranges::count(report.lost, id) > 0;
+        const std::string health = is_lost ? text::Json("lost") : text::ToJson(replica.health);
+        rows.push_back({report.name, id, is_lost ? "-" : absl::StrCat(replica.revision), health,
+                        replica.reason});
         replicas.push_back({{"replica", id},
                             {"revision", replica.revision},
                             {"health", health},
@@ -163,18 +176,45 @@ class RolloutStatusCommand {
   history::AwaitedRollouts wait_;
 };
 
+absl::StatusOr<RolloutView> ReadNamedRollout(const client::Caller& caller,
+                                             const cli::Arguments& arguments) {
+  if (arguments.size() != 1) return cli::Failure(cli::kExitBadArguments, "name one rollout");
+  if (absl::Status valid = ValidateRolloutName(arguments[0]); !valid.ok()) return valid;
+  const auto records = ReadPrefix(caller, RolloutPrefix(arguments[0]), 0);
+  return records.ok() ? DecodeRollout(arguments[0], *records) : records.status();
+}
+
+class RolloutForgetCommand {
+ public:
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
+                          const cli::Arguments& arguments) {
+    const absl::StatusOr<RolloutView> view = ReadNamedRollout(caller, arguments);
+    if (!view.ok()) return view.status();
+    bool has_lost = false;
+    for (const auto& [id, replica] : view->roster) {
+      if (view->replicas.contains(id)) continue;
+      const auto request = client::DeleteOf(client::KeyRange::One(RosterKey(arguments[0], id)));
+      const auto deleted = caller.client->DeleteRange(request, caller.options);
+      if (!deleted.ok()) return deleted.status();
+      cli::Session::Write("Forgot " + text::Printable(id) + ".\n");
+      has_lost = true;
+    }
+    if (!has_lost) cli::Session::Write("No replica is lost.\n");
+    return absl::OkStatus();
+  }
+};
+
 class RolloutRetryCommand {
  public:
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                           const cli::Arguments& arguments) {
-    if (arguments.size() != 1) return cli::Failure(cli::kExitBadArguments, "name one rollout");
-    const std::string& name = arguments[0];
-    if (absl::Status valid = ValidateRolloutName(name); !valid.ok()) return valid;
-    const auto records = ReadPrefix(caller, RolloutPrefix(name), 0);
-    const auto view = records.ok() ? DecodeRollout(name, *records) : records.status();
+    const absl::StatusOr<RolloutView> view = ReadNamedRollout(caller, arguments);
     if (!view.ok()) return view.status();
+    const std::string& name = arguments[0];
     if (view->state.rejections.empty()) {
       return absl::NotFoundError("no change is rejected in the rollout " + name);
     }
@@ -192,7 +232,9 @@ absl::Status AwaitRollouts(const client::Caller& caller, const history::AwaitedR
     const auto reports = SurveyRollouts(caller, awaited.name, awaited.prefix);
     const absl::Status& status = reports.status();
     if (reports.ok()) {
-      if (const std::optional<absl::Status> result = wait.Take(*reports)) return *result;
+      if (const std::optional<absl::Status> result = wait.Take(*reports, awaited.hides_reasons)) {
+        return *result;
+      }
     } else if (limit.IsOver() || !(client::IsOutage(status) || absl::IsOutOfRange(status))) {
       return status;
     }
@@ -214,6 +256,9 @@ std::vector<cli::Command> RolloutCommands() {
       {"rollout retry", "<name>", "Lets the replicas try a rejected configuration again",
        "Use it if the cause of the failure was outside the keys.\n",
        cli::Prepare<RolloutRetryCommand>},
+      {"rollout forget", "<name>", "Stops counting the replicas that are lost",
+       "Use it when you know that their programs no longer run. One that returns counts again.\n",
+       cli::Prepare<RolloutForgetCommand>},
   };
 }
 

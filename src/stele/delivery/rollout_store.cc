@@ -45,6 +45,7 @@ namespace {
 
 constexpr char kStateName[] = "state";
 constexpr char kReplicasFolder[] = "replicas/";
+constexpr char kRosterFolder[] = "roster/";
 // History and the console mask what is in a folder of this name.
 constexpr char kCopiesFolder[] = "secrets/";
 
@@ -106,6 +107,10 @@ std::string ReplicaKey(const std::string& name, const std::string& id) {
   return absl::StrCat(RolloutPrefix(name), kReplicasFolder, id);
 }
 
+std::string RosterKey(const std::string& name, const std::string& id) {
+  return absl::StrCat(RolloutPrefix(name), kRosterFolder, id);
+}
+
 std::string GroupOf(const text::Words& prefixes) { return DigestOf(prefixes); }
 
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good) {
@@ -136,6 +141,8 @@ absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const fleet::
       is_valid = DecodeJson(*entry.value, view.state);
     } else if (absl::ConsumePrefix(&rest, kReplicasFolder)) {
       is_valid = DecodeJson(*entry.value, view.replicas[std::string(rest)]);
+    } else if (absl::ConsumePrefix(&rest, kRosterFolder)) {
+      is_valid = DecodeJson(*entry.value, view.roster[std::string(rest)]);
     } else if (absl::ConsumePrefix(&rest, kCopiesFolder)) {
       is_valid = DecodeCopy(*entry.value, view.good[std::string(rest)]);
     }

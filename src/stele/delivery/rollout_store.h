@@ -13,6 +13,7 @@ namespace stele::delivery {
 absl::Status ValidateRolloutName(const std::string& name);
 std::string RolloutPrefix(const std::string& name);
 std::string ReplicaKey(const std::string& name, const std::string& id);
+std::string RosterKey(const std::string& name, const std::string& id);
 std::string GroupOf(const text::Words& prefixes);
 
 // The keys of the snapshot. `good` helps to name the revision of a change that only deleted keys.

@@ -4,11 +4,29 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/client/resumption.h"
 #include "src/stele/history/key_diff.h"
 #include "src/stele/status/queues.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {
+namespace {
+
+// For a key that is named after its lease. Services register under such names too, so one with a
+// value is data unless `stele elect` has written it.
+absl::StatusOr<bool> IsPlaceInQueue(const client::Caller& caller, const fleet::Entry& entry) {
+  if (entry.value == "") return true;
+  stelepb::HistoryRequest request;
+  request.set_key(entry.key);
+  request.set_min_revision(entry.mod_revision);
+  request.set_max_revision(entry.mod_revision);
+  const absl::StatusOr<stelepb::HistoryResponse> history = client::History(caller, request);
+  if (client::IsOutage(history.status())) return history.status();
+  return history.ok() && !history->changes().empty() &&
+         history->changes(0).message().starts_with(status::kHostNote);
+}
+
+}  // namespace
 
 absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
                                           std::int64_t revision) {
@@ -44,7 +62,10 @@ absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Word
     bool is_empty = true;
     for (fleet::Entry& entry : keys->entries) {
       if (entry.key.starts_with(kRolloutsRoot)) continue;
-      const std::optional<std::string> queue = status::QueueNameOf(entry.key, entry.lease);
+      std::optional<std::string> queue = status::QueueNameOf(entry.key, entry.lease);
+      const absl::StatusOr<bool> is_place = queue ? IsPlaceInQueue(caller, entry) : false;
+      if (!is_place.ok()) return is_place.status();
+      if (!*is_place) queue.reset();
       (queue ? snapshot.queue_keys : snapshot.keys)[entry.key.substr(prefix.size())] =
           entry.value.value_or("");
       if (!queue) snapshot.last_put = std::max(snapshot.last_put, entry.mod_revision);

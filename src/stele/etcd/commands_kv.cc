@@ -10,8 +10,8 @@
 #include "src/command/go_text.h"
 #include "src/stele/etcd/kv_requests.h"
 #include "src/stele/history/command_parts.h"
+#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
-#include "src/stele/values/secrets.h"
 
 namespace stele::cli {
 namespace {
@@ -39,15 +39,14 @@ struct DecodeFlags {
   std::string descriptors;
 };
 
-absl::Status DecodeValues(const DecodeFlags& flags, etcdserverpb::RangeResponse& response) {
+absl::Status DecodeValues(const client::Caller& caller, const DecodeFlags& flags,
+                          etcdserverpb::RangeResponse& response) {
   if (!flags.decodes) return absl::OkStatus();
   const auto schema = history::LoadSchema(flags.descriptors);
   if (!schema.ok()) return schema.status();
   values::ViewOptions options = {.decodes = true, .masks = !flags.shows_secrets, .schema = *schema};
-  for (const mvccpb::KeyValue& kv : response.kvs()) {
-    options.secret_keys.merge(values::SecretsNamedBy(kv.key(), kv.value()));
-  }
   for (mvccpb::KeyValue& kv : *response.mutable_kvs()) {
+    history::NotePairedSecret(caller, kv, options);
     kv.set_value(values::ViewOf(kv.key(), kv.value(), options).Text());
     if (kv.value().ends_with('\n')) kv.mutable_value()->pop_back();
   }
@@ -90,7 +89,8 @@ absl::Status Get(const GetFlags& flags, const DecodeFlags& decoding, Session& se
                                             request->revision(), response.status());
   }
   if (!response.ok()) return CallFailure(session, response.status());
-  if (absl::Status decoded = DecodeValues(decoding, *response); !decoded.ok()) return decoded;
+  if (absl::Status decoded = DecodeValues(caller, decoding, *response); !decoded.ok())
+    return decoded;
   Session::Write(session.MakePrinter(flags.values_only)->Range(*response));
   return absl::OkStatus();
 }

@@ -20,6 +20,7 @@ struct AwaitedRollouts {
   std::string name = {};    // empty: all
   std::string prefix = {};  // only the replicas that read keys under it
   absl::Duration timeout = absl::Minutes(10);
+  bool hides_reasons = false;  // of failures, which may quote values
 };
 using RolloutWaiter = absl::Status (*)(const client::Caller&, const AwaitedRollouts&);
 

@@ -12,6 +12,7 @@
 #include "src/command/child_program.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
+#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/values/json_text.h"
 #include "src/stele/values/kubernetes.h"
@@ -152,7 +153,8 @@ class EditCommand {
 
  private:
   static absl::Status Save(const client::Caller& caller, const client::ChangePlan& plan,
-                           const values::ViewOptions& view) {
+                           values::ViewOptions view) {
+    NotePairedSecret(caller, plan.changes[0], view);
     const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, plan);
     const std::string read_at = absl::StrCat("revision ", plan.revision);
     if (revision.ok()) {

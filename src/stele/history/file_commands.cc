@@ -83,6 +83,7 @@ class ApplyCommand {
               "With --prefix: nested, env, consul or export; by default it is detected");
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
     flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
+    flags.Add("no-values", &hides_values_, "List the keys that change, and print no value at all");
     flags.Add("profile", &profiles_, "The active profiles of a Spring file with several documents");
     flags.Add(
         "wait", &waits_,
@@ -106,6 +107,7 @@ class ApplyCommand {
     const KeyFile& file = source->keys;
     for (const std::string& warning : source->warnings) Warn(Masked(warning));
     review->view.masks = !review_.shows_secrets();
+    review->hides_values = hides_values_;
     WarnOfPrefix(file);
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes_,
@@ -118,7 +120,7 @@ class ApplyCommand {
     review->target = SourceName(path);
     review->skip_reason = "it has a lease";
     if (!prunes_) WarnOfLongerLists(caller, *source);
-    if (checks_) return Check(*plan, *review);
+    if (checks_) return Check(caller, *plan, *review);
     if (has_prefix() && file.prefix.empty() && prunes_) {
       // As with --prefix "$UNSET".
       review_.RequireConfirmation(
@@ -130,13 +132,18 @@ class ApplyCommand {
     }
     absl::Status applied = ReviewAndCommit(caller, *std::move(plan), *review);
     if (!applied.ok() || review->is_dry_run || (!waits_ && awaited_.name.empty())) return applied;
-    return waiter_(caller, {awaited_.name, file.prefix, awaited_.timeout});
+    return waiter_(caller, {awaited_.name, file.prefix, awaited_.timeout, hides_values_});
   }
 
  private:
   bool has_prefix() const { return !prefix_.empty(); }
 
   std::string Masked(const std::string& message) const {
+    if (const std::size_t place_end = message.find(": ");
+        hides_values_ && place_end != std::string::npos) {
+      return message.substr(0, place_end) +
+             ": to see the problem, use --dry-run without --no-values";
+    }
     return review_.shows_secrets() ? message : text::WithoutValues(message, values::kMask);
   }
 
@@ -169,8 +176,9 @@ class ApplyCommand {
     return cli::Failure(cli::kExitInvalidInput, Masked(std::string(source.status().message())));
   }
 
-  static absl::Status Check(const client::ChangePlan& plan, const Review& review) {
-    PrintPlan(plan, review);
+  static absl::Status Check(const client::Caller& caller, const client::ChangePlan& plan,
+                            const Review& review) {
+    PrintPlan(caller, plan, review);
     if (plan.changes.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat("the store differs from ", review.target,
                                                       "; apply would write ", PlanSummary(plan)));
@@ -230,6 +238,7 @@ class ApplyCommand {
   std::vector<std::string> prefix_;  // "" is a prefix too
   std::string format_;
   ReviewFlags review_;
+  bool hides_values_ = false;
   bool prunes_ = false;
   bool checks_ = false;
 };

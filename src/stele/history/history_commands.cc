@@ -14,9 +14,11 @@
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/history/open_prefix.h"
+#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/history/point.h"
 #include "src/stele/values/kubernetes.h"
+#include "src/stele/values/secrets.h"
 #include "src/text/printable.h"
 
 namespace stele::history {
@@ -49,7 +51,8 @@ std::string DecodedValueText(const stelepb::Change& change, const values::ViewOp
   const std::string& value = change.kv().value();
   const auto characters = std::ranges::count_if(value, [](char c) { return (c & 0xc0) != 0x80; });
   if (characters <= kShownCharactersMax && text::Printable(value) == value) {
-    const values::View view = values::ViewOf(change.kv().key(), value, {.masks = options.masks});
+    const values::View view = values::ViewOf(
+        change.kv().key(), value, {.masks = options.masks, .secret_keys = options.secret_keys});
     return std::string(absl::StripSuffix(view.Text(), "\n"));
   }
   const std::string kind = values::HasKubernetesMagic(value)
@@ -61,13 +64,11 @@ std::string DecodedValueText(const stelepb::Change& change, const values::ViewOp
 // The column of messages is there only if a change has one.
 class HistoryTable {
  public:
-  explicit HistoryTable(values::ViewOptions options) : options_(std::move(options)) {}
-
-  void Add(const stelepb::Change& change) {
+  void Add(const stelepb::Change& change, const values::ViewOptions& options) {
     const std::string revision = absl::StrCat(change.kv().mod_revision());
     rows_.push_back({revision, client::OutputTimeText(change.time_ms()), UserText(change),
                      ChangeText(change), change.kv().key(),
-                     options_.decodes ? DecodedValueText(change, options_) : ValueText(change)});
+                     options.decodes ? DecodedValueText(change, options) : ValueText(change)});
     if (change.message().empty() || revision == revision_with_message_) return;
     if (revision_with_message_.empty()) rows_.front().emplace_back("MESSAGE");
     revision_with_message_ = revision;
@@ -79,7 +80,6 @@ class HistoryTable {
   }
 
  private:
-  const values::ViewOptions options_;
   std::vector<text::Words> rows_ = {{"REVISION", "TIME", "USER", "CHANGE", "KEY", "VALUE"}};
   std::string revision_with_message_;  // the last one
 };
@@ -112,7 +112,7 @@ void ShowChange(const stelepb::Change& change, bool is_json, bool shows_diffs,
   } else if (shows_diffs) {
     PrintAsDiff(change, view);
   } else {
-    table->Add(change);
+    table->Add(change, view);
   }
 }
 
@@ -133,7 +133,7 @@ class HistoryCommand {
     const bool is_json = session.format() == cli::Format::kJson;
     const absl::StatusOr<values::ViewOptions> view = view_.Options();
     if (!view.ok()) return view.status();
-    HistoryTable table(*view);
+    HistoryTable table;
     std::int64_t shown = 0;
     std::int64_t compact_revision = 0;
     // Without --since, the search of a long archive could take hours.
@@ -153,7 +153,9 @@ class HistoryCommand {
         return client::FutureRevisionError(since, page->header().revision());
       }
       for (const stelepb::Change& change : page->changes()) {
-        ShowChange(change, is_json, shows_diffs_, *view, &table);
+        values::ViewOptions options = *view;
+        NotePairedSecret(caller, change, options);
+        ShowChange(change, is_json, shows_diffs_, options, &table);
       }
       if (!page->archive_note().empty()) std::cerr << text::Printable(page->archive_note()) << "\n";
       shown += page->changes_size();
@@ -235,10 +237,12 @@ class DiffCommand {
         if (change.after) line["after"] = cli::ToJson(*change.after);
         cli::Session::Write(cli::Serialize(line) + "\n");
       } else {
+        values::ViewOptions options = *view;
+        NotePairedSecret(caller, change, options);
         PrintDiff(change,
                   {absl::StrCat("revision ", before.revision()),
                    absl::StrCat("revision ", after.revision())},
-                  *view);
+                  options);
       }
       return absl::OkStatus();
     });
@@ -314,9 +318,13 @@ class RevertCommand {
 
 void PrintChanges(const std::vector<stelepb::Change>& changes, bool is_json, bool shows_diffs,
                   const values::ViewOptions& view) {
-  HistoryTable table(view);
+  HistoryTable table;
   for (const stelepb::Change& change : changes) {
-    ShowChange(change, is_json, shows_diffs, view, &table);
+    // There is no store to ask whether another key names this one as a secret.
+    values::ViewOptions options = view;
+    const std::string& key = change.kv().key();
+    if (!values::KeysThatMayName(key).empty()) options.secret_keys.insert(key);
+    ShowChange(change, is_json, shows_diffs, options, &table);
   }
   table.Print();
 }

@@ -68,6 +68,11 @@ class SourceReader {
       ReadEnv();
     } else if (format != SourceFormat::kExport) {
       format = ReadDocument(format);
+      if (!report_.status().ok() && file_.ends_with(".properties")) {
+        return absl::InvalidArgumentError(file_ +
+                                          " has Java properties; convert it to YAML, or add "
+                                          "--format env if all its lines are NAME=value");
+      }
     }
     if (format == SourceFormat::kExport) return ReadExport();
     if (!report_.status().ok()) return report_.status();
@@ -121,6 +126,7 @@ class SourceReader {
     if (!documents || documents->empty()) return format;
     if ((format == SourceFormat::kDetect || format == SourceFormat::kNested) &&
         (!profiles_.empty() || (documents->size() > 1 && IsSpringFile(file_, *documents)))) {
+      has_profiles_ = true;
       for (const Node& each : ActiveDocuments(*documents, profiles_, file_, &report_)) {
         AddDocument(each);
       }
@@ -135,6 +141,7 @@ class SourceReader {
     if (format == SourceFormat::kDetect) format = FormatOf(document);
     if (format == SourceFormat::kConsul) ReadConsul(document);
     if (format == SourceFormat::kNested) AddDocument(document);
+    WarnOfIgnoredProfile();
     return format;
   }
 
@@ -146,6 +153,32 @@ class SourceReader {
     }
   }
 
+  // With profiles, `servers[0].host` is the same key as in the list that it replaces.
+  std::string NameOf(const Node& field, const std::string& folder) {
+    std::string name = WithEscapesInUtf8(field.key);
+    if (!has_profiles_) return name;
+    for (std::size_t at = FindListIndex(name); at != std::string::npos && Spend(folder + name);
+         at = FindListIndex(name, at)) {
+      const std::size_t end = name.find(']', at);
+      name.erase(end, 1);
+      if (name[end] == '.') name[end] = '/';
+      name[at] = '/';
+      source_.lists.insert(source_.keys.prefix + folder + name.substr(0, at + 1));
+    }
+    return name;
+  }
+
+  void WarnOfIgnoredProfile() {
+    for (const char* name :
+         {"spring.profiles", "spring/profiles", "spring.config.activate.on-profile",
+          "spring/config/activate/on-profile"}) {
+      if (!source_.keys.values.contains(source_.keys.prefix + name)) continue;
+      report_.Warn(
+          {file_},
+          "its only document is read although it is for a profile; add --profile to check that");
+    }
+  }
+
   void AddChildren(const Node& parent, const std::string& folder) {
     if (!Spend(folder)) return;
     if (parent.kind == Kind::kList) source_.lists.insert(source_.keys.prefix + folder);
@@ -154,7 +187,7 @@ class SourceReader {
       if (key_bytes_ > kKeyBytesMax) return;
       const std::string name =
           folder + (parent.kind == Kind::kList ? absl::StrCat(&child - parent.children.data())
-                                               : WithEscapesInUtf8(child.key));
+                                               : NameOf(child, folder));
       if (!names.insert(name).second) {
         Error(child.line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
       } else if (child.kind == Kind::kScalar || child.kind == Kind::kNull) {
@@ -204,6 +237,7 @@ class SourceReader {
   const text::Words& profiles_;
   // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
   const bool has_binary_tag_;
+  bool has_profiles_ = false;
   text::Report report_;
   KeySource source_;
   std::size_t key_bytes_ = 0;

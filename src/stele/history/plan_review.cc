@@ -15,6 +15,7 @@
 #include "absl/strings/strip.h"
 #include "src/command/progress.h"
 #include "src/stele/history/batches.h"
+#include "src/stele/history/paired_secrets.h"
 #include "src/text/printable.h"
 
 namespace stele::history {
@@ -54,7 +55,7 @@ absl::Status CommitInOneRevision(const client::Caller& caller, const client::Cha
   absl::Status refusal =
       checks ? SuggestBatches(client::CheckPlan(caller, plan)) : absl::OkStatus();
   if (absl::IsResourceExhausted(refusal) && IsLarge(plan)) return refusal;
-  PrintPlan(plan, review);
+  PrintPlan(caller, plan, review);
   if (!refusal.ok()) return refusal;
   const absl::StatusOr<bool> writes = MayWrite(review, PlanSummary(plan));
   if (!writes.value_or(false)) return writes.status();
@@ -72,7 +73,7 @@ absl::Status CommitInBatches(const client::Caller& caller, client::ChangePlan pl
                              const Review& review) {
   const std::string summary = PlanSummary(plan);
   const std::int64_t total = std::ssize(plan.changes);
-  PrintPlan(plan, review);
+  PrintPlan(caller, plan, review);
   std::optional<cli::Progress> progress(std::in_place, "checking", total);
   const auto batches =
       client::Batches::Split(caller, std::move(plan), review.batch_size,
@@ -167,10 +168,20 @@ void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review*
       " with a lease", includes_leased ? "" : "; --include-leased reverts such keys too", ".\n");
 }
 
-void PrintPlan(const client::ChangePlan& plan, const Review& review) {
+void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, const Review& review) {
   const DiffLabels labels{absl::StrCat("now, revision ", plan.revision), review.target};
   const std::size_t shown = std::min(plan.changes.size(), client::kPlannedKeysMax);
-  for (std::size_t i = 0; i < shown; ++i) PrintDiff(plan.changes[i], labels, review.view);
+  values::ViewOptions view = review.view;
+  for (std::size_t i = 0; i < shown; ++i) {
+    const client::KeyChange& change = plan.changes[i];
+    if (review.hides_values) {
+      const char* const verb = !change.before ? "create " : change.after ? "change " : "delete ";
+      cli::Session::Write(verb + text::Printable(change.key()) + "\n");
+    } else {
+      NotePairedSecret(caller, change, view);
+      PrintDiff(change, labels, view);
+    }
+  }
   if (shown < plan.changes.size()) {
     cli::Session::Write(absl::StrCat(plan.changes.size() - shown, " more keys are not shown.\n"));
   }
@@ -196,7 +207,7 @@ bool IsAnsweredWithYes(const std::string& question) {
 absl::Status ReviewAndCommit(const client::Caller& caller, client::ChangePlan plan,
                              const Review& review) {
   if (plan.changes.empty()) {
-    PrintPlan(plan, review);
+    PrintPlan(caller, plan, review);
     return absl::OkStatus();
   }
   return review.batch_size == 0 ? CommitInOneRevision(caller, plan, review)

@@ -21,6 +21,7 @@ struct Review {
   std::string question;  // if not empty, it must be answered with yes on a terminal
   absl::Status refusal;  // if not OK, it is returned after the diff
   values::ViewOptions view;
+  bool hides_values = false;    // the keys are listed instead of the diff
   std::int64_t batch_size = 0;  // 0: one revision
   std::string resume;           // how to go on after batches have stopped
 };
@@ -57,7 +58,7 @@ absl::Status SuggestBatches(const absl::Status& status);
 // Sets what the review says of the keys that a revert or an undo skips.
 void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review* review);
 
-void PrintPlan(const client::ChangePlan& plan, const Review& review);
+void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, const Review& review);
 
 // Whether a question can be asked.
 bool HasTerminal();

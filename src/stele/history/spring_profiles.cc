@@ -32,7 +32,7 @@ std::string Relaxed(const std::string& name) {
 
 // Calls `keeps` with the dotted name of each scalar and list, and removes those that it refuses.
 void FilterProperties(Node& map, const std::string& path,
-                      const std::function<bool(const std::string&, const Node&)>& keeps) {
+                      const std::function<bool(const std::string&, Node&)>& keeps) {
   std::vector<Node> kept;
   for (Node& child : map.children) {
     const std::string name = path + Relaxed(child.key);
@@ -104,10 +104,16 @@ struct ProfileExpression {
   bool is_valid = true;
 };
 
+bool IsPlaceholder(const std::string& text) {
+  return text.find_first_of("$@#") != std::string::npos;
+}
+
 // `common` has the settings of the documents without a condition.
 Profiles ActiveProfiles(text::Words names, SpringSettings& common, Profiles& mentioned) {
   const text::Words& own = common["spring.profiles.active"];
-  mentioned.insert(own.begin(), own.end());
+  for (const std::string& name : own) {
+    if (!IsPlaceholder(name)) mentioned.insert(name);
+  }
   if (names.empty()) names = own;
   for (const std::string& name : common["spring.profiles.include"]) names.push_back(name);
   if (names.empty()) names = common["spring.profiles.default"];
@@ -122,17 +128,57 @@ Profiles ActiveProfiles(text::Words names, SpringSettings& common, Profiles& men
   return active;
 }
 
-// A list is replaced as a whole.
+// A list is replaced as a whole, also by `hosts[0]`. A setting keeps its first spelling, so that
+// its key is the same with every profile.
 void RemoveOverridden(std::vector<Node>& documents) {
-  std::map<std::string, std::size_t> last_document;
-  for (std::size_t i = documents.size(); i-- > 0;) {
-    FilterProperties(documents[i], "", [&](const std::string& name, const Node& /*node*/) {
-      return last_document.try_emplace(name, i).first->second == i;
+  struct Last {
+    std::size_t document = 0;
+    std::string name;
+    Node node;
+  };
+  std::map<std::string, Last> lasts;
+  for (std::size_t i = 0; i < documents.size(); ++i) {
+    FilterProperties(documents[i], "", [&](const std::string& name, const Node& node) {
+      lasts[name.substr(0, FindListIndex(name))] = {i, name, node};
+      return true;
+    });
+  }
+  std::map<std::string, std::size_t> first_document;
+  for (std::size_t i = 0; i < documents.size(); ++i) {
+    FilterProperties(documents[i], "", [&](const std::string& name, Node& node) {
+      const std::string setting = name.substr(0, FindListIndex(name));
+      const Last& last = lasts.at(setting);
+      if (name != setting || last.name != setting) return last.document == i;
+      if (last.document != i) {
+        node = {last.node.kind, last.node.line, node.key, last.node.text, last.node.children};
+      }
+      return first_document.try_emplace(name, i).first->second == i;
     });
   }
 }
 
+// Otherwise the program would run with the settings of one profile under the name of another.
+void SetActiveProfiles(Node& document, const text::Words& profiles) {
+  FilterProperties(document, "", [&profiles](const std::string& name, Node& node) {
+    if (name != "spring.profiles.active" && name != "spring.profiles.active[0]") {
+      return !name.starts_with("spring.profiles.active[");
+    }
+    node = {Node::Kind::kScalar, node.line, node.key.substr(0, FindListIndex(node.key)),
+            absl::StrJoin(profiles, ",")};
+    return true;
+  });
+}
+
 }  // namespace
+
+std::size_t FindListIndex(const std::string& name, std::size_t from) {
+  for (std::size_t at = name.find('[', from); at != std::string::npos;
+       at = name.find('[', at + 1)) {
+    const std::size_t end = name.find_first_not_of("0123456789", at + 1);
+    if (at > 0 && end != std::string::npos && end > at + 1 && name[end] == ']') return at;
+  }
+  return std::string::npos;
+}
 
 bool IsSpringFile(const std::string& file, const std::vector<Node>& documents) {
   const auto has = [&documents](const std::string& name) {
@@ -173,6 +219,7 @@ std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Words
     if (applies && !settings[i][kOnPlatform].empty()) {
       report->Warn(where, "this document is left out, because it depends on a cloud platform");
     } else if (applies) {
+      if (!profiles.empty()) SetActiveProfiles(documents[i], profiles);
       chosen.push_back(std::move(documents[i]));
     }
   }
@@ -185,7 +232,7 @@ std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Words
   if (profiles.empty() && has_conditions) {
     const std::string used = text::Printable(absl::StrJoin(active, ", "));
     const std::string advice = absl::StrCat(used, "; --profile chooses among ", known);
-    if (used.find_first_of("$@#") == std::string::npos) {
+    if (!IsPlaceholder(used)) {
       report->Warn({file}, "is read with the profile " + advice);
     } else {
       report->Error({file}, "the active profile is a placeholder: " + advice);

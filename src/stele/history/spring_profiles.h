@@ -9,6 +9,9 @@
 
 namespace stele::history {
 
+// Where the next index such as `[0]` starts, or npos.
+std::size_t FindListIndex(const std::string& name, std::size_t from = 0);
+
 // By its name, or by a setting under `spring`.
 bool IsSpringFile(const std::string& file, const std::vector<text::Node>& documents);
 

@@ -76,7 +76,7 @@ void Decisions::TakeSignal(const Facts& facts, Orders& orders) {
         asks_to_stop || facts.is_from_terminal || (role == Role::kLock && facts.signal != SIGWINCH);
     return;
   }
-  run_.had_signal |= facts.signal != SIGWINCH;
+  run_.had_stop_signal |= asks_to_stop || facts.signal == SIGQUIT;
   run_.had_terminal_signal |= facts.is_from_terminal;
   if (!asks_to_stop) {
     if (!facts.is_from_terminal) orders.program_signal = facts.signal;
@@ -130,7 +130,8 @@ void Decisions::WhileWaiting(const Facts& facts, Orders& orders) {
 void Decisions::WhileRunning(const Facts& facts, Orders& orders) {
   if (facts.tree.state != TreeState::kRunning) {
     // Scripts take a lock in order to start a daemon. One that exits from a trap does not mean to.
-    orders.spares_leftovers = facts.tree.has_exited && !policy_.ends_leftovers && !run_.had_signal;
+    orders.spares_leftovers =
+        facts.tree.has_succeeded && !policy_.ends_leftovers && !run_.had_stop_signal;
     Stop(Cause::kEnded, 0);
   } else if (HasFailed(facts.claim)) {
     Stop(Cause::kNotAcquired, SIGTERM);

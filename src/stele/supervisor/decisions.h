@@ -54,8 +54,8 @@ struct ClaimFacts {
 
 struct TreeFacts {
   TreeState state = TreeState::kGone;
-  bool has_exited = false;  // the program has ended, and not by a signal
-  bool is_fenced = false;   // its deadline has come
+  bool has_succeeded = false;  // the program has exited with 0
+  bool is_fenced = false;      // its deadline has come
   bool cannot_start = false;
 };
 
@@ -119,7 +119,7 @@ class Decisions {
     Cause cause = Cause::kEnded;
     int due_signal = 0;
     bool is_tree_signaled = false;
-    bool had_signal = false;
+    bool had_stop_signal = false;
     bool had_terminal_signal = false;
     absl::Duration kill_at = absl::InfiniteDuration();
     fleet::fence::Deadline deadline = {};

@@ -7,7 +7,10 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
+#include <iterator>
 #include <map>
+#include <sstream>
 #include <string>
 #include <system_error>
 
@@ -28,6 +31,20 @@ pid_t ParentOf(pid_t pid) {
   return name_end == nullptr ? 0 : static_cast<pid_t>(std::strtol(name_end + 3, nullptr, 10));
 }
 
+// The IDs of a process, from the PID namespace of /proc inwards. Empty if it is gone.
+std::vector<pid_t> IdsOf(const std::string& entry) {
+  std::ifstream status("/proc/" + entry + "/status");
+  std::string ids;
+  for (std::string line; std::getline(status, line);) {
+    // A kernel without PID namespaces has only the first.
+    if (line.starts_with("Pid:") || line.starts_with("NSpid:")) {
+      ids = line.substr(line.find(':') + 1);
+    }
+  }
+  std::istringstream numbers(ids);
+  return {std::istream_iterator<pid_t>(numbers), std::istream_iterator<pid_t>()};
+}
+
 }  // namespace
 
 std::vector<int> NumberedEntries(const char* directory) {
@@ -42,18 +59,31 @@ std::vector<int> NumberedEntries(const char* directory) {
   return numbers;
 }
 
+bool CanFindDescendants() {
+  const std::vector<pid_t> own = IdsOf("self");
+  return !own.empty() && own.back() == getpid();
+}
+
 std::vector<pid_t> Descendants(const std::set<pid_t>& excluded) {
-  std::error_code ignored;
-  if (std::filesystem::read_symlink("/proc/self", ignored) != std::to_string(getpid())) return {};
+  const std::vector<pid_t> own = IdsOf("self");
+  if (own.empty() || own.back() != getpid()) return {};
+  const std::size_t level = own.size() - 1;
   std::multimap<pid_t, pid_t> children;
-  for (const pid_t pid : NumberedEntries("/proc")) {
-    if (!excluded.contains(pid)) children.emplace(ParentOf(pid), pid);
+  for (const pid_t pid : NumberedEntries("/proc")) children.emplace(ParentOf(pid), pid);
+  std::vector<pid_t> entries = {own.front()};
+  std::vector<pid_t> found;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    while (const auto child = children.extract(entries[i])) {
+      const std::vector<pid_t> ids =
+          level == 0 ? std::vector{child.mapped()} : IdsOf(std::to_string(child.mapped()));
+      if (level < ids.size() && ids[level] > 0) {
+        if (excluded.contains(ids[level])) continue;
+        found.push_back(ids[level]);
+      }
+      entries.push_back(child.mapped());
+    }
   }
-  std::vector<pid_t> found = {getpid()};
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    while (const auto child = children.extract(found[i])) found.push_back(child.mapped());
-  }
-  return {found.begin() + 1, found.end()};
+  return found;
 }
 
 }  // namespace stele::supervisor

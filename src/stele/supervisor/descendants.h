@@ -8,9 +8,12 @@
 
 namespace stele::supervisor {
 
-// Parents come before their children. It leaves out the `excluded` and all below them. Empty if
-// /proc is missing or belongs to another PID namespace.
+// Parents come before their children. It leaves out the `excluded` and all below them. The IDs are
+// those of this process's PID namespace, also if /proc belongs to an outer one.
 std::vector<pid_t> Descendants(const std::set<pid_t>& excluded = {});
+
+// False if /proc does not show this process. Descendants then finds none.
+bool CanFindDescendants();
 
 // The entries of a directory of /proc whose names are numbers.
 std::vector<int> NumberedEntries(const char* directory);

@@ -81,7 +81,7 @@ TreeFacts ProcessTree::Poll() {
     }
   }
   return {.state = state,
-          .has_exited = report_.has_ended && WIFEXITED(report_.wait_status),
+          .has_succeeded = report_.has_ended && report_.wait_status == 0,
           .is_fenced = report_.is_fenced,
           .cannot_start = report_.start_error[0] != '\0'};
 }

@@ -1,5 +1,6 @@
 #include "src/stele/supervisor/supervisor.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/client/boot_time.h"
+#include "src/stele/supervisor/descendants.h"
 #include "src/stele/supervisor/notice.h"
 
 namespace stele::supervisor {
@@ -34,6 +36,10 @@ text::Words CredentialVariables() {
 bool IgnoresHangup() {
   struct sigaction action = {};
   return sigaction(SIGHUP, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+bool HasControllingTerminal() {
+  return Descriptor(open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)).get() >= 0;
 }
 
 }  // namespace
@@ -70,9 +76,20 @@ Supervisor::Supervisor(Options options, const Wakeups& wakeups, Claim* claim)
 }
 
 Outcome Supervisor::Run(const Hooks& hooks) {
+  if (!options_.command.empty() && !CanFindDescendants()) {
+    Log("/proc does not show this process, so the children of " + options_.command[0] +
+        " cannot be stopped; mount /proc");
+  }
+  // These would take the SIGHUP of a closed terminal for a reload, and go on unseen.
+  const bool ends_with_terminal =
+      (options_.policy.repeats || options_.policy.role == Role::kElect) && !IgnoresHangup() &&
+      HasControllingTerminal();
   for (orders_.wake_at = absl::ZeroDuration(); !orders_.exits;) {
-    const Wakeups::Signal signal =
+    Wakeups::Signal signal =
         wakeups_.Next(std::min(orders_.wake_at - client::BootTime(), absl::Seconds(1)));
+    if (signal.number == SIGHUP && ends_with_terminal && !HasControllingTerminal()) {
+      signal = {SIGTERM, false};
+    }
     // A second signal does not wait for a store that is away. The lease then expires.
     if (IsStopSignal(signal.number) && decisions_.is_interrupted() && !has_run_) {
       _exit(cli::ExitCodeOf(cli::StatusOfEnd(signal.number)));

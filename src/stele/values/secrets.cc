@@ -45,16 +45,154 @@ bool RevealsNothing(std::string_view value) {
   return IsOneOf(value, {"", "true", "false", "null", "{", "[", "{}", "[]", "\"\"", "''"});
 }
 
+bool EndsSecretName(const std::string& before, const std::string& last) {
+  for (const char* end : {"password", "passwords", "passwd", "passphrase", "secret", "secrets",
+                          "token", "requirepass", "masterauth"}) {
+    if (last.ends_with(end)) return true;
+  }
+  if (last == "tokens") return !IsOneOf(before, {"max", "min", "num", "input", "output", "server"});
+  if (last == "pass") return !IsOneOf(before, {"proxy", "fastcgi", "grpc", "uwsgi"});  // nginx's
+  return IsOneOf(last, {"pw", "pwd", "apikey", "apikeys", "accesskey", "accountkey", "privatekey",
+                        "secretkey", "credential", "credentials"}) ||
+         (IsOneOf(last, {"key", "keys"}) &&
+          IsOneOf(before, {"access", "account", "encrypt", "hmac", "shared", "admin", "api", "app",
+                           "auth", "jwt", "license", "encryption", "master", "private", "secret",
+                           "signing", "ssl", "tls"}));
+}
+
+// Such a word behind a secret name makes it a setting about the secret.
+bool DescribesSecret(const std::string& word) {
+  return word.starts_with("expir") ||
+         IsOneOf(word, {"age",       "algorithm", "authentication", "count",      "days",
+                        "dir",       "enabled",   "encoder",        "encryption", "endpoint",
+                        "field",     "file",      "header",         "id",         "interval",
+                        "length",    "lifetime",  "limit",          "max",        "method",
+                        "min",       "minutes",   "mode",           "name",       "names",
+                        "namespace", "path",      "policy",         "prefix",     "provider",
+                        "rate",      "ref",       "required",       "seconds",    "size",
+                        "timeout",   "ttl",       "type",           "uri",        "url",
+                        "user",      "username",  "validity"});
+}
+
+// Whether all that is below this name is secret: `api-keys`, but not `token-service`.
+bool HoldsSecrets(std::string_view name) {
+  const std::vector<std::string> words = WordsOf(name);
+  return name == "stringData" ||
+         (!words.empty() &&
+          EndsSecretName(words.size() > 1 ? words[words.size() - 2] : "", words.back()));
+}
+
+// The exceptions below such a name, as in `token: {ttl: 5}`.
+bool IsSettingOfSecret(std::string_view name) {
+  const std::vector<std::string> words = WordsOf(name);
+  return !words.empty() && words.back() != "user" && DescribesSecret(words.back());
+}
+
+// Such as `--password`, whose value is the next argument.
+bool IsSecretFlag(std::string_view word) {
+  return word.starts_with('-') && word.find_first_of("=: \n") == std::string_view::npos &&
+         HoldsSecrets(word);
+}
+
+// Of an argument in a list. Longer numbers are IDs.
+std::optional<int> ArgumentIndex(const std::string& name) {
+  if (name.empty() || name.size() > 2 || !std::ranges::all_of(name, absl::ascii_isdigit)) {
+    return std::nullopt;
+  }
+  return std::stoi(name);
+}
+
 void MaskUrlPasswords(std::string* line) {
   for (std::size_t at = line->find("://"); at != std::string::npos; at = line->find("://", at)) {
+    const std::string_view scheme = std::string_view(*line).substr(0, at);
+    const bool is_http = scheme.ends_with("http") || scheme.ends_with("https");
     at += 3;
-    const std::string authority = line->substr(at, line->find_first_of("/ \t\"'", at) - at);
+    std::string_view url = std::string_view(*line).substr(at, line->find("://", at) - at);
+    url = url.substr(0, url.find_first_of(" \t\"'"));
+    const std::string_view authority = url.substr(0, url.find('/'));
     const std::size_t colon = authority.find(':');
-    const std::size_t end = authority.rfind('@');
-    if (end != std::string::npos && colon < end) {
-      line->replace(at + colon + 1, end - colon - 1, kMask);
+    std::size_t end = authority.rfind('@');
+    // What is no port is the start of a password with a slash.
+    if (end == std::string::npos && colon != std::string::npos &&
+        (authority.ends_with(':') ||
+         authority.find_first_not_of("0123456789]", authority.rfind(':') + 1) !=
+             std::string::npos)) {
+      end = url.rfind('@');
+    }
+    if (end == std::string::npos || (colon > end && !is_http)) continue;
+    const std::size_t start =
+        colon + 1 < end && colon < end ? colon + 1 : 0;  // or else the user is a token
+    line->replace(at + start, end - start, kMask);
+  }
+}
+
+// Oracle's `scott/PASSWORD@db`, and `app:PASSWORD@tcp(db)` of Go's MySQL driver.
+void MaskDataSource(std::string* line) {
+  std::size_t start = line->find('/', line->find("jdbc:oracle:"));
+  for (const char* mark : {"@tcp(", "@tcp6(", "@unix(", "@("}) {
+    const std::size_t at = line->find(mark);
+    if (at == std::string::npos) continue;
+    const std::size_t colon = line->find(':', line->find_last_of(" \t\"'", at) + 1);
+    if (colon < at) start = std::min(start, colon);
+  }
+  const std::size_t end = line->rfind('@');
+  if (end != std::string::npos && start < end) line->replace(start + 1, end - start - 1, kMask);
+}
+
+// Masks the line behind `requirepass`, `--password` and the like. Returns whether it ends with such
+// a flag, so that the next line has the value.
+bool MaskArgument(std::string* line) {
+  constexpr char kGaps[] = " \t\r\"',[]\\";
+  const std::size_t first = line->find_first_not_of(kGaps);
+  for (std::size_t at = first, next = 0; at != std::string::npos; at = next) {
+    const std::size_t end = line->find_first_of(kGaps, at);
+    const std::string_view word = std::string_view(*line).substr(at, end - at);
+    next = line->find_first_not_of(kGaps, end);
+    if (next == std::string::npos) return IsSecretFlag(word);
+    if (word.find_first_of(":=<") != std::string::npos || absl::StrContains(":={", (*line)[next])) {
+      continue;
+    }
+    const bool is_directive = at == first || line->compare(first, 5, "user ") == 0 ||
+                              word.find_first_of("-_") != std::string::npos;
+    if (word == "Bearer" || (is_directive && HoldsSecrets(word))) {
+      line->replace(next, std::string::npos, kMask);
+      break;
     }
   }
+  return false;
+}
+
+// Whether the XML has `name="password"` or `<name>password</name>`.
+bool XmlNamesSecret(std::string_view line) {
+  for (const std::string_view mark :
+       {" name=\"", " name='", " key=\"", " key='", "<name>", "<key>"}) {
+    for (std::size_t at = line.find(mark); at != std::string::npos; at = line.find(mark, at)) {
+      at += mark.size();
+      if (IsSecretName(line.substr(at, line.find_first_of("\"'<", at) - at))) return true;
+    }
+  }
+  return false;
+}
+
+// Masks the line from the first secret. Returns whether that is in the next lines instead.
+bool MaskXml(std::string* line, bool follows_secret_name) {
+  std::size_t start = std::string::npos;
+  const bool has_secret_name = XmlNamesSecret(*line);
+  if (has_secret_name || (follows_secret_name && !absl::StrContains(*line, "name="))) {
+    start = line->find_first_of("=>", std::min(line->find("value="), line->find("<value>")));
+    if (start == std::string::npos && has_secret_name && absl::StrContains(*line, '=')) {
+      start = line->find('>');
+    }
+  }
+  for (std::size_t at = line->find('<'); at < start; at = line->find('<', at + 1)) {
+    if (!HoldsSecrets(line->substr(at + 1, line->find_first_of(" /<>", at + 1) - at - 1))) continue;
+    start = std::min(start, line->find_first_of(" >", at));
+    break;
+  }
+  if (start == std::string::npos) return false;
+  if (line->find_first_not_of(" \t\r", start + 1) == std::string::npos) return true;
+  line->replace(start + 1, std::string::npos, kMask);
+  return false;
 }
 
 // The name before a separator, without its quotes.
@@ -70,11 +208,16 @@ std::string_view NameBefore(std::string_view before) {
 bool MaskAssignment(std::string* line, bool is_secret) {
   for (std::size_t at = line->find_first_of(":="); at != std::string::npos;
        at = line->find_first_of(":=", at + 1)) {
-    if (!is_secret && !IsSecretName(NameBefore(std::string_view(*line).substr(0, at)))) continue;
+    const std::string_view name = NameBefore(std::string_view(*line).substr(0, at));
+    if (!is_secret && !IsSecretName(name)) continue;
     const std::size_t start = std::min(line->find_first_not_of(" \t", at + 1), line->size());
     std::string_view value = std::string_view(*line).substr(start);
     value = value.substr(0, value.find_last_not_of(" \t\r,;") + 1);
     if (IsOneOf(value, {"|", "|-", "|+", ">", ">-", ">+"})) return true;
+    const bool opens = IsOneOf(value, {"{", "["}) ||
+                       ((*line)[at] == ':' && (value.empty() || value.starts_with("# ")));
+    if (opens && (is_secret || HoldsSecrets(name))) return true;
+    if (opens) continue;
     if (RevealsNothing(value)) continue;
     line->replace(start, value.size(), kMask);
     break;
@@ -118,11 +261,13 @@ bool MaskFields(Tree* tree, bool has_secret_name, bool is_in_string) {
   }
   const bool names_secret = name != nullptr && IsSecretName(name->text);
   bool is_masked = false;
+  bool follows_flag = false;
   for (Tree& child : tree->children) {
-    const bool is_secret = tree->kind == Tree::Kind::kList
-                               ? has_secret_name
-                               : IsSecretName(child.name) ||
-                                     (names_secret && IsOneOf(child.name, {"value", "Value", "2"}));
+    const bool is_secret =
+        follows_flag || (has_secret_name && !IsSettingOfSecret(child.name)) ||
+        (child.kind == Tree::Kind::kMap ? HoldsSecrets(child.name) : IsSecretName(child.name)) ||
+        (names_secret && IsOneOf(child.name, {"value", "Value", "2"}));
+    follows_flag = tree->kind == Tree::Kind::kList && IsSecretFlag(child.text);
     is_masked |= MaskFields(&child, is_secret, is_in_string);
   }
   return is_masked;
@@ -139,32 +284,6 @@ bool MaskObject(Tree* tree, bool is_secret, bool is_in_string) {
     is_masked |= is_public ? MaskFields(&field, false, is_in_string) : MaskAll(&field);
   }
   return is_masked;
-}
-
-bool EndsSecretName(const std::string& before, const std::string& last) {
-  for (const char* end : {"password", "passwords", "passwd", "passphrase", "secret", "token"}) {
-    if (last.ends_with(end)) return true;
-  }
-  if (last == "pass") return !IsOneOf(before, {"proxy", "fastcgi", "grpc", "uwsgi"});  // nginx's
-  return IsOneOf(last,
-                 {"pw", "pwd", "apikey", "privatekey", "secretkey", "credential", "credentials"}) ||
-         (last == "key" &&
-          IsOneOf(before, {"access", "admin", "api", "app", "auth", "jwt", "license", "encryption",
-                           "master", "private", "secret", "signing", "ssl", "tls"}));
-}
-
-// Such a word behind a secret name makes it a setting about the secret.
-bool DescribesSecret(const std::string& word) {
-  return word.starts_with("expir") ||
-         IsOneOf(word, {"age",       "algorithm", "authentication", "count",      "days",
-                        "dir",       "enabled",   "encoder",        "encryption", "endpoint",
-                        "field",     "file",      "header",         "id",         "interval",
-                        "length",    "lifetime",  "limit",          "max",        "method",
-                        "min",       "minutes",   "mode",           "name",       "names",
-                        "namespace", "path",      "policy",         "prefix",     "provider",
-                        "rate",      "ref",       "required",       "seconds",    "size",
-                        "timeout",   "ttl",       "type",           "uri",        "url",
-                        "user",      "username",  "validity"});
 }
 
 // The text behind `field:` in a line of YAML; none if the line has another field.
@@ -189,6 +308,13 @@ bool IsSecretName(std::string_view name) {
   const std::vector<std::string> words = WordsOf(name);
   // In a path, only the last part may go on behind the secret word, as DB_PASSWORD_PROD does.
   const std::string_view own = name.substr(name.find_last_of("/.") + 1);
+  if (!words.empty() && IsOneOf(words.back(), {"auth", "authorization"})) return true;
+  if (absl::StrJoin(words, "").ends_with("authuserinfo")) return true;
+  if (!IsSettingOfSecret(own)) {
+    const std::vector<std::string> parents = absl::StrSplit(
+        std::string(name.substr(0, name.size() - own.size())), absl::ByAnyChar("/."));
+    if (std::ranges::any_of(parents, HoldsSecrets)) return true;
+  }
   const std::size_t count = std::max<std::size_t>(1, WordsOf(own).size());
   for (std::size_t i = words.size(); i-- > 0 && i + count >= words.size();) {
     const std::string before = i > 0 ? words[i - 1] : "";
@@ -207,8 +333,25 @@ bool IsSecretName(std::string_view name) {
 std::set<std::string> SecretsNamedBy(const std::string& key, const std::string& value) {
   const std::string folder = key.substr(0, key.rfind('/') + 1);
   const std::string field = absl::AsciiStrToLower(key.substr(folder.size()));
+  if (field == "kind" && value == "Secret") return {folder + "data/", folder + "stringData/"};
+  if (const std::optional<int> index = ArgumentIndex(field); index && IsSecretFlag(value)) {
+    return {absl::StrCat(folder, *index + 1)};
+  }
   if (!IsOneOf(field, {"name", "key"}) || !IsSecretName(value)) return {};
   return {folder + "value", folder + "Value"};
+}
+
+std::vector<std::string> KeysThatMayName(const std::string& key) {
+  const std::string folder = key.substr(0, key.rfind('/') + 1);
+  const std::string field = key.substr(folder.size());
+  if (folder.ends_with("/data/") || folder.ends_with("/stringData/")) {
+    return {folder.substr(0, folder.rfind('/', folder.size() - 2)) + "/kind"};
+  }
+  if (const int index = ArgumentIndex(field).value_or(0); index > 0) {
+    return {absl::StrCat(folder, index - 1)};
+  }
+  if (!IsOneOf(field, {"value", "Value"})) return {};
+  return {folder + "name", folder + "Name", folder + "key", folder + "Key"};
 }
 
 bool IsSecretKey(std::string_view key) {
@@ -222,8 +365,14 @@ bool IsSecretKey(std::string_view key) {
 }
 
 std::string MaskText(std::string_view text) {
-  if (text.find_first_of(":=-") == std::string_view::npos) return std::string(text);
+  if (text.find_first_of(":=-< \t") == std::string_view::npos) return std::string(text);
   std::vector<std::string> lines = absl::StrSplit(std::string(text), '\n');
+  const bool has_manifest = std::ranges::any_of(lines, [](const std::string& line) {
+    const std::string_view kind = YamlField(line, "kind:").value_or("");
+    return NameBefore(kind.substr(0, kind.find_first_of("#\r"))) == "Secret";
+  });
+  bool follows_flag = false;
+  bool follows_xml_name = false;
   bool is_in_key = false;
   std::size_t block_indent = std::string::npos;  // of the line that began a secret block
   for (std::string& line : lines) {
@@ -231,14 +380,24 @@ std::string MaskText(std::string_view text) {
     if (indent == std::string::npos) continue;
     const bool begins_key =
         absl::StrContains(line, "-----BEGIN") && absl::StrContains(line, "PRIVATE KEY");
-    const bool is_hidden = is_in_key || begins_key || indent > block_indent;
+    const bool is_in_block =
+        indent > block_indent || (indent == block_indent && line.compare(indent, 2, "- ") == 0);
+    const bool is_hidden =
+        std::exchange(follows_flag, false) || is_in_key || begins_key || is_in_block;
     is_in_key = (is_in_key || begins_key) && !absl::StrContains(line, "-----END");
     if (is_hidden) {
       line.replace(indent, std::string::npos, kMask);
     } else {
       MaskUrlPasswords(&line);
+      MaskDataSource(&line);
       const bool is_paired = IsPairedSecret(lines, static_cast<std::size_t>(&line - lines.data()));
-      block_indent = MaskAssignment(&line, is_paired) ? indent : std::string::npos;
+      const bool is_data =
+          has_manifest && (YamlField(line, "data:") || YamlField(line, "stringData:"));
+      const bool opens_element =
+          MaskXml(&line, std::exchange(follows_xml_name, XmlNamesSecret(line)));
+      const bool opens_block = MaskAssignment(&line, is_paired || is_data) || opens_element;
+      block_indent = opens_block ? line.find_first_not_of(" \t-") : std::string::npos;
+      follows_flag = MaskArgument(&line);
     }
   }
   return absl::StrJoin(lines, "\n");

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "src/stele/values/tree.h"
 
@@ -19,7 +20,10 @@ bool IsSecretName(std::string_view name);
 bool IsSecretKey(std::string_view key);
 
 // The keys that are secret because of this one: `env/0/value`, if `env/0/name` is DB_PASSWORD.
+// One that ends with a slash stands for the keys in that folder.
 std::set<std::string> SecretsNamedBy(const std::string& key, const std::string& value);
+// The reverse: the keys whose values can make this one secret.
+std::vector<std::string> KeysThatMayName(const std::string& key);
 
 // Masks the values of secret names, passwords in URLs, and private keys. The result has as many
 // lines as `text`.

@@ -56,7 +56,8 @@ class Version {
   Version(std::string_view key, const std::string* value, const ViewOptions& options)
       : value_(value == nullptr ? "" : *value),
         masks_(options.masks),
-        is_secret_(IsSecretKey(key) || options.secret_keys.contains(std::string(key))) {
+        is_secret_(IsSecretKey(key) || options.secret_keys.contains(std::string(key)) ||
+                   options.secret_keys.contains(std::string(key.substr(0, key.rfind('/') + 1)))) {
     if (!options.decodes && !options.masks) return;
     tree_ = HasKubernetesMagic(value_)
                 ? DecodeKubernetes(value_, options.schema ? *options.schema : *Schema::BuiltIn())

@@ -69,6 +69,21 @@ class ExecTest(DeliveryCase):
         self.put("/prod/b", "2")
         self.wait_for("1 2", "starts")
 
+    def test_a_key_named_after_its_lease_is_data_unless_stele_elect_wrote_it(self):
+        self.put_all(a="1")
+        lease = self.stele("lease", "grant", "600").split()[1].lstrip("0")
+        self.stele("put", "--lease", lease, f"/c/svc/web/{lease}", "192.0.2.1:80")
+        self.follow("elect", "/c/svc/boss", "candidate-ann")
+        self.wait_for("candidate-ann")
+        self.stele("compaction", self.put("later", "1"), "--physical")
+        (self.directory / "t").write_text("{{#keys svc}}{{value}}{{/keys svc}}")
+        self.follow("render", "--prefix=/c/", "--rollout=r", "t:out")
+        self.eventually((self.directory / "out").exists)
+        for shown in (self.read("out"), self.stele("exec", "--prefix=/c/", "env"),
+                      self.stele("render", "--prefix=/c/", "--dry-run", self.directory / "t:o")):
+            self.assertIn("192.0.2.1:80", shown)
+            self.assertNotIn("candidate-ann", shown)
+
     def test_it_waits_for_the_store_and_signals(self):
         self.put_all(a="1")
         self.cluster[0].stop()

@@ -1,6 +1,7 @@
 """exec and render with --rollout, and apply --wait. usage: --server STELED"""
 
 import json
+import signal
 
 from delivery_case import PATIENCE_S, DeliveryCase, main
 
@@ -61,6 +62,40 @@ class RolloutTest(DeliveryCase):
         self.assertIn("disappeared", self.stele("rollout", "status", "--wait", code=1))
         self.assertEqual(self.starts(), ["1", "1", "hang"])
 
+    def test_a_lost_replica_is_a_failure_and_a_stopped_one_is_not(self):
+        self.put_all(pool="1")
+        paused = self.replica("a")
+        self.addCleanup(paused.send_signal, signal.SIGCONT)
+        self.wait_for_replicas(1)
+        name = json.loads(self.stele("rollout", "status", "-wjson"))[0]["replicas"][0]["replica"]
+        self.replica("b")
+        self.wait_for_replicas(2)
+        paused.send_signal(signal.SIGSTOP)
+        self.assertIn(f"no contact with {name},", self.apply(2, code=1))
+        self.stele("compaction", self.revision())
+        self.assertIn(name, self.apply(3, code=1))
+        self.assertRegex(self.stele("rollout", "status"), name + " +- +lost")
+        self.assertEqual(self.stele("rollout", "forget", "shop"), f"Forgot {name}.\n")
+        self.assertIn("1 of 1", self.apply(3))
+        paused.send_signal(signal.SIGCONT)
+        self.wait_for_replicas(2)
+        self.eventually(lambda: len(self.values("/stele/rollouts/shop/roster/")) == 2)
+        paused.terminate()
+        paused.wait(PATIENCE_S)
+        self.assertIn("1 of 1", self.apply(4))
+
+    def test_a_lone_replica_starts_with_the_current_keys_unless_they_were_refused(self):
+        for pool in "1", "2", "crash", "crash", "zero\0":
+            self.put_all(pool=pool)
+            replica = self.replica("a")
+            self.wait_for_replicas(1)
+            replica.terminate()
+            replica.wait(PATIENCE_S)
+            self.eventually(lambda: not self.values("/stele/rollouts/shop/replicas/"))
+            for mark in self.directory.glob("a.*"):
+                mark.unlink()
+        self.assertEqual(self.starts(), ["1", "2", "crash", "2", "2", "2"])
+
     def test_a_correction_revives_a_replica_that_never_worked(self):
         self.put_all(pool="crash")
         self.replica("a")
@@ -76,6 +111,7 @@ class RolloutTest(DeliveryCase):
                         f'--reload=echo {name} $(cat "$1") >>starts')
         self.wait_for_replicas(2)
         self.assertIn("--check failed: ********", self.apply("typo", code=1))
+        self.assertNotIn("crash", self.apply("crash", "--no-values", code=1))
         self.assertIn("the check failed", self.apply("crash", code=1))
         self.apply(2)
         self.assertEqual(self.starts(), ["1", "1", "crash", "1", "2", "2"])

@@ -37,6 +37,12 @@ std::string Rendered(const std::string& text) {
   return output.ok() ? *output : std::string(output.status().message());
 }
 
+TEST(TemplateTest, JsonIsWrittenAsItWasReadOrNotAtAll) {
+  const std::string json = R"({"e":[],"l":[1,null,3,null],"o":{},"z":null})";
+  EXPECT_EQ(Rendered("{{lua tojson(json('" + json + "'))}}"), json);
+  EXPECT_THAT(Rendered("{{lua tojson(json('[12345678901234567890]'))}}"), HasSubstr("too large"));
+}
+
 TEST(TemplateTest, ValuesAreNeitherEscapedNorExpanded) {
   EXPECT_EQ(Rendered("{{key a.b}} {{ json a.b }}{{! note }}"),
             R"(<"{{key x}}"> "<\"{{key x}}\">")");

@@ -68,12 +68,12 @@ TEST(DecisionsTest, ARecordGoesBeforeTheProgramAndALockAfterTheTree) {
   EXPECT_FALSE(lock.Step().wants_claim);
 }
 
-TEST(DecisionsTest, LeftoversStayOnlyIfNoSignalCanHaveCausedTheExit) {
-  for (const int signal : {0, SIGHUP, SIGINT, SIGTERM}) {
+TEST(DecisionsTest, LeftoversStayOnlyAfterASuccessWithoutARequestToStop) {
+  for (const int signal : {0, SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
     Started run({.role = Role::kLock});
     run.Step(signal);
-    run.facts.tree = {.state = TreeState::kLeftovers, .has_exited = true};
-    EXPECT_EQ(run.Step().spares_leftovers, signal == 0) << signal;
+    run.facts.tree = {.state = TreeState::kLeftovers, .has_succeeded = true};
+    EXPECT_EQ(run.Step().spares_leftovers, signal == 0 || signal == SIGHUP) << signal;
   }
 }
 

@@ -84,6 +84,41 @@ class SupervisorTest(DeliveryCase):
             if survives:
                 os.kill(int(self.read("pid")), signal.SIGKILL)
 
+    def test_only_the_exit_status_0_spares_leftovers_also_after_a_reload(self):
+        script = ("trap 'echo reloaded >>$0' USR1;" + DAEMON +
+                  "; until [ -e $0.end ]; do sleep 0.05; done; exit $1")
+        for role, code in ("lock", 124), ("lock", 0), ("exec", 143), ("exec", 0):
+            with self.subTest(name := f"{role}{code}"):
+                wrapper = self.follow(*WRAPPERS[role], "--", "sh", "-c", script, name, code)
+                child = self.lines(name)[0]
+                if code == 0:
+                    wrapper.send_signal(signal.SIGUSR1)
+                    self.wait_for("reloaded", name)
+                (self.directory / f"{name}.end").touch()
+                self.assertEqual(wrapper.wait(PATIENCE_S), code)
+                if survives := exists(child):
+                    os.kill(int(child), signal.SIGKILL)
+                self.assertEqual(survives, code == 0)
+
+    @unittest.skipIf(subprocess.run([*NAMESPACE, "true"], check=False).returncode, "needs root")
+    def test_children_are_found_in_the_proc_of_an_outer_namespace(self):
+        child = "trap 'echo stopped >child; exit' TERM; kill 1; while :; do sleep 0.05; done"
+        self.launch(*NAMESPACE[:-1], SERVER.parent / "stele", *WRAPPERS["elect"], "--",
+                    "sh", "-c", 'setsid sh -c "$0"; true', child)
+        self.wait_for("stopped", "child")
+
+    def test_closing_the_terminal_ends_a_wrapper_that_repeats(self):
+        for name, flag in ("elect", "--again"), ("exec", "--rollout=r"):
+            terminal, inner = pty.openpty()
+            wrapper = self.launch(
+                "setsid", "--ctty", "env", "--default-signal", SERVER.parent / "stele",
+                *WRAPPERS[name], flag, "--", "sh", "-c", WITH_DAEMON, name, stdin=inner)
+            os.close(inner)
+            child = self.lines(name)[0]
+            os.close(terminal)
+            wrapper.wait(PATIENCE_S)
+            self.assertFalse(exists(child), name)
+
     def test_a_deleted_key_ends_the_holder_which_may_campaign_again(self):
         holder = self.follow(*WRAPPERS["lock"], "--", "sh", "-c", WITH_DAEMON, "held")
         self.follow(*WRAPPERS["elect"], "--again", "--", "sh", "-c", WITH_DAEMON, "led")

@@ -19,6 +19,39 @@ server: {hosts: [c]}
 spring.profiles: dev, default
 debug: true
 """
+SECRET_YAML = """\
+oracle: jdbc:oracle:thin:scott/hunter@db:1521/x
+dsn: app:hunter@tcp(db:3306)/x
+slash: postgres://a:pa/hunter@db/x
+git: https://hunter@git.example/x
+azure: AccountName=x;AccountKey=hunter==
+kafka.basic.auth.user.info: user:hunter
+encrypt.key: hunter
+api-keys:
+- hunter
+tokens: {ci: hunter}
+password:
+  prod: hunter
+env:
+- name: DB_PASSWORD
+  value: hunter
+args: [--password, hunter]
+command:
+- --token
+- hunter
+headers: {Authorization: Bearer hunter}
+kind: Secret
+data:
+  db: hunter
+token-service:
+  max_tokens: visible
+"""
+SECRET_FILES = [
+    SECRET_YAML, "requirepass hunter\nmasterauth hunter\nbind visible",
+    "user admin insecure-password hunter\nbind visible",
+    '<a><password>hunter</password></a>\n<b name="password" value="hunter"/>\n'
+    "<name>db.password</name>\n<value>hunter</value>\n<token>\n hunter\n</token>\n<c>visible</c>",
+    '{"r":{"auth":"hunter"},"tokens":{"ci":"hunter"},"a":["--password","hunter","visible"]}']
 
 
 def changed_lines(diff):
@@ -75,6 +108,35 @@ class ValuesTest(CommandCase):
         shown = self.apply("a.yaml", "prefix: /c/\nkeys: {password: hunter, TOKEN_TTL: 90}\n")
         self.assertEqual(changed_lines(shown), ["+90", "+********"])
 
+    def test_secrets_are_masked_in_keys_and_in_whole_files(self):
+        first = self.revision()
+        outputs = [self.apply("a.yaml", SECRET_YAML, "--prefix=/c/"),
+                   self.stele("get", "--prefix", "/c/", "--decode")]
+        self.assertNotIn("hunter", self.stele("get", "/c/env/0/value", "--decode"))
+        for words in ["diff", "--from", first], ["revert", "--to", first, "--yes"], ["history"]:
+            outputs.append(self.stele(*words, "--prefix=/c/", "--decode"))
+        for text in SECRET_FILES:
+            self.put("/file", text)
+            outputs.append(self.stele("get", "/file", "--decode"))
+        for shown in outputs:
+            self.assertNotIn("hunter", shown)
+            self.assertIn("visible", shown)
+
+    def test_apply_can_print_no_values(self):
+        self.put("/c/a", "hunter")
+        self.put("/c/b", "hunter")
+        flags = ["--prefix=/c/", "--prune", "--no-values"]
+        shown = self.apply("a.yaml", "a: hunter2 #3\nc: hunter\n", *flags)
+        self.assertIn("change /c/a\ndelete /c/b\ncreate /c/c\n", shown)
+        self.assertNotIn("hunter", shown + self.apply("a.yaml", "a: !hunter x\n", *flags, code=3))
+
+    def test_a_profile_replaces_the_active_profile_and_a_list_by_index(self):
+        self.apply("a.yml", "spring.profiles.active: dev\nhosts: [a, b]\ndbs: [{x: 1, y: 1}]\n---\n"
+                   "spring.profiles: prod\nhosts[0]: c\ndbs[0].x: 2\n",
+                   "--prefix=/c/", "--profile=prod")
+        self.assertEqual(self.values("/c/"), {b"/c/spring.profiles.active": b"prod",
+                                              b"/c/hosts/0": b"c", b"/c/dbs/0/x": b"2"})
+
     def test_apply_reads_spring_profiles(self):
         words = ["shop.yml", SPRING, "--prefix=/c/", "--prune"]
         group = {b"/c/spring.profiles.group.live": b"prod,eu"}
@@ -84,7 +146,7 @@ class ValuesTest(CommandCase):
             b"/c/server/hosts/0": b"a", b"/c/server/hosts/1": b"b"})
         self.apply(*words, "--profile=live")
         self.assertEqual(self.values("/c/"),
-                         {**group, b"/c/server.maxThreads": b"2", b"/c/server/hosts/0": b"c"})
+                         {**group, b"/c/server/max-threads": b"2", b"/c/server/hosts/0": b"c"})
         self.assertIn('no profile "prd"', self.apply(*words, "--profile=prd", code=3))
         for text, error in [("a: 1\n---\nb: 2\n", "second document"),
                             (SPRING.replace("(", ""), "must be a profile"),
