@@ -11,6 +11,7 @@
 #include "src/raft/check.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/recovery/successor_check.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
 #include "src/server/runtime/logging.h"
@@ -91,6 +92,8 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
 }
 
 absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
+  const SuccessorCheck successor(options_, storage_.advice().member_dir, identity_, network_);
+  if (absl::Status known = successor.Recall(); !known.ok()) return known;
   const std::optional<BootstrapPlan> founding = PlanOfNewFounder();
   Admission admission = MakeAdmission(
       founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
@@ -112,6 +115,9 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
       ends_with = bootstrapper_.CheckIsFirstStart(*founding);
       look_at = host_.Now() + kFirstReportAfter;
     }
+    if (ends_with.ok() && now >= report_at && !admission.knows_leader()) {
+      ends_with = successor.Search(boot_.members());
+    }
     if (!ends_with.ok()) return true;
     if (now >= report_at) {
       report_at = now + kReportInterval;
@@ -124,7 +130,7 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
   };
   const Admission::Verdict verdict = SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting);
   if (ends_with.ok() && verdict == Admission::Verdict::kAdmitted && !admission.knows_leader()) {
-    ends_with = CheckHasNoSuccessor();
+    ends_with = successor.Search(boot_.members());
   }
   return ends_with.ok() ? Conclude(verdict, admission) : ends_with;
 }
@@ -194,24 +200,6 @@ void ClusterJoin::TellOtherClusters() {
         list->has_history() ? fmt::to_string(list->history().revision()) : "unknown",
         replica_.View()->current_revision(), storage_.advice().KeepOrJoin());
   }
-}
-
-// A cluster with this one's CAs and another ID was made from it by --force-new-cluster or a
-// restore. At a member's address it is no practice copy, and clients cannot tell the two apart.
-absl::Status ClusterJoin::CheckHasNoSuccessor() const {
-  if (!options_.manages_certificates || options_.former != nullptr) return absl::OkStatus();
-  for (const std::string& url : UrlsOfOthers(boot_.members(), identity_.self)) {
-    const auto list = ListOfOtherCluster(url, network_, identity_.cluster_id);
-    // Only a cluster with a leader answers the second request.
-    if (!list || !FetchMembers({url}, network_, kListTimeout).ok()) continue;
-    return absl::FailedPreconditionError(fmt::format(
-        "data directory {}: the member at {} has continued as the new cluster {:x}, so this member "
-        "would serve old data beside it. To join the new cluster, move this directory away, and "
-        "start with --join and a token from `stele member invite`. To return to the old cluster "
-        "instead, stop the new one first",
-        options_.data_dir, url, list->cluster_id()));
-  }
-  return absl::OkStatus();
 }
 
 // The others say that this member was removed. If it never met them, that is the founder with

@@ -57,7 +57,6 @@ class ClusterJoin {
   absl::Status Conclude(Admission::Verdict verdict, const Admission& admission);
   std::optional<BootstrapPlan> PlanOfNewFounder() const;
   void TellOtherClusters();
-  absl::Status CheckHasNoSuccessor() const;
   absl::Status FindFormerSelf(std::vector<stelepb::MemberRecord> members);
   absl::Status OtherLifeError() const;
   bool IsAnnounced() const;

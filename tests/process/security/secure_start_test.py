@@ -219,12 +219,15 @@ class WipedHostTest(StartTest):
         survivor.start("--force-new-cluster").ready()
         for member in lost:
             member.start()
-        survivor.wait_until("a refusal", lambda: any(each.has_exited() for each in lost))
-        self.assertIn("has continued as the new cluster", "".join(each.log() for each in lost))
+        self.assertEqual([each.wait_for_exit() for each in lost], [1, 1])
         self.assertFalse(any(each.is_ready() for each in lost))
-        for member in survivor, *lost:
-            member.end()
+        survivor.end()
         for member in lost:
+            self.assertEqual(member.start().wait_for_exit(), 1)
+            self.assertIn("has continued as the new cluster", member.log())
+            (record,) = member.data_dir.glob("member/superseded-*")
+            self.assertIn(f"remove {record}", member.log())
+            record.unlink()
             member.start()
         self.check_kept(lost[0].ready())
 
