@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
+#include "src/base/sha256.h"
 #include "src/fleet/system/files.h"
 #include "src/text/printable.h"
 
@@ -23,6 +24,7 @@ namespace fs = std::filesystem;
 
 constexpr mode_t kModeBits = 07777;
 constexpr char kReloadSuffix[] = "reload";
+constexpr char kLoadedSuffix[] = "loaded";
 
 absl::Status WriteFailure(const fs::path& path, int error) {
   return absl::UnknownError(absl::StrCat("cannot write ", text::Printable(path.string()), ": ",
@@ -65,8 +67,11 @@ absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content) const {
   if (exists) options = {old.st_mode & kModeBits, FileOptions::Owner{old.st_uid, old.st_gid}};
   if (exists) options.access_from = path_;
   options.mode = mode_.value_or(options.mode);
-  if (!WriteDraft(&staged, content, options)) return WriteFailure(path_, errno);
-  return fs::path(staged);
+  if (WriteDraft(&staged, content, options)) return fs::path(staged);
+  if (errno != EPERM || !exists) return WriteFailure(path_, errno);
+  return absl::UnknownError(absl::StrCat(
+      WriteFailure(path_, EPERM).message(),
+      "; the file must keep its owner and group, so run as its owner or add --in-place"));
 }
 
 absl::Status OutputFile::Install(const fs::path& staged, const std::string& content) const {
@@ -98,9 +103,21 @@ absl::Status OutputFile::MarkReloadDue() const {
   return file ? absl::OkStatus() : WriteFailure(marker, errno);
 }
 
-bool OutputFile::IsReloadDue() const { return access(Hidden(kReloadSuffix).c_str(), F_OK) == 0; }
+bool OutputFile::IsReloadDue() const {
+  return access(Hidden(kReloadSuffix).c_str(), F_OK) == 0 ||
+         (is_in_place_ &&
+          fleet::ContentOf(Hidden(kLoadedSuffix)) != Sha256Of(fleet::ContentOf(path_)));
+}
 
-void OutputFile::ClearReloadDue() const { unlink(Hidden(kReloadSuffix).c_str()); }
+void OutputFile::ClearReloadDue() const {
+  // A failure here only causes another reload.
+  std::string draft = Hidden("XXXXXX").string();
+  if (is_in_place_ && WriteDraft(&draft, Sha256Of(fleet::ContentOf(path_)), FileOptions()) &&
+      std::rename(draft.c_str(), Hidden(kLoadedSuffix).c_str()) != 0) {
+    unlink(draft.c_str());
+  }
+  unlink(Hidden(kReloadSuffix).c_str());
+}
 
 fs::path OutputFile::Hidden(const std::string& suffix) const {
   if (is_in_place_ && access(path_.parent_path().c_str(), W_OK) != 0) {

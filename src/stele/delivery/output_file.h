@@ -31,7 +31,8 @@ class OutputFile {
   absl::Status Install(const std::filesystem::path& staged, const std::string& content) const;
 
   // A hidden file beside it records that its reader has yet to be reloaded. That outlives a crash
-  // between the two steps.
+  // between the two steps. A file that is overwritten may outlive its hidden files, as a mount
+  // outlives a container, so its reload is also due unless one of its content is on record.
   absl::Status MarkReloadDue() const;
   bool IsReloadDue() const;
   void ClearReloadDue() const;

@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -25,10 +26,13 @@
 namespace stele::delivery {
 namespace {
 
+constexpr char kConfigIdTag[] = "{{config_id}}";
+
 // A failure is tried again, because a check or a reload may depend on more than the files.
-void Follow(const Renderer& renderer, Replica& replica, supervisor::HealthMonitor& monitor,
-            const Wakeups& wakeups, Snapshot snapshot) {
+void Follow(const Renderer& renderer, Replica& replica, const std::string& check,
+            const supervisor::CheckTiming& timing, const Wakeups& wakeups, Snapshot snapshot) {
   absl::Status logged;
+  std::optional<supervisor::HealthMonitor> monitor;
   std::optional<text::StringMap> monitored;  // the keys that the checks are about
   absl::Duration pause = absl::Seconds(1);
   while (true) {
@@ -40,7 +44,10 @@ void Follow(const Renderer& renderer, Replica& replica, supervisor::HealthMonito
     }
     logged = status;
     if (!status.ok()) monitored.reset();
-    if (status.ok() && std::exchange(monitored, snapshot.keys) != snapshot.keys) monitor.Start();
+    if (status.ok() && std::exchange(monitored, snapshot.keys) != snapshot.keys) {
+      const std::string id = renderer.ConfigIdOf(snapshot);
+      monitor.emplace(absl::StrReplaceAll(check, {{kConfigIdTag, id}}), timing, wakeups).Start();
+    }
     const client::TimeLimit retry(status.ok() ? absl::InfiniteDuration() : pause);
     pause = std::min(2 * pause, absl::Seconds(30));
     std::optional<Snapshot> newer;
@@ -48,9 +55,9 @@ void Follow(const Renderer& renderer, Replica& replica, supervisor::HealthMonito
       signal = wakeups.Wait(std::min(retry.Left(), absl::Seconds(1)));
       if (supervisor::IsStopSignal(signal)) return;
       supervisor::ReapOrphans();
-      newer =
-          replica.Step(status.ok() ? monitor.condition()
-                                   : Condition{Health::kFailing, std::string(status.message())});
+      newer = replica.Step(status.ok() && monitor
+                               ? monitor->condition()
+                               : Condition{Health::kFailing, std::string(status.message())});
     }
     if (newer) snapshot = *std::move(newer);
   }
@@ -109,8 +116,11 @@ class RenderCommand {
     if (options.is_once) return renderer.Deliver(*first);
     supervisor::CheckTiming timing = timing_;
     timing.min_healthy = options.min_healthy;
-    supervisor::HealthMonitor monitor(program_check_, timing, wakeups);
-    Follow(renderer, replica, monitor, wakeups, *std::move(first));
+    if (!options.rollout.empty() && !absl::StrContains(program_check_, kConfigIdTag)) {
+      Log("a program that keeps its old files will count as healthy; to notice that, use "
+          "{{config_id}} in a template and in --program-check");
+    }
+    Follow(renderer, replica, program_check_, timing, wakeups, *std::move(first));
     return absl::OkStatus();
   }
 
@@ -195,6 +205,7 @@ std::vector<cli::Command> RenderCommands() {
        "    --check 'nginx -t -c \"$1\"' --reload 'nginx -s reload'\n\n"
        "Templates are Mustache, with these tags:\n"
        "  {{key db/host}}  {{json db/host}}           a value, as it is or as a JSON string\n"
+       "  {{config_id}}                               an ID of the files, for --program-check\n"
        "  {{#has NAME}}  {{#enabled NAME}}            conditions; ^ in place of # negates\n"
        "  {{#keys FOLDER}}{{name}} {{value}}{{/keys FOLDER}}\n"
        "  {{#folders FOLDER}}{{name}} {{key ./port}}{{/folders FOLDER}}\n"

@@ -1,20 +1,31 @@
 #include "src/stele/delivery/renderer.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/sha256.h"
 #include "src/fleet/system/program.h"
 #include "src/stele/supervisor/notice.h"
 
 namespace stele::delivery {
 
+std::string Renderer::ConfigIdOf(const Snapshot& snapshot) const {
+  std::string digests;
+  for (const Target& target : targets_) digests += Sha256Of(target.source.text());
+  for (const auto& [name, value] : snapshot.keys) digests += Sha256Of(name) + Sha256Of(value);
+  return absl::BytesToHexString(Sha256Of(digests).substr(0, 8));
+}
+
 absl::StatusOr<text::Words> Renderer::Render(const Snapshot& snapshot) const {
+  const std::string config_id = ConfigIdOf(snapshot);
   text::Words contents;
   for (const Target& target : targets_) {
-    absl::StatusOr<std::string> content = target.source.Render(snapshot);
+    absl::StatusOr<std::string> content = target.source.Render(snapshot, config_id);
     if (!content.ok()) return content.status();
     contents.push_back(*std::move(content));
   }
@@ -72,11 +83,15 @@ absl::Status Renderer::Write(const text::Words& contents, std::int64_t revision)
 }
 
 absl::Status Renderer::Reload() const {
-  if (hooks_.reload.empty() || !targets_[0].file.IsReloadDue()) return absl::OkStatus();
+  if (hooks_.reload.empty() ||
+      std::ranges::none_of(targets_, &OutputFile::IsReloadDue, &Target::file)) {
+    return absl::OkStatus();
+  }
   text::Words files;
   for (const Target& target : targets_) files.push_back(target.file.path().string());
   absl::Status status = RunHook("--reload", hooks_.reload, files);
-  if (status.ok()) targets_[0].file.ClearReloadDue();
+  if (!status.ok()) return status;
+  for (const Target& target : targets_) target.file.ClearReloadDue();
   return status;
 }
 

@@ -26,6 +26,9 @@ class Renderer {
   Renderer(std::vector<Target> targets, Hooks hooks)
       : targets_(std::move(targets)), hooks_(std::move(hooks)) {}
 
+  // What {{config_id}} prints. It depends on the templates and the keys, but not on the services,
+  // which may change while a rollout's check runs.
+  std::string ConfigIdOf(const Snapshot& snapshot) const;
   // Fails if any template does.
   absl::StatusOr<text::Words> Render(const Snapshot& snapshot) const;
   // May be repeated after a failure.

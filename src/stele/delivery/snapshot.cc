@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/resumption.h"
+#include "src/stele/delivery/layers.h"
 #include "src/stele/history/key_diff.h"
 #include "src/stele/status/queues.h"
 #include "src/text/printable.h"
@@ -59,6 +60,7 @@ absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Word
     absl::StatusOr<fleet::Changes> keys = ReadPrefix(caller, prefix, snapshot.revision);
     if (!keys.ok()) return keys.status();
     snapshot.revision = keys->revision;
+    text::StringMap layer;
     bool is_empty = true;
     for (fleet::Entry& entry : keys->entries) {
       if (entry.key.starts_with(kRolloutsRoot)) continue;
@@ -66,12 +68,13 @@ absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Word
       const absl::StatusOr<bool> is_place = queue ? IsPlaceInQueue(caller, entry) : false;
       if (!is_place.ok()) return is_place.status();
       if (!*is_place) queue.reset();
-      (queue ? snapshot.queue_keys : snapshot.keys)[entry.key.substr(prefix.size())] =
+      (queue ? snapshot.queue_keys : layer)[entry.key.substr(prefix.size())] =
           entry.value.value_or("");
       if (!queue) snapshot.last_put = std::max(snapshot.last_put, entry.mod_revision);
       // The prefix itself may be an election, whose candidates a template lists.
       is_empty &= queue && (*queue + "/" != prefix || entry.value == "");
     }
+    snapshot.keys = Overlay(std::move(snapshot.keys), std::move(layer));
     if (is_empty) snapshot.empty_prefixes.push_back(prefix);
   }
   return snapshot;

@@ -52,6 +52,7 @@ const TagRule* RuleOf(const std::string& word) {
       {"instances", true, kNone, kItem},
       {"first", true, kNone, kItem},
       {"last", true, kNone, kItem},
+      {"config_id", false, kNone, kItem},
       {"item", false, kNone, kItem},
       {"index", false, kNone, kItem},
       {"name", false, kNone, kItem},
@@ -88,6 +89,16 @@ std::string ProblemOf(const Piece& tag, const TagRule* rule) {
                         "` cannot be a service; write its name without quotes, tags or domain");
   }
   return "";
+}
+
+// Empty if the expression is right.
+std::string SyntaxProblemOf(const std::string& expression, Expressions& expressions) {
+  std::string problem(expressions.CheckSyntax(expression).message());
+  if (!problem.empty() &&
+      std::ranges::count(expression, '{') > std::ranges::count(expression, '}')) {
+    problem += "; `}}` ends the tag, so write `} }` inside an expression";
+  }
+  return problem;
 }
 
 // Whether the expression has the word, other than as a field or a part of a name.
@@ -138,7 +149,9 @@ class Rendering {
     }
   }
 
-  absl::StatusOr<std::string> Run() {
+  absl::StatusOr<std::string> Run(const std::string& config_id) {
+    outermost_["config_id"] = config_id;
+    items_ = {&outermost_};
     Write(0, pieces_.size());
     if (!problem_.ok()) return problem_;
     return std::move(output_);
@@ -328,6 +341,7 @@ class Rendering {
   const std::string& file_;
   const Snapshot& snapshot_;
   Json services_ = Json::object();  // the instances of each
+  Json outermost_;                  // the fields that need no section
   std::vector<const Json*> items_;  // of the sections around the tag, outermost first
   Expressions expressions_{[this](const std::string& name) { return FieldOfItem(name); }};
   bool has_globals_ = false;
@@ -343,13 +357,13 @@ absl::StatusOr<Template> Template::Parse(const std::string& text, const std::str
   absl::StatusOr<std::vector<Piece>> pieces = ParsePieces(text, file);
   if (!pieces.ok()) return pieces.status();
   Template parsed(*std::move(pieces), file);
+  parsed.text_ = text;
   Expressions expressions(nullptr);
   for (const Piece& tag : parsed.pieces_) {
     if (tag.kind == Piece::Kind::kText || tag.kind == Piece::Kind::kSilent) continue;
     const TagRule* const rule = RuleOf(tag.text);
-    const std::string problem = tag.text == "lua"
-                                    ? std::string(expressions.CheckSyntax(tag.argument).message())
-                                    : ProblemOf(tag, rule);
+    const std::string problem =
+        tag.text == "lua" ? SyntaxProblemOf(tag.argument, expressions) : ProblemOf(tag, rule);
     if (!problem.empty()) return TemplateError(file, tag.line, problem);
     const auto uses = [&](TagRule::Source source, const char* variable) {
       return rule == nullptr ? MentionsVariable(tag.argument, variable) : rule->source == source;
@@ -360,8 +374,9 @@ absl::StatusOr<Template> Template::Parse(const std::string& text, const std::str
   return parsed;
 }
 
-absl::StatusOr<std::string> Template::Render(const Snapshot& snapshot) const {
-  return Rendering(pieces_, file_, snapshot).Run();
+absl::StatusOr<std::string> Template::Render(const Snapshot& snapshot,
+                                             const std::string& config_id) const {
+  return Rendering(pieces_, file_, snapshot).Run(config_id);
 }
 
 }  // namespace stele::delivery

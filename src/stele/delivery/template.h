@@ -16,12 +16,14 @@ class Template {
   // Errors name `file` and the line.
   static absl::StatusOr<Template> Parse(const std::string& text, const std::string& file);
 
+  const std::string& text() const { return text_; }
   bool uses_keys() const { return uses_keys_; }
   bool uses_services() const { return uses_services_; }
 
   // Fails if a key that the template prints does not exist, or if the result has more than 64 MiB.
-  // Values are never read as templates.
-  absl::StatusOr<std::string> Render(const Snapshot& snapshot) const;
+  // Values are never read as templates. {{config_id}} prints `config_id`.
+  absl::StatusOr<std::string> Render(const Snapshot& snapshot,
+                                     const std::string& config_id = "") const;
 
  private:
   Template(std::vector<Piece> pieces, std::string file)
@@ -29,6 +31,7 @@ class Template {
 
   std::vector<Piece> pieces_;
   std::string file_;
+  std::string text_;
   bool uses_keys_ = false;
   bool uses_services_ = false;
 };

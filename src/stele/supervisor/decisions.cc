@@ -10,6 +10,8 @@ namespace {
 constexpr absl::Duration kPauseBetweenRuns = absl::Seconds(1);
 // After a delete or a revoke, the successor does not wait.
 constexpr absl::Duration kGraceAfterLoss = absl::Seconds(1);
+// A filter may still be writing the output of a program that has ended.
+constexpr absl::Duration kPauseForLeftovers = absl::Seconds(5);
 
 absl::Duration GraceOf(const Policy& policy, const ClaimFacts& claim) {
   return policy.grace.value_or(claim.ttl / 5);
@@ -76,7 +78,8 @@ void Decisions::TakeSignal(const Facts& facts, Orders& orders) {
         asks_to_stop || facts.is_from_terminal || (role == Role::kLock && facts.signal != SIGWINCH);
     return;
   }
-  run_.had_stop_signal |= asks_to_stop || facts.signal == SIGQUIT;
+  run_.had_stop_signal |=
+      asks_to_stop || facts.signal == SIGQUIT || (facts.signal == SIGHUP && IsExclusive());
   run_.had_terminal_signal |= facts.is_from_terminal;
   if (!asks_to_stop) {
     if (!facts.is_from_terminal) orders.program_signal = facts.signal;
@@ -130,8 +133,9 @@ void Decisions::WhileWaiting(const Facts& facts, Orders& orders) {
 void Decisions::WhileRunning(const Facts& facts, Orders& orders) {
   if (facts.tree.state != TreeState::kRunning) {
     // Scripts take a lock in order to start a daemon. One that exits from a trap does not mean to.
-    orders.spares_leftovers =
-        facts.tree.has_succeeded && !policy_.ends_leftovers && !run_.had_stop_signal;
+    orders.spares_leftovers = (facts.tree.has_succeeded || !IsExclusive()) &&
+                              !policy_.ends_leftovers && !run_.had_stop_signal;
+    if (IsExclusive()) paused_until_ = facts.now + kPauseForLeftovers;
     Stop(Cause::kEnded, 0);
   } else if (HasFailed(facts.claim)) {
     Stop(Cause::kNotAcquired, SIGTERM);
@@ -148,6 +152,11 @@ void Decisions::WhileStopping(const Facts& facts, Orders& orders) {
   if (facts.tree.state == TreeState::kGone) return Finish(run_.cause, facts, orders);
   // Clients must stop coming before the server stops.
   if (policy_.role == Role::kRegister && facts.claim.state != ClaimState::kNone) return;
+  if (run_.cause == Cause::kEnded && IsExclusive() && facts.now < paused_until_ &&
+      !is_interrupted_ && !run_.had_terminal_signal) {
+    orders.wake_at = paused_until_;
+    return;
+  }
   const bool has_ended = facts.tree.state == TreeState::kLeftovers;
   // Otherwise the program gets the chance to stop its children in its own order.
   const bool covers_tree = has_ended || run_.cause != Cause::kStopped ||

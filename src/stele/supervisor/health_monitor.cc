@@ -39,7 +39,9 @@ absl::Status RunCheck(const std::string& check, const text::Words& variables,
   for (const std::string& variable : variables) {
     absl::StrAppend(&script, "command export ", ForShell(variable), " 2>/dev/null\n");
   }
-  absl::StrAppend(&script, "eval ", ForShell(check), " </dev/null\n");
+  absl::StrAppend(&script, "(eval ", ForShell(check), ") </dev/null\n");
+  // The shell leads a process group. Background jobs in it would pile up with each check.
+  script += "code=$?; trap '' TERM; kill -TERM -$$ 2>/dev/null; exit $code\n";
   const absl::Status status = fleet::RunProgramOn(script, {"sh"}, timeout).status();
   return status.ok() ? status : absl::UnknownError(status.message());
 }

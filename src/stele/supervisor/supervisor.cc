@@ -84,6 +84,7 @@ Outcome Supervisor::Run(const Hooks& hooks) {
   const bool ends_with_terminal =
       (options_.policy.repeats || options_.policy.role == Role::kElect) && !IgnoresHangup() &&
       HasControllingTerminal();
+  bool is_sparing = false;
   for (orders_.wake_at = absl::ZeroDuration(); !orders_.exits;) {
     Wakeups::Signal signal =
         wakeups_.Next(std::min(orders_.wake_at - client::BootTime(), absl::Seconds(1)));
@@ -96,8 +97,14 @@ Outcome Supervisor::Run(const Hooks& hooks) {
     }
     if (!decisions_.is_last_run()) hooks.on_wakeup();
     const bool was_killing = orders_.tree_signal == SIGKILL;
-    orders_ = decisions_.Step(Gather(signal));
+    is_sparing |= orders_.spares_leftovers;
+    const Facts facts = Gather(signal);
+    orders_ = decisions_.Step(facts);
     if (tree_) tree_->Carry(orders_);
+    if (orders_.tree_signal == SIGTERM && facts.tree.state == TreeState::kLeftovers &&
+        !is_sparing) {
+      Log(options_.command[0] + " has left processes running; ending them");
+    }
     if (orders_.tree_signal == SIGKILL && !was_killing && has_run_) {
       Log(options_.command[0] + " has not stopped within --stop-timeout; killing it");
     }

@@ -53,11 +53,12 @@ bool EndsSecretName(const std::string& before, const std::string& last) {
   if (last == "tokens") return !IsOneOf(before, {"max", "min", "num", "input", "output", "server"});
   if (last == "pass") return !IsOneOf(before, {"proxy", "fastcgi", "grpc", "uwsgi"});  // nginx's
   return IsOneOf(last, {"pw", "pwd", "apikey", "apikeys", "accesskey", "accountkey", "privatekey",
-                        "secretkey", "credential", "credentials"}) ||
+                        "secretkey", "presharedkey", "psk", "credential", "credentials"}) ||
          (IsOneOf(last, {"key", "keys"}) &&
-          IsOneOf(before, {"access", "account", "encrypt", "hmac", "shared", "admin", "api", "app",
-                           "auth", "jwt", "license", "encryption", "master", "private", "secret",
-                           "signing", "ssl", "tls"}));
+          IsOneOf(before,
+                  {"access", "account", "encrypt", "hmac",      "shared",     "admin",  "api",
+                   "app",    "auth",    "jwt",     "license",   "encryption", "master", "private",
+                   "secret", "signing", "client",  "preshared", "ssh",        "ssl",    "tls"}));
 }
 
 // Such a word behind a secret name makes it a setting about the secret.
@@ -154,7 +155,11 @@ bool MaskArgument(std::string* line) {
     }
     const bool is_directive = at == first || line->compare(first, 5, "user ") == 0 ||
                               word.find_first_of("-_") != std::string::npos;
-    if (word == "Bearer" || (is_directive && HoldsSecrets(word))) {
+    // HAProxy's `stats auth USER:PASSWORD`, and the same pair for curl and others.
+    const bool takes_login = IsOneOf(word, {"auth", "--auth", "--proxy-user"}) ||
+                             (IsOneOf(word, {"-u", "--user"}) && line->find("curl") < at);
+    const bool has_login = takes_login && line->find(':', next) < line->find_first_of(" \t", next);
+    if (word == "Bearer" || has_login || (is_directive && HoldsSecrets(word))) {
       line->replace(next, std::string::npos, kMask);
       break;
     }

@@ -81,6 +81,43 @@ class RenderTest(RenderCase):
             self.stele(*once, f"echo reload >> {self.directory}/reloads")
         self.assertEqual((self.read("reloads"), self.hidden_files()), ("reload\n", []))
 
+    def test_a_reload_that_is_due_outlives_the_directory_of_an_overwritten_file(self):
+        once = ["render", "--once", "--in-place", self.template("new"), "--reload"]
+        self.stele(*once, "false", code=1)
+        for name in self.hidden_files():
+            (self.directory / name).unlink()
+        for _ in range(2):
+            self.stele(*once, f"echo reload >> {self.directory}/reloads")
+        self.assertEqual(self.read("reloads"), "reload\n")
+
+    def test_a_list_in_a_later_layer_replaces_the_whole_list(self):
+        source = self.template("{{#keys}}{{name}} {{/keys}}")
+        for row, (lower, upper, result) in enumerate([
+                ("l/0 l/1 l/2 lx", "l/0", "l/0 lx"), ("l/0/a l/1/a", "l/0/b", "l/0/b"),
+                ("0 1", "0", "0"), ("l/0 l/1", "l", "l"), ("l", "l/0", "l/0"),
+                ("l/0 l/1", "l/1", "l/0 l/1"), ("m/404", "m/500", "m/404 m/500"),
+                ("m/0 m/a", "m/0", "m/0 m/a")]):
+            for layer, names in ("a", lower), ("b", upper):
+                self.put_all(**{f"{row}{layer}/{name}": "x" for name in names.split()})
+            self.assertEqual(self.stele("render", "--dry-run", f"--prefix=/c/{row}a/",
+                                        f"--prefix=/c/{row}b/", source), result + " ")
+
+    def test_a_rollout_fails_if_the_program_keeps_the_old_files(self):
+        self.put_all(a="first")
+        self.follow("render", "--prefix=/c/", "--rollout=r", "--min-healthy=100ms",
+                    self.template("{{key a}} {{config_id}}"), "--check-interval=100ms",
+                    "--reload=grep refused t.out || cp t.out loaded",
+                    "--program-check=grep {{config_id}} loaded")
+        self.wait_for_replicas(1)
+        for value, code in ("second", 0), ("refused", 1):
+            self.put_all(a=value)
+            self.stele("rollout", "status", "--wait", code=code)
+        self.wait_for("second", "t.out")
+
+    def test_braces_that_end_an_expression_early_are_explained(self):
+        source = self.template("{{lua tojson({a={b=1}})}}")
+        self.assertIn("write `} }`", self.stele("render", "--once", source, code=3))
+
     def test_files_are_of_one_revision_and_share_a_reload(self):
         self.put_all(a="0", b="0")
         self.follow("render", "--prefix", "/c/", "--wait", "0s", self.template("{{key a}} ", "a"),
@@ -118,6 +155,8 @@ class RenderTest(RenderCase):
                      "needs root")
     def test_a_mounted_file_in_a_read_only_directory(self):
         self.template("new")
+        (self.directory / "tmp").mkdir()
+        self.environment["TMPDIR"] = str(self.directory / "tmp")
         script = ("mkdir etc; echo older | tee source >etc/file; mount --bind -o ro etc etc;"
                   'mount --bind source etc/file; "$0" render --once t:etc/file --reload=true')
         subprocess.run(["unshare", "-m", "sh", "-ec", script, SERVER.parent / "stele"],

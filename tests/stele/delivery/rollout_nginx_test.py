@@ -22,6 +22,9 @@ http {
   uwsgi_temp_path tmp; scgi_temp_path tmp;
   server {
     listen 127.0.0.1:{{lua getenv("PORT")}};
+    {{#has extra}}listen 127.0.0.1:{{key extra}};{{/has extra}}
+    location = /health/{{config_id}} { rewrite ^ / last; }
+    location /health/ { return 503; }
     location / { return {{key status}} "{{key text}}"; }
   }
 }
@@ -58,15 +61,16 @@ class NginxRolloutTest(DeliveryCase):
         nginx, url = f"{NGINX} -p {self.directory} -e stderr", f"http://127.0.0.1:{port}/"
         self.environment["PORT"] = str(port)
         self.follow("render", "--prefix=/c/", "--rollout=web", "--min-healthy=2s",
-                    f"site:{port}.conf", f'--check={nginx} -t -c "$1"', f"--program-check={url}",
+                    f"site:{port}.conf", f'--check={nginx} -t -c "$1"',
+                    "--program-check=" + url + "health/{{config_id}}",
                     f'--reload=test ! -s {port}.pid || {nginx} -s reload -c "$1"')
         self.wait_for("listen", f"{port}.conf")
         self.follow("service", "register", "web", f"127.0.0.1:{port}", f"--check={url}", "--",
                     *nginx.split(), "-c", f"{port}.conf")
         self.wait_for(f":{port}\n", "haproxy.cfg")
 
-    def apply(self, status, text, code):
-        (self.directory / "web.yaml").write_text(f"status: {status}\ntext: {text}\n")
+    def apply(self, status, text, code, more=""):
+        (self.directory / "web.yaml").write_text(f"status: {status}\ntext: {text}\n{more}")
         print(self.stele("apply", "-f", self.directory / "web.yaml", "--prefix=/c/", "--wait",
                          code=code))
 
@@ -93,6 +97,8 @@ class NginxRolloutTest(DeliveryCase):
                 for status in "2OO", 500:
                     self.apply(status, "new", code=1)
                     self.assertEqual(list(map(answer, ports)), ["new"] * 3)
+                # The port is taken, which nginx notices only after `-s reload` has succeeded.
+                self.apply(200, "newer", code=1, more=f"extra: {front}")
             finally:
                 done.set()
         answers = sum((client.result() for client in clients), collections.Counter())

@@ -69,11 +69,25 @@ TEST(DecisionsTest, ARecordGoesBeforeTheProgramAndALockAfterTheTree) {
 }
 
 TEST(DecisionsTest, LeftoversStayOnlyAfterASuccessWithoutARequestToStop) {
-  for (const int signal : {0, SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
+  for (const int signal : {0, SIGUSR1, SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
     Started run({.role = Role::kLock});
     run.Step(signal);
     run.facts.tree = {.state = TreeState::kLeftovers, .has_succeeded = true};
-    EXPECT_EQ(run.Step().spares_leftovers, signal == 0 || signal == SIGHUP) << signal;
+    EXPECT_EQ(run.Step().spares_leftovers, signal == 0 || signal == SIGUSR1) << signal;
+  }
+}
+
+TEST(DecisionsTest, AHolderWaitsForLeftoversUntilATimeOrASignal) {
+  for (const int signal : {0, SIGTERM}) {
+    Started run({.role = Role::kLock});
+    run.facts.tree.state = TreeState::kLeftovers;
+    run.Step();
+    const Orders waiting = run.Step();
+    EXPECT_TRUE(waiting.wants_claim);
+    EXPECT_EQ(waiting.tree_signal, 0);
+    EXPECT_EQ(waiting.deadline.kill_at, 9000);
+    if (signal == 0) run.facts.now = absl::Seconds(5);
+    EXPECT_EQ(run.Step(signal).tree_signal, SIGTERM);
   }
 }
 

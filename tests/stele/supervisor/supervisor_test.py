@@ -84,10 +84,10 @@ class SupervisorTest(DeliveryCase):
             if survives:
                 os.kill(int(self.read("pid")), signal.SIGKILL)
 
-    def test_only_the_exit_status_0_spares_leftovers_also_after_a_reload(self):
+    def test_only_a_lock_ends_the_leftovers_of_a_failure(self):
         script = ("trap 'echo reloaded >>$0' USR1;" + DAEMON +
                   "; until [ -e $0.end ]; do sleep 0.05; done; exit $1")
-        for role, code in ("lock", 124), ("lock", 0), ("exec", 143), ("exec", 0):
+        for role, code in ("lock", 124), ("lock", 0), ("exec", 143), ("exec", 0), ("register", 3):
             with self.subTest(name := f"{role}{code}"):
                 wrapper = self.follow(*WRAPPERS[role], "--", "sh", "-c", script, name, code)
                 child = self.lines(name)[0]
@@ -98,7 +98,27 @@ class SupervisorTest(DeliveryCase):
                 self.assertEqual(wrapper.wait(PATIENCE_S), code)
                 if survives := exists(child):
                     os.kill(int(child), signal.SIGKILL)
-                self.assertEqual(survives, code == 0)
+                self.assertEqual(survives, code == 0 or role != "lock")
+
+    def test_leftovers_may_finish_before_the_lock_is_released(self):
+        script = "(while [ -e /proc/$$ ]; do sleep 0.05; done; sleep 0.2; echo done >$0) & exit 1"
+        for name in "lock", "elect":
+            wrapper = self.follow(*WRAPPERS[name], "--", "sh", "-c", script, name)
+            self.assertEqual((wrapper.wait(PATIENCE_S), self.read(name)), (1, "done\n"))
+
+    def test_a_lock_ends_the_leftovers_of_a_script_that_exits_on_sighup(self):
+        wrapper = self.follow(*WRAPPERS["lock"], "--", "env", "--default-signal", "sh", "-c",
+                              "trap 'exit 0' HUP; sleep 100 & echo $! >pid; wait")
+        child = self.lines("pid")[0]
+        wrapper.send_signal(signal.SIGHUP)
+        self.assertEqual((wrapper.wait(PATIENCE_S), exists(child)), (0, False))
+        self.assertIn("ending them", self.read("log"))
+
+    def test_the_leftovers_of_a_check_are_ended(self):
+        self.follow(*WRAPPERS["register"], "--check=sleep 100 & echo $! >>pids", "--",
+                    "sleep", "100")
+        child = self.lines("pids")[0]
+        self.eventually(lambda: not exists(child))
 
     @unittest.skipIf(subprocess.run([*NAMESPACE, "true"], check=False).returncode, "needs root")
     def test_children_are_found_in_the_proc_of_an_outer_namespace(self):

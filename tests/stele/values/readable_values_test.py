@@ -108,6 +108,14 @@ class ValuesTest(CommandCase):
         shown = self.apply("a.yaml", "prefix: /c/\nkeys: {password: hunter, TOKEN_TTL: 90}\n")
         self.assertEqual(changed_lines(shown), ["+90", "+********"])
 
+    def test_keys_and_logins_of_common_programs_are_masked(self):
+        for line in ["client-key-data: hunter", " stats auth admin:hunter", "PresharedKey = hunter",
+                     'psk="hunter"', "ssh_key: hunter", "curl -u admin:hunter localhost"]:
+            self.put("/file", line + "\nPublicKey = visible\n")
+            shown = self.stele("get", "/file", "--decode")
+            self.assertNotIn("hunter", shown)
+            self.assertIn("visible", shown)
+
     def test_secrets_are_masked_in_keys_and_in_whole_files(self):
         first = self.revision()
         outputs = [self.apply("a.yaml", SECRET_YAML, "--prefix=/c/"),
