@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/archive/key_chain.h"
+#include "src/archive/succession.h"
 #include "src/archive/time_search.h"
 #include "src/text/printable.h"
 
@@ -33,6 +35,40 @@ std::string DescribeChoices(const Inventory& inventory) {
   return text;
 }
 
+// Release 0.3.0 recorded no origins, so only the operator can say that its archives are obsolete.
+// One that has grown since then belongs to a running cluster.
+void SupersedeUnowned(Inventory* inventory) {
+  Lineage& lineage = inventory->lineage;
+  std::map<std::string, std::int64_t> taken_ms;  // by family
+  for (const auto& [id, origin] : lineage.origins) {
+    if (origin.cause() != Origin::TAKEN_OVER) continue;
+    taken_ms[origin.family()] = std::max(taken_ms[origin.family()], origin.time_ms());
+  }
+  if (taken_ms.size() != 1) return;
+  for (const auto& [id, catalog] : inventory->catalogs) {
+    Origin& origin = lineage.origins.at(id);
+    if (origin.owner() == 0 && lineage.Family(origin.family()).size() == 1 &&
+        catalog.Newest().time_ms < taken_ms.begin()->second) {
+      origin.set_family(taken_ms.begin()->first);
+      origin.set_generation(kUnrelatedGeneration);
+    }
+  }
+}
+
+// A pruned archive keeps its link of the key chain.
+void HidePruned(Inventory* inventory) {
+  for (const auto& [id, standing] : inventory->lineage.Standings()) {
+    const auto found = inventory->catalogs.find(id);
+    if (found == inventory->catalogs.end() || standing == Standing::kProduction) continue;
+    const Catalog& catalog = found->second;
+    if (catalog.checkpoints.empty() && catalog.segments.empty() && catalog.chunks.empty() &&
+        catalog.authorities.empty() && catalog.quiet.empty()) {
+      inventory->catalogs.erase(found);
+      inventory->lineage.folders.erase(id);
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<Inventory> Inventory::Read(const Location& location) {
@@ -44,6 +80,8 @@ absl::StatusOr<Inventory> Inventory::Read(const Location& location) {
     if (!catalog.ok()) return catalog.status();
     inventory.catalogs[id] = *std::move(catalog);
   }
+  SupersedeUnowned(&inventory);
+  HidePruned(&inventory);
   return inventory;
 }
 
@@ -64,7 +102,10 @@ std::vector<std::string> Inventory::Candidates(const std::string& family) const 
   }
   // Production's first checkpoint is not complete, or its folder was removed.
   for (auto each = members.rbegin(); each != members.rend() && ids.empty(); ++each) {
-    if (standings.at(each->id()) == Standing::kSuperseded) ids.push_back(each->id());
+    if (standings.at(each->id()) == Standing::kSuperseded &&
+        each->generation() != kUnrelatedGeneration) {
+      ids.push_back(each->id());
+    }
   }
   if (ids.size() != 1) return ids;
   // Clocks never choose an archive, but may raise a doubt. An owner of release 0.3.0 cannot object.
@@ -93,7 +134,10 @@ absl::StatusOr<ChosenArchive> Inventory::Choose(const std::string& id) const {
   std::vector<std::string> ids = {id};
   if (id.empty() && families.size() == 1) ids = Candidates(*families.begin());
   if (ids.size() == 1 && IsRestorable(ids[0])) {
-    return ChosenArchive{Archive(location, ids[0]), catalogs.at(ids[0])};
+    absl::StatusOr<Archive> archive = Archive(location, ids[0]);
+    if (!id.empty()) archive = WithFittingKey(*archive);
+    if (!archive.ok()) return archive.status();
+    return ChosenArchive{*std::move(archive), catalogs.at(ids[0])};
   }
   return absl::FailedPreconditionError(absl::StrCat(
       id.empty() ? "the URL has the archives of several clusters" : "the URL has no archive ",

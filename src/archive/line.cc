@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/key_chain.h"
 #include "src/archive/time_search.h"
 
 namespace stele::archive {
@@ -74,23 +75,15 @@ Line::Line(ChosenArchive newest, const Lineage& lineage)
 
 absl::Status Line::OpenParent() {
   const Origin& child = origins_[parts_.size() - 1];
-  Location location = parts_.back().archive.location();
-  if (location.key) {
-    const absl::StatusOr<std::string> key = parts_.back().archive.Read(kParentKeyName);
-    if (!key.ok() && !absl::IsDataLoss(key.status())) return key.status();
-    // Only an object under the child's key can say that the parent has none.
-    if (key.ok() && key->empty()) location.key.reset();
-    if (key.ok() && key->size() == ArchiveKey::FromText("").bytes().size()) {
-      location.key = ArchiveKey::FromBytes(*key);
-    }
-  }
-  Archive archive(std::move(location), child.parent());
-  absl::StatusOr<Catalog> catalog = archive.List();
+  absl::StatusOr<Archive> archive =
+      WithFittingKey(Archive(newest().archive.location(), child.parent()));
+  if (!archive.ok()) return archive.status();
+  absl::StatusOr<Catalog> catalog = archive->List();
   if (!catalog.ok()) return catalog.status();
   std::erase_if(catalog->checkpoints, [&child](const Checkpoint& each) {
     return each.at.index > child.fork_index() || each.at.revision > child.fork_revision();
   });
-  parts_.push_back({std::move(archive), *std::move(catalog)});
+  parts_.push_back({*std::move(archive), *std::move(catalog)});
   return absl::OkStatus();
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/key_chain.h"
 
 namespace stele::archive {
 namespace {
@@ -14,6 +15,22 @@ constexpr char kRefusedSuffix[] = "-refused";
 constexpr std::int64_t kAbsenceMs = 30'000;
 // A member is often stopped to copy its files, and may start again after the copy.
 constexpr std::int64_t kCopyHeadStartMs = 600'000;
+
+// Snapshot files and old disks bring back the key of their time.
+absl::Status CheckKeyIsCurrent(const Location& location, const Lineage& lineage,
+                               const Origin& origin) {
+  const std::map<std::string, Standing> standings = lineage.Standings();
+  const std::vector<Origin> family = lineage.Family(origin.family());
+  const auto last = std::find_if(family.rbegin(), family.rend(), [&](const Origin& each) {
+    return standings.at(each.id()) != Standing::kCopy && lineage.folders.contains(each.id());
+  });
+  if (last == family.rend() || last->id() == origin.parent()) return absl::OkStatus();
+  const absl::StatusOr<bool> fits = FitsKey(Archive(location, last->id()));
+  if (!fits.ok() || *fits) return fits.status();
+  return absl::FailedPreconditionError(
+      "this cluster has a backup key that was replaced later, and uploads nothing; run `stele "
+      "backup enable` with the newest --key-file, or with --yes to keep this one");
+}
 
 }  // namespace
 
@@ -155,7 +172,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
   if (!status.ok()) return status;
   around_.process->watched_ms = source_.ElapsedMs();
   const Standing standing = lineage->Standings()[progress_.archive_id()];
-  problem_ = standing == Standing::kProduction
+  problem_ = standing == Standing::kProduction || around_.process->is_drill
                  ? ""
                  : absl::StrCat(
                        "another copy of this cluster has used the backup's URL, so a restore does "
@@ -183,7 +200,7 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
   }
   origin.set_id(source_.NewId());
   if (origin.family().empty()) origin.set_family(origin.id());
-  origin.set_cause(cause);
+  origin.set_cause(around_.process->is_drill ? Origin::COPIED : cause);
   origin.set_owner(around_.process->cluster_id);
   origin.set_time_ms(std::max<std::int64_t>(now.time_ms, 0));
   origin.set_revision(now.revision);
@@ -201,6 +218,11 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
     return absl::FailedPreconditionError(
         "this cluster has settings from before its backup was encrypted, and uploads nothing; run "
         "`stele backup enable` with --key-file, or with --yes to go without");
+  }
+  if (origin.is_encrypted() && progress_.key_id() == around_.config->key_id() &&
+      cause != Origin::RENEWED && around_.config->unencrypted_cluster_id() != origin.owner()) {
+    const absl::Status current = CheckKeyIsCurrent(*around_.location, *lineage, origin);
+    if (!current.ok()) return current;
   }
   return origin;
 }

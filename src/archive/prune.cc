@@ -21,8 +21,10 @@ absl::StatusOr<PrunePlan> PlanRemoval(const Inventory& inventory, const std::str
                      "folder with the storage's own tools"));
   }
   // Checkpoints sort first, so an interrupted removal leaves nothing that looks restorable.
-  const absl::StatusOr<std::vector<std::string>> names = inventory.location.storage->List(id + "/");
+  absl::StatusOr<std::vector<std::string>> names = inventory.location.storage->List(id + "/");
   if (!names.ok()) return names.status();
+  // It may be the only way from the newest key to an earlier archive.
+  std::erase(*names, absl::StrCat(id, "/", kParentKeyName));
   return PrunePlan{*names, kept.front(), *inventory.catalogs.at(kept.front()).checkpoints.rbegin()};
 }
 

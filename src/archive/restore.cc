@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/archive/sealed_authorities.h"
+#include "src/archive/succession.h"
 #include "src/pki/private_file.h"
 #include "src/pki/setting_names.h"
 
@@ -16,32 +17,104 @@ absl::Status SuggestNewCas(const absl::Status& status) {
   return {status.code(), absl::StrCat(status.message(), "; --new-cas restores without the CAs")};
 }
 
-// Tells the new cluster where it forked, and turns the backup of a drill off.
-void AddBackupSettings(const RestoredPoint& restored, bool has_cas, const std::string& drill_url,
-                       const storage::ReadView& view,
-                       std::vector<stelepb::SettingChange>* changes) {
+template <class Message>
+Message SettingOf(const storage::ReadView& view, const char* name) {
+  Message message;
+  for (const stelepb::Setting& setting : view.Settings(name)) {
+    message.ParseFromString(setting.value());
+  }
+  return message;
+}
+
+// Without the requests and confirmations that were meant for the former cluster.
+stelepb::BackupConfig LastingConfig(const storage::ReadView& view) {
+  auto config = SettingOf<stelepb::BackupConfig>(view, kConfigSetting);
+  config.clear_checkpoint_index();
+  config.clear_takes_over_from();
+  config.clear_unencrypted_cluster_id();
+  return config;
+}
+
+struct NewestConfig {
+  std::optional<stelepb::BackupConfig> config;  // none: that of the point; empty: backup is off
+  std::string note;
+};
+
+NewestConfig TurnedOff(const std::string& reason) {
+  return {stelepb::BackupConfig(),
+          absl::StrCat("Warning: the restored cluster's backup is off, because ", reason,
+                       "; run `stele backup enable`.")};
+}
+
+// The operator's last word is in the newest state of the last archive. `dir` is scratch space.
+absl::StatusOr<NewestConfig> ReadNewestConfig(const Inventory& inventory, const std::string& id,
+                                              const ReplayPlan& plan, server::Disk* disk,
+                                              const std::string& dir,
+                                              const ReplayOptions& options) {
+  const std::string last_id = LastSuccessor(inventory, id);
+  if (inventory.lineage.names.contains(DepartureName(last_id))) {
+    return TurnedOff("the backup had moved to another URL, which may have newer data");
+  }
+  const absl::StatusOr<ChosenArchive> last = inventory.Choose(last_id);
+  if (!last.ok()) return last.status();
+  const bool is_at_end = plan.point.kind == Point::Kind::kLatest ||
+                         (plan.point.kind == Point::Kind::kIndex &&
+                          std::cmp_equal(plan.point.value, last->catalog.Newest().index));
+  if (last_id == plan.from->archive.id() && is_at_end) return NewestConfig();
+  const std::vector<Checkpoint> starts(last->catalog.checkpoints.rbegin(),
+                                       last->catalog.checkpoints.rend());
+  const auto replay = Replay::Open(last->archive, starts, disk, dir, options);
+  const absl::Status status =
+      replay.ok() ? (*replay)->AdvanceTo({}, last->catalog) : replay.status();
+  if (status.ok()) return NewestConfig{LastingConfig(*(*replay)->View()), ""};
+  if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
+  return TurnedOff(absl::StrCat("its newest settings cannot be read from archive ", last_id, " (",
+                                status.message(), ")"));
+}
+
+void ReplaceConfig(const stelepb::BackupConfig& config, const storage::ReadView& view,
+                   std::vector<stelepb::SettingChange>* changes) {
+  changes->emplace_back().set_name(kConfigSetting);
+  changes->back().set_value(config.SerializeAsString());
+  changes->back().set_remove(config.url().empty());
+  // `backup enable` takes its defaults from here, and a new key is linked to this one.
+  auto progress = SettingOf<stelepb::BackupProgress>(view, kProgressSetting);
+  progress.set_holds_cas(config.includes_cas());
+  if (!config.url().empty()) {
+    progress.set_key_id(config.key_id());
+    progress.set_key_file(config.key_file());
+  }
+  changes->emplace_back().set_name(kProgressSetting);
+  changes->back().set_value(progress.SerializeAsString());
+}
+
+// Gives the new cluster its configuration, and tells it where it forked. Returns what its ID must
+// depend on, so that members with different settings cannot form a cluster.
+std::string AddBackupSettings(const NewestConfig& newest, const std::string& drill_url,
+                              const storage::ReadView& view, RestoredPoint* restored,
+                              std::vector<stelepb::SettingChange>* changes) {
   stelepb::BackupRestored record;
-  record.set_archive_id(restored.archive_id);
-  record.set_index(restored.position.index);
-  record.set_revision(restored.position.revision);
-  stelepb::BackupConfig config;
-  for (const stelepb::Setting& setting : view.Settings(kConfigSetting)) {
-    config.ParseFromString(setting.value());
-  }
-  // The point may be from before the operator's consent.
-  if (has_cas && !config.url().empty()) {
-    config.set_includes_cas(true);
-    changes->emplace_back().set_name(kConfigSetting);
-    changes->back().set_value(config.SerializeAsString());
-  }
+  record.set_archive_id(restored->archive_id);
+  record.set_index(restored->position.index);
+  record.set_revision(restored->position.revision);
+  const stelepb::BackupConfig former = LastingConfig(view);
+  std::string variant;
   if (!drill_url.empty()) {
     record.add_forbidden_urls(drill_url);
-    record.add_forbidden_urls(config.url());
-    changes->emplace_back().set_name(kConfigSetting);
-    changes->back().set_remove(true);
+    record.add_forbidden_urls(former.url());
+    ReplaceConfig({}, view, changes);
+    variant = " drill";
+  } else if (newest.config && newest.config->SerializeAsString() != former.SerializeAsString()) {
+    ReplaceConfig(*newest.config, view, changes);
+    variant = " " + newest.config->SerializeAsString();
+    restored->backup_note =
+        newest.note.empty()
+            ? "The backup settings changed after this point; the cluster gets the newest ones."
+            : newest.note;
   }
   changes->emplace_back().set_name(kRestoredSetting);
   changes->back().set_value(record.SerializeAsString());
+  return variant;
 }
 
 }  // namespace
@@ -60,6 +133,11 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* l
   RestoredPoint restored;
   restored.archive_id = from.archive.id();
   const auto fill = [&](const std::string& dir) -> absl::StatusOr<server::FilledStore> {
+    const absl::StatusOr<NewestConfig> config =
+        choices.drill_url.empty()
+            ? ReadNewestConfig(inventory, line->newest().archive.id(), *plan, disk, dir, options)
+            : NewestConfig();
+    if (!config.ok()) return config.status();
     const auto replay = Replay::Open(from.archive, plan->starts, disk, dir, options);
     if (!replay.ok()) return replay.status();
     absl::Status status = (*replay)->AdvanceTo(plan->point, from.catalog);
@@ -69,8 +147,8 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* l
     auto changes =
         *sealed ? SettingsFor(**sealed, *(*replay)->View()) : std::vector<stelepb::SettingChange>();
     if (!changes.ok()) return SuggestNewCas(changes.status());
-    AddBackupSettings(restored, sealed->has_value(), choices.drill_url, *(*replay)->View(),
-                      &*changes);
+    const std::string variant =
+        AddBackupSettings(*config, choices.drill_url, *(*replay)->View(), &restored, &*changes);
     status = (*replay)->ChangeSettings(*changes);
     if (status.ok()) status = (*replay)->Finish();
     // Before the store is in place, so that no crash leaves a member that makes new CAs.
@@ -89,9 +167,8 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* l
             ? storage::RevisionJump{(newest / kRevisionBump + 2) * kRevisionBump - revision, true}
             : request.jump;
     restored.new_revision = revision + jump.by;
-    return server::FilledStore{absl::StrCat(from.archive.id(), "@", restored.position.index,
-                                            choices.drill_url.empty() ? "" : " drill"),
-                               revision, jump};
+    return server::FilledStore{
+        absl::StrCat(from.archive.id(), "@", restored.position.index, variant), revision, jump};
   };
   const absl::StatusOr<server::RestoredMember> member = server::RestoreStore(disk, request, fill);
   if (!member.ok()) {

@@ -30,6 +30,7 @@ struct RestoredPoint {
   std::int64_t new_revision = 0;
   bool had_managed_tls = false;
   bool has_cas = false;
+  std::string backup_note;  // for the operator, unless the backup goes on as it did at the point
 };
 
 // As server::RestoreBackup, whose `backup` is not used.

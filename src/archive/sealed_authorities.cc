@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/key_chain.h"
+#include "src/archive/succession.h"
 #include "src/pki/authorities.h"
 #include "src/pki/setting_names.h"
 
@@ -25,24 +27,17 @@ std::string PackAuthorities(const stelepb::Enrolment& state, const storage::Read
 absl::StatusOr<std::optional<SealedAuthorities>> ReadAuthorities(const Inventory& inventory,
                                                                  const std::string& id) {
   if (!inventory.location.key) return std::nullopt;
-  std::string holder = id;
-  const std::map<std::string, Standing> standings = inventory.lineage.Standings();
-  for (const Origin& each : inventory.lineage.Family(inventory.lineage.origins.at(id).family())) {
-    if (standings.at(id) == Standing::kSuperseded && standings.at(each.id()) != Standing::kCopy &&
-        inventory.IsRestorable(each.id())) {
-      holder = each.id();
-    }
-  }
+  const std::string holder = LastSuccessor(inventory, id);
   const std::set<std::uint64_t>& indexes = inventory.catalogs.at(holder).authorities;
   if (indexes.empty()) return std::nullopt;
   SealedAuthorities sealed;
   sealed.index = holder == id ? *indexes.rbegin() : UINT64_MAX;
-  const absl::StatusOr<std::string> bytes =
-      Archive(inventory.location, holder).Read(AuthoritiesName(*indexes.rbegin()));
+  const absl::StatusOr<Archive> archive = WithFittingKey(Archive(inventory.location, holder));
+  if (!archive.ok()) return archive.status();
+  const absl::StatusOr<std::string> bytes = archive->Read(AuthoritiesName(*indexes.rbegin()));
   if (absl::IsPermissionDenied(bytes.status()) && holder != id) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the newest CAs are in archive ", holder,
-                     ", which has another key; give that key and no --archive-id"));
+    return absl::FailedPreconditionError(absl::StrCat("the newest CAs are in archive ", holder,
+                                                      ", which has another key; give that key"));
   }
   if (!bytes.ok()) return bytes.status();
   stelepb::ArchivedAuthorities packed;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/retention.h"
 #include "src/archive/time_search.h"
 
 namespace stele::archive {
@@ -18,6 +19,7 @@ constexpr std::int64_t kCheckpointPeriodMaxMs = std::int64_t{24} * 3600 * 1000;
 // A local checkpoint keeps the store's old files from being deleted.
 constexpr std::int64_t kStuckCheckpointMs = 60'000;
 constexpr std::size_t kIdleEntriesMax = 1000;
+constexpr std::int64_t kWatchPeriodMaxMs = 10'000;
 constexpr std::int64_t kQuietPeriodMs = 60'000;
 
 // Whether a restored cluster is the same without the entry.
@@ -77,7 +79,7 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
   if (!archive_) return Acquire();
   if (hurries) defend_at_ms_ = 0;  // so that the last revocations are sealed too
   if (absl::Status guarded = Guard(); !guarded.ok() || !archive_) return AndMore(guarded);
-  if (needs_checkpoint_) return AndMore(NoteCheckpoint(BeginCheckpoint()));
+  if (needs_checkpoint_) return AndMore(upkeep_.NoteCheckpoint(BeginCheckpoint()));
   // The upload itself takes a part of the interval.
   const bool is_due = std::abs(source_.NowMs() - cut_ms_) >= config_.interval_ms() * 4 / 5;
   if (hurries || has_backlog_ || is_due || source_.BytesAfter(progress_.index()) >= kSegmentBytes) {
@@ -95,12 +97,12 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
 
 absl::StatusOr<bool> Uploader::Maintain() {
   if (proof_) return AndMore(TakeProof());
-  if (upload_ != nullptr) return AndMore(NoteCheckpoint(ContinueCheckpoint()));
-  if (!is_connected_) return AndMore(NoteCheckpoint(BeginCheckpoint()));
+  if (upload_ != nullptr) return AndMore(upkeep_.NoteCheckpoint(ContinueCheckpoint()));
+  if (!is_connected_) return AndMore(upkeep_.NoteCheckpoint(BeginCheckpoint()));
   if (std::abs(source_.NowMs() - audited_ms_) >= config_.interval_ms()) return AndMore(AuditPart());
   if (may_expire_) return AndMore(PlanRemovals());
-  if (!removals_.empty() && source_.ElapsedMs() >= remove_at_ms_) return AndMore(RemoveNext());
-  return IsCheckpointDue() ? AndMore(NoteCheckpoint(BeginCheckpoint())) : has_backlog_;
+  if (upkeep_.IsRemovalDue()) return AndMore(upkeep_.RemoveNext(*archive_));
+  return IsCheckpointDue() ? AndMore(upkeep_.NoteCheckpoint(BeginCheckpoint())) : has_backlog_;
 }
 
 absl::StatusOr<bool> Uploader::Acquire() {
@@ -139,15 +141,15 @@ absl::Status Uploader::Open() {
   absl::StatusOr<Catalog> catalog = archive.List();
   if (!catalog.ok()) return catalog.status();
   const std::uint64_t newest = catalog->Newest().index;
-  if (absl::Status read = DropUnreadable(archive, &*catalog); !read.ok()) return read;
+  if (absl::Status read = upkeep_.DropUnreadable(archive, &*catalog); !read.ok()) return read;
   if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
   const absl::StatusOr<UploadSource::State> state = source_.Confirm();
   if (!state.ok()) return state.status();
   if (newest > state->position.index) return BeginArchive(Origin::DIVERGED);
-  sealed_.reset();
+  upkeep_.ForgetSealed();
   archive_ = std::move(archive);
   catalog_ = *std::move(catalog);
-  removals_.clear();
+  upkeep_.KeepAll();
   may_expire_ = true;
   if (!catalog_.checkpoints.empty()) {
     const std::uint64_t since = catalog_.checkpoints.rbegin()->at.index;
@@ -204,12 +206,12 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
   progress_ = std::move(fresh);
   archive_.emplace(location_, progress_.archive_id(), progress_.stretches_key());
   restored_.reset();
-  sealed_.reset();
+  upkeep_.ForgetSealed();
   known_files_.clear();
   defend_at_ms_ = watch_at_ms_ = 0;
   catalog_ = {};
   upload_.reset();
-  removals_.clear();
+  upkeep_.KeepAll();
   covered_ms_ = 0;
   needs_checkpoint_ = true;
   return Record();
@@ -293,7 +295,7 @@ absl::Status Uploader::MarkQuiet(bool hurries) {
   if (!status.ok()) return status;
   // The last mark before a pause or a jump of the clock stays.
   if (former && cut_ms_ - marked_ms < 2 * kQuietPeriodMs + config_.interval_ms()) {
-    removals_.push_back(QuietName(*former));
+    upkeep_.QueueRemoval(QuietName(*former));
     catalog_.quiet.erase(*former);
   }
   catalog_.quiet.insert(now);
@@ -368,7 +370,7 @@ bool Uploader::IsCheckpointDue() {
 absl::Status Uploader::BeginCheckpoint() {
   upload_.reset();
   // The new checkpoint may use a chunk again.
-  std::erase_if(removals_, [](const std::string& name) { return name.starts_with("chunks/"); });
+  upkeep_.KeepChunks();
   absl::StatusOr<LocalCheckpoint> local = source_.MakeCheckpoint();
   if (!local.ok()) return local.status();
   upload_ = std::make_unique<CheckpointUpload>(source_.files(), *std::move(local), &known_files_);
@@ -387,7 +389,7 @@ absl::Status Uploader::ContinueCheckpoint() {
       Probe(location_.storage.get()).ok()) {
     return BeginArchive(Origin::RENEWED);
   }
-  if (is_complete.ok()) checkpoint_failures_ = 0;
+  if (is_complete.ok()) upkeep_.NoteCheckpointAdvanced();
   if (!is_complete.ok() || !*is_complete) return is_complete.status();
   auto& damaged = *progress_.mutable_damaged();
   damaged.erase(
@@ -397,6 +399,74 @@ absl::Status Uploader::ContinueCheckpoint() {
   upload_.reset();
   may_expire_ = true;
   has_backlog_ = true;
+  return Record();
+}
+
+std::vector<std::string> Uploader::Problems() const {
+  std::vector<std::string> problems = upkeep_.Problems();
+  if (!ownership_.problem().empty()) problems.insert(problems.begin(), ownership_.problem());
+  return problems;
+}
+
+// Closes the archive if it must be listed again.
+absl::Status Uploader::Guard() {
+  if (source_.ElapsedMs() < defend_at_ms_) return absl::OkStatus();
+  const absl::StatusOr<bool> was_claimed = ownership_.Defend();
+  if (!was_claimed.ok()) return was_claimed.status();
+  if (*was_claimed) {
+    archive_.reset();
+    return absl::OkStatus();
+  }
+  if (source_.ElapsedMs() >= watch_at_ms_) {
+    const absl::StatusOr<Ownership::Fork> fork = ownership_.Watch();
+    if (!fork.ok()) return fork.status();
+    if (*fork) return BeginArchive(**fork);
+    watch_at_ms_ = source_.ElapsedMs() + std::min(config_.interval_ms(), kWatchPeriodMaxMs);
+  }
+  absl::Status status = upkeep_.SealSecrets(*archive_);
+  if (absl::IsNotFound(status)) archive_.reset();
+  if (status.ok()) defend_at_ms_ = source_.ElapsedMs() + ClaimPollMs(config_);
+  return status;
+}
+
+absl::Status Uploader::TakeProof() {
+  const ProofResult result = *std::exchange(proof_, std::nullopt);
+  if (result.archive_id != progress_.archive_id()) return absl::OkStatus();
+  *progress_.mutable_proof() = result.proof;
+  upkeep_.ForgetSealed();  // so that they are read again
+  may_expire_ = true;
+  const bool has_lost = upkeep_.NoteDamage(result);
+  if (progress_.damaged_size() > kDamagedObjectsMax) return BeginArchive(Origin::RENEWED);
+  if (!has_lost && (result.proof.error().empty() || upload_ != nullptr)) return Record();
+  // A checkpoint in progress may count on a damaged chunk. The new one uploads it again.
+  absl::Status status = DropBrokenCheckpoints(*archive_, &catalog_);
+  if (status.ok()) return upkeep_.NoteCheckpoint(BeginCheckpoint());
+  upload_.reset();
+  archive_.reset();
+  return status;
+}
+
+absl::Status Uploader::PlanRemovals() {
+  // What stays must include a checkpoint that was read back.
+  const std::uint64_t proven =
+      progress_.proof().error().empty() ? progress_.proof().checkpoint_index() : 0;
+  const std::optional<Checkpoint> oldest = OldestNeeded(catalog_, config_.keep_ms(), proven);
+  if (!oldest || *oldest == *catalog_.checkpoints.begin()) {
+    may_expire_ = false;
+    return absl::OkStatus();
+  }
+  // What is removed must not depend on what this member remembers of the archive.
+  absl::StatusOr<Catalog> listed = archive_->List();
+  if (!listed.ok()) return listed.status();
+  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
+  if (!state.ok()) return state.status();
+  if (listed->Newest().index > state->position.index) return BeginArchive(Origin::DIVERGED);
+  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+  if (absl::Status queued = upkeep_.QueueExpired(*archive_, proven, &*listed); !queued.ok()) {
+    return queued;
+  }
+  catalog_ = *std::move(listed);
+  may_expire_ = false;
   return Record();
 }
 

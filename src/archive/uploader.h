@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +15,7 @@
 #include "src/archive/checkpoint_upload.h"
 #include "src/archive/ownership.h"
 #include "src/archive/proof.h"
+#include "src/archive/upkeep.h"
 
 namespace stele::archive {
 
@@ -57,13 +57,9 @@ class Uploader {
   absl::Status Open();
   absl::Status BeginArchive(Origin::Cause cause);
   absl::Status Guard();
-  absl::Status SealSecrets();
   absl::Status MarkQuiet(bool hurries);
   void NoteClock(const UploadSource::State& state);
   absl::Status TakeProof();
-  absl::Status DropUnreadable(const Archive& archive, Catalog* catalog) const;
-  absl::Status NoteCheckpoint(absl::Status status);
-  absl::Status RemoveNext();
   absl::Status Replicate();
   absl::StatusOr<bool> UploadLog();
   absl::StatusOr<bool> AdoptSegments();
@@ -85,21 +81,15 @@ class Uploader {
   std::optional<stelepb::BackupRestored> restored_;
   Ownership ownership_;
   std::optional<ProofResult> proof_;
-  std::optional<std::string> sealed_;  // the CAs in the archive, once they were read
-  std::string removal_error_;
-  std::string checkpoint_error_;
-  int checkpoint_failures_ = 0;
-  int removal_failures_ = 0;
   // By ElapsedMs.
   std::int64_t defend_at_ms_ = 0;
   std::int64_t watch_at_ms_ = 0;
-  std::int64_t remove_at_ms_ = 0;
   std::optional<Archive> archive_;
   Catalog catalog_;
   Audit audit_;
   KnownFiles known_files_;
   std::unique_ptr<CheckpointUpload> upload_;
-  std::deque<std::string> removals_;
+  Upkeep upkeep_{&source_, &process_, &config_, &progress_, &catalog_};
   bool needs_checkpoint_ = false;  // the log does not continue the archive
   bool is_connected_ = true;       // a checkpoint and an unbroken log lead to progress_
   bool has_backlog_ = false;

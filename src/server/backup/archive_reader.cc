@@ -84,6 +84,32 @@ absl::Status ListGap(const storage::ReadView& live, stelepb::HistoryRequest requ
   return status;
 }
 
+// Production's storage is known by the archives in it, whatever path leads there.
+absl::Status CheckDrillStaysAway(const BackupSettings& settings,
+                                 const stelepb::BackupConfig& config,
+                                 const archive::Access& access) {
+  if (settings.restored.forbidden_urls().empty()) return absl::OkStatus();
+  absl::Status refusal = absl::FailedPreconditionError(
+      "this cluster was restored with --drill, and must not write to production's URL");
+  if (std::ranges::count(settings.restored.forbidden_urls(), config.url()) > 0) return refusal;
+  const absl::StatusOr<archive::Location> location = archive::OpenLocation(config, access);
+  if (!location.ok()) return location.status();
+  // The storage is new, or the check that follows reports its failure.
+  if (!archive::ReadMarker(location->storage.get(), /*creates=*/false).ok()) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<archive::Lineage> lineage = archive::Lineage::Read(*location);
+  if (!lineage.ok()) return absl::FailedPreconditionError(lineage.status().message());
+  for (const auto& [id, origin] : lineage->origins) {
+    if (id == settings.restored.archive_id() ||
+        (origin.family() == settings.progress.origin().family() &&
+         origin.cause() != archive::Origin::COPIED)) {
+      return refusal;
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<Reader::View> ArchiveReader::Find(const PastStores::Question& question) {
@@ -177,15 +203,16 @@ absl::StatusOr<stelepb::CheckBackupResponse> ArchiveReader::Check(
     const stelepb::CheckBackupRequest& request) {
   const Reader::View view = member_.reader->Serializable();
   stelepb::BackupConfig config;
-  if (config.ParseFromString(request.config()) &&
-      std::ranges::count(BackupSettings::Of(*view).restored.forbidden_urls(), config.url()) > 0) {
-    return absl::FailedPreconditionError(
-        "this cluster was restored with --drill, and must not write to production's URL");
+  const auto is_cancelled = [this, until = member_.host->Now() + kCheckTime] {
+    return is_stopping_ || member_.host->Now() > until;
+  };
+  if (config.ParseFromString(request.config())) {
+    const absl::Status allowed = CheckDrillStaysAway(BackupSettings::Of(*view), config,
+                                                     {.attempts = 2, .is_cancelled = is_cancelled});
+    if (!allowed.ok()) return allowed;
   }
   absl::StatusOr<stelepb::CheckBackupResponse> response =
-      CheckBackup(request, member_.data_dir, [this, until = member_.host->Now() + kCheckTime] {
-        return is_stopping_ || member_.host->Now() > until;
-      });
+      CheckBackup(request, member_.data_dir, is_cancelled);
   if (!response.ok()) return response;
   response->set_is_finalized(storage::IsFinalized(*view));
   response->set_has_cas(!member_.authorities(*view).empty());

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/archive/succession.h"
 #include "src/base/sha256.h"
 #include "src/server/backup/leader_source.h"
 #include "src/text/printable.h"
@@ -32,6 +33,27 @@ std::string PlaceOf(const std::string& directory) {
                                found.stx_btime.tv_nsec, " ",
                                text::ReadTextFile("/etc/machine-id").value_or("")))
       .substr(0, 8);
+}
+
+// Tells a restore from the former URL that its settings are obsolete. That storage may be gone, so
+// there is one short attempt.
+void RecordDeparture(const BackupMember& member, stelepb::BackupConfig former,
+                     const std::string& archive_id) {
+  former.clear_key_file();
+  former.clear_key_id();
+  const auto is_late = [&member, until = member.host->Now() + kRetryPauseMax] {
+    return member.host->Now() > until;
+  };
+  const auto location =
+      member.open_location(former, {.is_cancelled = is_late, .data_dir = member.data_dir});
+  absl::Status status = location.status();
+  if (status.ok()) {
+    status = archive::ReadMarker(location->storage.get(), /*creates=*/false).status();
+  }
+  if (status.ok()) status = location->storage->Put(archive::DepartureName(archive_id), "\n");
+  if (status.ok()) return;
+  spdlog::warn("backup: cannot record the new URL at the former one: {}",
+               text::Printable(std::string(status.message())));
 }
 
 }  // namespace
@@ -90,11 +112,22 @@ void Archiver::Run() {
   process_.self.set_place(PlaceOf(member_.store_dir));
   process_.cluster_id = member_.facts->cluster_id();
   process_.is_forced = member_.is_forced;
+  std::optional<stelepb::BackupConfig> former;
   for (bool is_last = false; !is_last;) {
     is_last = give_up_at_ns_ != 0;
     if (config_version_ != 0 && member_.raft->facts().is_leader) {
       const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
-      if (settings.config) Lead(settings);
+      process_.is_drill = !settings.restored.forbidden_urls().empty();
+      // A copy that gets its own URL must not speak for production's archive.
+      if (former && settings.config && former->url() != settings.config->url() &&
+          former->url() == settings.progress.url() &&
+          settings.progress.writer().run() == process_.self.run()) {
+        RecordDeparture(member_, *former, settings.progress.archive_id());
+      }
+      if (settings.config) {
+        former = settings.config;
+        Lead(settings);
+      }
     }
     if (config_version_ == 0 || !member_.raft->facts().is_leader) {
       const std::lock_guard lock(mutex_);

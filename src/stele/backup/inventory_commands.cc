@@ -103,9 +103,8 @@ class PruneCommand {
         flags_->IsGiven("keep") ? absl::StrCat("archive ", plan->kept_archive_id, " before ",
                                                archive::Describe(plan->kept_checkpoint.at))
                                 : "all of archive " + archive_id_);
-    if (plan->names.empty() || !is_confirmed_) {
-      cli::Session::Write(plan->names.empty() ? "Nothing to remove.\n"
-                                              : absl::StrCat("--yes would remove ", what, ".\n"));
+    if (plan->names.empty()) {
+      cli::Session::Write("Nothing to remove.\n");
       return absl::OkStatus();
     }
     if (const absl::Status kept = RestoreWhatStays(*inventory, *plan); !kept.ok()) {
@@ -113,6 +112,10 @@ class PruneCommand {
           cli::kExitError,
           absl::StrCat("nothing was removed, because what would stay cannot be restored: ",
                        kept.message()));
+    }
+    if (!is_confirmed_) {
+      cli::Session::Write(absl::StrCat("--yes would remove ", what, ".\n"));
+      return absl::OkStatus();
     }
     cli::Progress progress("removing objects", std::ssize(plan->names),
                            cli::Progress::Unit::kPieces);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "src/archive/key_chain.h"
 #include "src/archive/retention.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
@@ -48,6 +49,22 @@ absl::Status CheckIsWhole(const archive::ChosenArchive& from,
     return absl::DataLossError(
         absl::StrCat("the archive lacks entries that were uploaded; the last good point is ",
                      archive::Describe(intervals.back().last)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckKeyOpensAncestors(const archive::Inventory& inventory, const std::string& id) {
+  for (const archive::Origin& child : inventory.lineage.Ancestry(id)) {
+    if (!child.is_encrypted()) break;  // it cannot hold a key
+    if (!inventory.IsRestorable(child.parent())) continue;
+    const absl::StatusOr<archive::ChosenArchive> parent = inventory.Choose(child.parent());
+    const absl::StatusOr<bool> fits =
+        parent.ok() ? archive::FitsKey(parent->archive) : parent.status();
+    if (!fits.ok()) return fits.status();
+    if (*fits) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the key does not open the earlier archive ", child.parent(),
+        "; keep that archive's own key for its history, or remove it with `stele backup prune`"));
   }
   return absl::OkStatus();
 }
@@ -115,7 +132,7 @@ class VerifyCommand {
         return status;
       }
     }
-    return whole;
+    return whole.ok() ? CheckKeyOpensAncestors(*inventory, from->archive.id()) : whole;
   }
 
   cli::ArchiveFlags access_;

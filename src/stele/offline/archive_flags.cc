@@ -86,6 +86,14 @@ absl::StatusOr<archive::Line> ChooseLine(const archive::Inventory& inventory,
               << archive::Describe(inventory.lineage.origins.at(taken))
               << "); `stele backup list` shows the others.\n";
   }
+  const archive::Origin& origin = inventory.lineage.origins.at(taken);
+  if (id.empty() && origin.cause() == archive::Origin::MOVED &&
+      inventory.IsRestorable(origin.parent())) {
+    Warn(absl::StrCat("archive ", taken,
+                      " comes from a data directory that was moved or copied; if that was not "
+                      "production, give --archive-id ",
+                      origin.parent()));
+  }
   return archive::Line(*std::move(chosen), inventory.lineage);
 }
 

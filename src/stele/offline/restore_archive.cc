@@ -56,12 +56,10 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
     std::cerr << "Restore the other members with: --archive-id " << restored->archive_id
               << " --to index:" << restored->position.index << (is_drill_ ? " --drill" : "");
     // Once the first members run, their archive would raise the revision of the others.
-    if (bumps) {
-      std::cerr << " --bump-revision " << restored->new_revision - restored->position.revision
-                << " --mark-compacted";
-    }
-    std::cerr << "\n";
+    const std::int64_t bump = restored->new_revision - restored->position.revision;
+    std::cerr << " --bump-revision " << bump << (bump > 0 ? " --mark-compacted\n" : "\n");
   }
+  if (!restored->backup_note.empty()) std::cerr << restored->backup_note << "\n";
   if (is_drill_) std::cerr << "This is a drill: the cluster writes nothing to the URL.\n";
   if (restored->has_cas) {
     std::cerr << "The CAs are restored, so existing certificates work. Start this member, and "

@@ -7,7 +7,8 @@ stele_python_test(stele_archive_faults_test faults_test.py TIMEOUT 900 SHARDS 2 
 stele_python_test(stele_archive_minio_test faults_test.py TIMEOUT 900 SERIAL LONG
   ARGS --minio ${CMAKE_SOURCE_DIR}/build/long/minio/bin/minio -k from_s3 -k losing_all_disks)
 stele_python_test(stele_archive_kubernetes_test kubernetes_test.py TIMEOUT 600 WEIGHT 2 LONG)
-stele_python_test(stele_archive_lineage_test lineage_test.py TIMEOUT 400 SHORT_ARGS CopiesTest
+stele_python_test(stele_archive_lineage_test lineage_test.py TIMEOUT 400
+  SHORT_ARGS CopiesTest KeysTest.test_an_early_point_gets_the_newest_settings
   ARGS --clock-library $<TARGET_FILE:stele_clock_offset> --release ${previous_release})
 stele_python_test(stele_archive_proof_test proof_test.py TIMEOUT 400
   SHORT_ARGS ProofTest CredentialsTest)

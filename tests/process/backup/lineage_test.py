@@ -20,6 +20,14 @@ class LineageCase(ArchiveCase):
         self.put_archived(member, "k", "production")
         return member
 
+    def restore_snapshot(self):
+        (member,) = self.prepare(1)
+        self.run_ok("snapshot", "restore", self.root / "snapshot", f"--name={member.name}",
+                    f"--data-dir={member.data_dir}", f"--initial-cluster={member.initial_cluster}",
+                    f"--initial-advertise-peer-urls={member.peer_url}")
+        member.start()
+        return member
+
     def value_at(self, member, point):
         return self.ask_ok(member, "get", "k", "--at", point, "--print-value-only").stdout.strip()
 
@@ -36,6 +44,7 @@ class CopiesTest(LineageCase):
         shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
         clone.start()
         self.put_archived(clone, "k", "experiment")
+        self.assertIn("moved or copied", self.at_url("get", "k").stderr)
         member.start()
         own, copied = self.await_states("production", "copy")
         self.assertEqual(self.archived_value("k"), "production")
@@ -64,12 +73,98 @@ class CopiesTest(LineageCase):
         before = set(self.storage.path.glob("**/*"))
         drill = self.restore("--drill")
         self.assertEqual(contents(drill), {"k": "production"})
-        self.assert_fails(self.ask(drill, "backup", "enable", self.storage.url), "--drill")
+        (self.root / "alias").symlink_to(self.storage.path)
+        for url in self.storage.url, f"file://{self.root}/alias":
+            self.assert_fails(self.ask(drill, "backup", "enable", url), "--drill")
         drill.stop()
         self.assertEqual(set(self.storage.path.glob("**/*")), before)
 
+    def test_a_drills_archive_is_a_copy_wherever_it_ends_up(self):
+        self.production().stop()
+        drill = self.restore("--drill")
+        put(drill, "k", "drill")
+        for flags in [], ["--take-over"]:
+            self.ask_ok(drill, "backup", "enable", f"file://{self.root}/own", *flags)
+        drill.stop()
+        shutil.copytree(self.root / "own", self.storage.path, dirs_exist_ok=True)
+        self.assertEqual(self.archived_value("k"), "production")
+
+
+class KeysTest(LineageCase):
+    def test_an_early_point_gets_the_newest_settings(self):
+        retired, key = self.new_key("retired"), self.new_key()
+        member = self.production(retired, "--keep=1h")
+        self.put_archived(member, "k", "later")
+        self.enable(member, key)
+        self.enable(member, "--keep=99h")
+        member.stop()
+        restored = self.restore(key, "--to=2")
+        self.put_archived(restored, "k", "secret")
+        self.assert_fails(self.at_url("get", "k", retired), "another key")
+        self.assertEqual(self.archived_value("k", key), "secret")
+        self.assertIn("Keeps 99h", self.ask(restored, "backup", "status").stdout)
+
+    def test_no_other_way_back_uploads_under_a_retired_key(self):
+        retired, key = self.new_key("retired"), self.new_key()
+        member = self.production(retired)
+        self.ask_ok(member, "snapshot", "save", self.root / "snapshot")
+        self.enable(member, key)
+        member.stop()
+        first, _ = self.await_states("superseded", "production")
+        (other,) = self.prepare(1)
+        self.assertIn("backup is off",
+                      self.try_restore(other, retired, "--archive-id", first).stderr)
+        restored = self.restore_snapshot()
+        self.await_problem(restored, "key that was replaced")
+        self.await_states("superseded", "production")
+        self.enable(restored, key)
+
+    def test_the_newest_key_opens_the_line_after_a_restore_and_prune(self):
+        member = self.production(self.new_key())
+        self.put_archived(member, "k", "later")
+        key = self.new_key()
+        self.enable(member, key)
+        member.stop()
+        restored = self.restore(key, "--to=2")
+        self.enable(restored, key)
+        restored.stop()
+        first, middle, _ = self.await_states("superseded", "superseded", "production")
+        self.assertIn("Removed", self.at_url("prune", key, "--archive-id", middle, "--yes").stdout)
+        self.assertEqual(self.archived_value("k", key, "--at=2"), "production")
+        self.assertEqual(self.archived_value("k", key, "--archive-id", first), "later")
+        self.assertNotIn(middle, self.at_url("list").stdout)
+        self.assert_fails(self.at_url("prune", "--archive-id", first), "cannot be restored")
+        self.assertIn("intact", self.at_url("verify", key).stdout)
+        shutil.rmtree(self.storage.path / middle)
+        self.assert_fails(self.at_url("verify", key), f"does not open the earlier archive {first}")
+
 
 class LineTest(LineageCase):
+    def test_a_restore_does_not_return_to_a_former_url(self):
+        member = self.production()
+        self.ask_ok(member, "backup", "enable", f"file://{self.root}/newer")
+        member.stop()
+        (restored,) = self.prepare(1)
+        self.assertIn("moved to another URL", self.try_restore(restored).stderr)
+        restored.start()
+        self.assertEqual(contents(restored), {"k": "production"})
+        self.assertNotIn("interval_ms", restored.call("stele/report").get("backup", {}))
+
+    def test_the_printed_flags_restore_the_other_members_before_a_key_change(self):
+        member = self.production(self.new_key())
+        self.put_archived(member, "k", "later")
+        key = self.new_key()
+        self.enable(member, key)
+        member.stop()
+        flags, clusters = ["--to=2"], set()
+        for each in self.prepare(3):
+            done = self.try_restore(each, key, *flags)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            flags = done.stderr.split("other members with:")[1].splitlines()[0].split()
+            self.assertIn("--mark-compacted", flags)
+            clusters.add(done.stdout.split()[-1])
+        self.assertEqual(len(clusters), 1)
+
     def test_history_follows_the_line_through_keys_a_forced_start_and_restores(self):
         member = self.production()
         values = {2: "production"}
@@ -108,15 +203,19 @@ class LineTest(LineageCase):
 
     def test_a_restore_does_not_end_encryption(self):
         member = self.production()
+        self.ask_ok(member, "snapshot", "save", self.root / "snapshot")
         self.put_archived(member, "k", "later")
         key = self.new_key()
         self.enable(member, key)
         member.stop()
-        restored = self.restore(key, "--to=2")
+        restored = self.restore_snapshot()
         self.await_problem(restored, "before its backup was encrypted")
-        self.await_states("superseded", "production")
+        plain, _ = self.await_states("superseded", "production")
         self.enable(restored, key)
         self.assertEqual(self.archived_value("k", key), "production")
+        restored.stop()
+        self.put_archived(self.restore(key, "--archive-id", plain, "--to=2"), "k", "secret")
+        self.assertEqual(self.archived_value("k", key), "secret")
 
     def test_disable_uploads_the_last_writes(self):
         member = self.production()
@@ -150,6 +249,15 @@ class LineTest(LineageCase):
 
 @unittest.skipUnless(pathlib.Path(option("--release")).exists(), "see ./dev test --long")
 class PreviousReleaseTest(LineageCase):
+    def test_taking_over_supersedes_its_dead_archives(self):
+        self.production(binary=option("--release")).stop()
+        (dead,) = self.await_states("production")
+        member = self.production()
+        self.put_archived(member, "k", "alive")
+        self.enable(member, "--take-over")
+        self.assertEqual(self.archived_value("k"), "alive")
+        self.assertIn("Removed", self.at_url("prune", "--archive-id", dead, "--yes").stdout)
+
     def test_it_continues_and_restores_the_archive_of_an_unfinalized_cluster(self):
         old = pathlib.Path(option("--release"))
         key = self.new_key()

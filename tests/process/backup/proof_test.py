@@ -9,10 +9,12 @@ import os
 import sys
 import threading
 import unittest
+import unittest.mock
 import urllib.parse
 
 from archive_case import ArchiveCase, flip_a_bit, put
-from storages import ACCESS_KEY, SECRET_KEY, MockS3
+from storages import ACCESS_KEY, SECRET_KEY, MockS3, S3SigV4Auth
+from tls_certificates import Authority
 
 
 class ProofTest(ArchiveCase):
@@ -177,6 +179,23 @@ class CredentialsTest(ArchiveCase):
 
     def try_enable(self, member, *flags):
         return self.ask(member, "backup", "enable", self.storage.url, *self.storage.flags, *flags)
+
+    def test_the_profile_gives_the_region_and_the_endpoint(self):
+        endpoint = self.storage.flags.pop().split("=")[1]
+        with open(self.root / "config", "a") as profile:
+            profile.write(f"region = eu-north-1\nendpoint_url = {endpoint}\n")
+        with unittest.mock.patch("storages.S3SigV4Auth",
+                                 lambda keys, name, _: S3SigV4Auth(keys, name, "eu-north-1")):
+            # The proxy keeps a request for the default endpoint on this machine.
+            member = self.start(AWS_CONFIG_FILE=f"{self.root}/config", https_proxy=self.url)
+            self.check_uploads(member)
+
+    def test_the_environment_names_the_servers_ca(self):
+        authority = Authority(self.root, "ca")
+        self.use(MockS3(self.root, tls_pair=authority.issue("s3", "s3")))
+        self.assert_fails(self.try_enable(self.start()), "certificate")
+        for name in "SSL_CERT_FILE", "AWS_CA_BUNDLE":
+            self.enable(self.start(**{name: str(authority.certificate)}))
 
     def test_web_identity(self):
         self.check_uploads(self.start(AWS_WEB_IDENTITY_TOKEN_FILE=f"{self.root}/token",

@@ -62,6 +62,20 @@ class AuthoritiesTest(TotalLossCase):
         self.assertRegex(said, r"renewed from \w+ at revision 3.*\nRestored revision 2 ")
         self.assertIn(b"PRIVATE KEY", (self.root / "default.stele/pki/state").read_bytes())
 
+    def test_withdrawn_consent_stays_withdrawn(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        member = self.init()
+        self.stele("backup", "enable", *archive, "--interval=200ms")
+        self.stele("put", "k", "early")
+        self.stele("backup", "enable", *archive, "--include-cas=false")
+        member.stop()
+        member.wipe()
+        (self.root / "env").touch()
+        self.stele("snapshot", "restore", *archive, "--to=2", f"--data-dir={member.data_dir}",
+                   files=self.root)
+        member.start().ready()
+        self.assertNotIn("holds the CAs", self.stele("backup", "now"))
+
     def test_an_early_point_gets_the_newest_cas_and_revocations_after_consent(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()

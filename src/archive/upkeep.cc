@@ -1,24 +1,23 @@
-// The uploader's work beside the log and checkpoints: ownership, secrets, repair and expiry.
+#include "src/archive/upkeep.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/audit.h"
 #include "src/archive/line.h"
 #include "src/archive/retention.h"
-#include "src/archive/uploader.h"
 
 namespace stele::archive {
 namespace {
 
-constexpr std::int64_t kWatchPeriodMaxMs = 10'000;
 constexpr int kLastingFailures = 5;
 constexpr std::int64_t kRemovalPauseIntervals = 6;
 
 }  // namespace
 
-std::vector<std::string> Uploader::Problems() const {
+std::vector<std::string> Upkeep::Problems() const {
   std::vector<std::string> problems;
-  if (!ownership_.problem().empty()) problems.push_back(ownership_.problem());
   if (checkpoint_failures_ >= kLastingFailures) {
     problems.push_back("the backup makes no checkpoint: " + checkpoint_error_);
   }
@@ -29,7 +28,7 @@ std::vector<std::string> Uploader::Problems() const {
   return problems;
 }
 
-absl::Status Uploader::NoteCheckpoint(absl::Status status) {
+absl::Status Upkeep::NoteCheckpoint(absl::Status status) {
   if (!status.ok()) {
     ++checkpoint_failures_;
     checkpoint_error_ = std::string(status.message());
@@ -37,41 +36,21 @@ absl::Status Uploader::NoteCheckpoint(absl::Status status) {
   return status;
 }
 
-// Closes the archive if it must be listed again.
-absl::Status Uploader::Guard() {
-  if (source_.ElapsedMs() < defend_at_ms_) return absl::OkStatus();
-  const absl::StatusOr<bool> was_claimed = ownership_.Defend();
-  if (!was_claimed.ok()) return was_claimed.status();
-  if (*was_claimed) {
-    archive_.reset();
-    return absl::OkStatus();
-  }
-  if (source_.ElapsedMs() >= watch_at_ms_) {
-    const absl::StatusOr<Ownership::Fork> fork = ownership_.Watch();
-    if (!fork.ok()) return fork.status();
-    if (*fork) return BeginArchive(**fork);
-    watch_at_ms_ = source_.ElapsedMs() + std::min(config_.interval_ms(), kWatchPeriodMaxMs);
-  }
-  absl::Status status = SealSecrets();
-  if (status.ok()) defend_at_ms_ = source_.ElapsedMs() + ClaimPollMs(config_);
-  return status;
-}
-
-absl::Status Uploader::SealSecrets() {
-  if (!location_.key) return absl::OkStatus();
+absl::Status Upkeep::SealSecrets(const Archive& archive) {
+  if (!archive.location().key) return absl::OkStatus();
   if (progress_.owes_parent_key()) {
     const auto key = std::ranges::find(process_.keys, progress_.parent_key_id(), &ArchiveKey::id);
     const std::string bytes = key == process_.keys.end() ? "" : key->bytes();
     if (bytes.empty() && !progress_.parent_key_id().empty()) {
       source_.Warn("the former key is gone, so history does not reach into the former archive");
-    } else if (absl::Status sent = archive_->Write(kParentKeyName, {bytes}, false); !sent.ok()) {
+    } else if (absl::Status sent = archive.Write(kParentKeyName, {bytes}, false); !sent.ok()) {
       return sent;
     }
     progress_.clear_owes_parent_key();
   }
   std::set<std::uint64_t>& indexes = catalog_.authorities;
   if (!sealed_ && !indexes.empty()) {
-    const absl::StatusOr<std::string> read = archive_->Read(AuthoritiesName(*indexes.rbegin()));
+    const absl::StatusOr<std::string> read = archive.Read(AuthoritiesName(*indexes.rbegin()));
     if (!read.ok() && !absl::IsDataLoss(read.status())) return read.status();
     sealed_ = read.value_or("");
   }
@@ -81,9 +60,9 @@ absl::Status Uploader::SealSecrets() {
     if (!state.ok()) return state.status();
     const std::uint64_t index =
         std::max(state->position.index, indexes.empty() ? 0 : *indexes.rbegin() + 1);
-    absl::Status status = CheckMarker();
+    absl::Status status = ReadMarker(archive.location().storage.get(), /*creates=*/false).status();
     if (status.ok()) {
-      status = archive_->Write(AuthoritiesName(index), {wanted}, /*compresses=*/false);
+      status = archive.Write(AuthoritiesName(index), {wanted}, /*compresses=*/false);
     }
     if (!status.ok()) return status;
     indexes.insert(index);
@@ -96,51 +75,24 @@ absl::Status Uploader::SealSecrets() {
   return absl::OkStatus();
 }
 
-absl::Status Uploader::TakeProof() {
-  const ProofResult result = *std::exchange(proof_, std::nullopt);
-  if (result.archive_id != progress_.archive_id()) return absl::OkStatus();
-  *progress_.mutable_proof() = result.proof;
-  sealed_.reset();  // so that they are read again
-  may_expire_ = true;
+bool Upkeep::NoteDamage(const ProofResult& result) {
   bool has_lost = false;
   for (const std::string& name : result.damaged) {
     if (!catalog_.Remove(name)) continue;  // it has expired meanwhile
-    source_.Warn(
-        absl::StrCat(archive_->id(), "/", name, " is damaged or has disappeared from the archive"));
+    source_.Warn(absl::StrCat(result.archive_id, "/", name,
+                              " is damaged or has disappeared from the archive"));
     progress_.add_damaged(name);
     has_lost = true;
   }
-  if (progress_.damaged_size() > kDamagedObjectsMax) return BeginArchive(Origin::RENEWED);
-  if (!has_lost && (result.proof.error().empty() || upload_ != nullptr)) return Record();
-  // A checkpoint in progress may count on a damaged chunk. The new one uploads it again.
-  absl::Status status = DropBrokenCheckpoints(*archive_, &catalog_);
-  if (status.ok()) return NoteCheckpoint(BeginCheckpoint());
-  upload_.reset();
-  archive_.reset();
-  return status;
+  return has_lost;
 }
 
-absl::Status Uploader::DropUnreadable(const Archive& archive, Catalog* catalog) const {
+absl::Status Upkeep::DropUnreadable(const Archive& archive, Catalog* catalog) const {
   for (const std::string& name : progress_.damaged()) catalog->Remove(name);
   return DropBrokenCheckpoints(archive, catalog);
 }
 
-absl::Status Uploader::PlanRemovals() {
-  // What stays must include a checkpoint that was read back.
-  const std::uint64_t proven =
-      progress_.proof().error().empty() ? progress_.proof().checkpoint_index() : 0;
-  const std::optional<Checkpoint> oldest = OldestNeeded(catalog_, config_.keep_ms(), proven);
-  if (!oldest || *oldest == *catalog_.checkpoints.begin()) {
-    may_expire_ = false;
-    return absl::OkStatus();
-  }
-  // What is removed must not depend on what this member remembers of the archive.
-  absl::StatusOr<Catalog> listed = archive_->List();
-  if (!listed.ok()) return listed.status();
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  if (listed->Newest().index > state->position.index) return BeginArchive(Origin::DIVERGED);
-  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+absl::Status Upkeep::QueueExpired(const Archive& archive, std::uint64_t proven, Catalog* listed) {
   const std::set<std::string> damaged(progress_.damaged().begin(), progress_.damaged().end());
   std::vector<std::string> still_damaged;
   for (const std::string& name : damaged) {
@@ -149,24 +101,26 @@ absl::Status Uploader::PlanRemovals() {
     still_damaged.push_back(name);
   }
   absl::StatusOr<std::vector<std::string>> expired =
-      Expire(*archive_, config_.keep_ms(), &*listed, damaged, proven);
+      Expire(archive, config_.keep_ms(), listed, damaged, proven);
   if (!expired.ok() && !absl::IsDataLoss(expired.status())) return expired.status();
-  if (absl::Status read = DropUnreadable(*archive_, &*listed); !read.ok()) return read;
+  if (absl::Status read = DropUnreadable(archive, listed); !read.ok()) return read;
   if (expired.ok()) {
     removals_.assign(expired->begin(), expired->end());
   } else {
     source_.Warn(absl::StrCat("nothing expires for now: ", expired.status().message()));
   }
   progress_.mutable_damaged()->Assign(still_damaged.begin(), still_damaged.end());
-  catalog_ = *std::move(listed);
-  may_expire_ = false;
-  return Record();
+  return absl::OkStatus();
+}
+
+void Upkeep::KeepChunks() {
+  std::erase_if(removals_, [](const std::string& name) { return name.starts_with("chunks/"); });
 }
 
 // After a failure, checkpoints go first. The order of the removals stays, so that a checkpoint
 // under a hold keeps its chunks.
-absl::Status Uploader::RemoveNext() {
-  const absl::Status removed = archive_->Remove(removals_.front());
+absl::Status Upkeep::RemoveNext(const Archive& archive) {
+  const absl::Status removed = archive.Remove(removals_.front());
   if (removed.ok()) {
     removals_.pop_front();
     removal_error_.clear();
