@@ -182,6 +182,12 @@ class SourceReader {
   void AddChildren(const Node& parent, const std::string& folder) {
     if (!Spend(folder)) return;
     if (parent.kind == Kind::kList) source_.lists.insert(source_.keys.prefix + folder);
+    if (parent.kind == Kind::kList && parent.children.empty() &&
+        !std::exchange(has_empty_list_, true)) {
+      report_.Warn(
+          {file_, parent.line},
+          "an empty list stores no key; to empty the list of an earlier --prefix, write \"\"");
+    }
     std::set<std::string> names;
     for (const Node& child : parent.children) {
       if (key_bytes_ > kKeyBytesMax) return;
@@ -237,6 +243,7 @@ class SourceReader {
   const text::Words& profiles_;
   // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
   const bool has_binary_tag_;
+  bool has_empty_list_ = false;
   bool has_profiles_ = false;
   text::Report report_;
   KeySource source_;

@@ -22,9 +22,15 @@ std::string SourceText(const std::string& text, const std::string& file = "f") {
   return listed;
 }
 
+TEST(KeySourceTest, EmptyListsStoreNothingAndWarnOnce) {
+  EXPECT_EQ(SourceText("a: 1\nb: []\nc: []"),
+            "/p/a=1 f:2: an empty list stores no key; to empty the list of an earlier --prefix, "
+            "write \"\"");
+}
+
 TEST(KeySourceTest, NestedValuesStayAsTyped) {
   const std::string expected = "/p/db/on=no /p/db/zip=010 /p/l/0=1.50 /p/l/1/a=null ";
-  EXPECT_EQ(SourceText("db: {zip: 010, on: no}\nl:\n- 1.50\n- a: null\nnone: []"), expected);
+  EXPECT_EQ(SourceText("db: {zip: 010, on: no}\nl:\n- 1.50\n- a: null\nnone: {}"), expected);
   EXPECT_EQ(SourceText(R"({"db": {"zip": "010", "on": "no"}, "l": [1.50, {"a": null}]})"),
             expected);
   EXPECT_EQ(SourceText("a: &x {b: 1}\nc: {<<: *x}"), "/p/a/b=1 /p/c/b=1 ");
