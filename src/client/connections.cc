@@ -1,5 +1,7 @@
 #include "src/client/connections.h"
 
+#include <openssl/crypto.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -15,6 +17,12 @@
 
 namespace stele::client {
 namespace {
+
+// gRPC's threads may be in a TLS handshake while the program exits, and crash if OpenSSL has freed
+// its locks. The option counts only before the first use of OpenSSL.
+[[gnu::constructor]] void KeepOpenSslAtExit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
 
 constexpr char kSilent[] = "no response";
 constexpr char kEndpointPayload[] = "stele.endpoint";

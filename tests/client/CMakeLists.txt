@@ -2,6 +2,7 @@
 stele_test(stele_client_unit_test
   SOURCES endpoints_test.cc key_prefix_test.cc retry_test.cc watch_cursor_test.cc
   LIBS stele_client)
+stele_test(stele_client_exit_test SOURCES exit_test.cc LIBS stele_client)
 stele_library(stele_client_servers
   SOURCES etcd_process.cc
   LIBS stele_client stele_test_ports GTest::gtest)
