@@ -1,7 +1,9 @@
 #include "src/archive/key_chain.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "src/archive/line.h"
@@ -22,6 +24,20 @@ absl::StatusOr<std::optional<std::string>> ReadLink(const std::vector<Location>&
     }
   }
   return std::nullopt;
+}
+
+// All other archives, newest first within each family, beginning with the family of `own`. After a
+// restore, a link may be in an archive that is no ancestor of production's. Archives of release
+// 0.3.0 share keys without being of one family.
+std::vector<Origin> LinkHolders(const Lineage& lineage, const Origin& own) {
+  std::vector<Origin> holders;
+  for (const auto& [id, origin] : lineage.origins) {
+    if (id != own.id()) holders.push_back(origin);
+  }
+  std::ranges::stable_sort(holders, {}, [&own](const Origin& each) {
+    return std::pair(each.family() != own.family(), -each.generation());
+  });
+  return holders;
 }
 
 }  // namespace
@@ -46,12 +62,10 @@ absl::StatusOr<Archive> WithFittingKey(const Archive& archive) {
   if (*fits) return archive;
   absl::StatusOr<Lineage> lineage = Lineage::Read(archive.location());
   if (!lineage.ok()) return lineage.status();
-  // After a restore, the link may be in an archive that is no ancestor of production's.
-  const std::vector<Origin> family = lineage->Family(lineage->origins[archive.id()].family());
+  const Origin own = lineage->origins[archive.id()];
   std::vector<Location> known = {archive.location()};
-  for (auto later = family.rbegin(); later != family.rend() && later->id() != archive.id();
-       ++later) {
-    const absl::StatusOr<std::optional<std::string>> link = ReadLink(known, later->id());
+  for (const Origin& holder : LinkHolders(*lineage, own)) {
+    const absl::StatusOr<std::optional<std::string>> link = ReadLink(known, holder.id());
     if (!link.ok()) return link.status();
     if (!*link) continue;
     // Only an object under a known key can say that an earlier archive has none.
@@ -59,6 +73,8 @@ absl::StatusOr<Archive> WithFittingKey(const Archive& archive) {
     if (!(*link)->empty()) {
       former.key = ArchiveKey::FromBytes(**link);
       known.insert(known.begin(), former);
+    } else if (holder.family() != own.family() || holder.generation() < own.generation()) {
+      continue;
     }
     Archive candidate(former, archive.id());
     fits = FitsKey(candidate);

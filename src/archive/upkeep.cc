@@ -43,6 +43,7 @@ absl::Status Upkeep::SealSecrets(const Archive& archive) {
     const std::string bytes = key == process_.keys.end() ? "" : key->bytes();
     if (bytes.empty() && !progress_.parent_key_id().empty()) {
       source_.Warn("the former key is gone, so history does not reach into the former archive");
+      progress_.clear_parent_key_id();  // `backup enable` then warns too
     } else if (absl::Status sent = archive.Write(kParentKeyName, {bytes}, false); !sent.ok()) {
       return sent;
     }

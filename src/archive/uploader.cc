@@ -38,6 +38,36 @@ absl::StatusOr<bool> AndMore(const absl::Status& status) {
   return status;
 }
 
+// Whether the archive of `progress` has entries that this cluster never had. Those after the
+// recorded index may also be its own, from an upload that it could not record.
+absl::StatusOr<bool> HasForeignEntries(Location location, const stelepb::BackupProgress& progress,
+                                       const UploadProcess& process, UploadSource* source) {
+  const auto key = std::ranges::find(process.keys, progress.key_id(), &ArchiveKey::id);
+  if (key != process.keys.end()) location.key = *key;
+  if (progress.key_id().empty()) location.key.reset();
+  const Archive archive(std::move(location), progress.archive_id());
+  const absl::StatusOr<Catalog> catalog = archive.List();
+  if (!catalog.ok()) return catalog.status();
+  const absl::StatusOr<UploadSource::State> state = source->Confirm();
+  if (!state.ok()) return state.status();
+  const Position end = catalog->Newest();
+  if (end.index > state->position.index || end.revision > state->position.revision) return true;
+  std::uint64_t shared = progress.index();
+  for (const Segment& segment : catalog->segments) {
+    if (segment.last.index <= shared) continue;
+    const absl::StatusOr<SegmentContent> theirs = archive.Get(segment);
+    if (absl::IsDataLoss(theirs.status()) || absl::IsPermissionDenied(theirs.status())) break;
+    if (!theirs.ok()) return theirs.status();
+    const auto ours = source->Entries(segment.first_index, segment.last.index, UINT64_MAX);
+    if (absl::IsOutOfRange(ours.status())) break;
+    if (!ours.ok()) return ours.status();
+    if (*ours != theirs->entries) return true;
+    shared = segment.last.index;
+  }
+  // What cannot be compared is foreign, unless this process was the last writer.
+  return shared < end.index && progress.writer().run() != process.self.run();
+}
+
 }  // namespace
 
 bool IsCurrent(const stelepb::BackupProgress& progress, const stelepb::BackupConfig& config,
@@ -179,6 +209,13 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
   if (!progress_.archive_id().empty() && config_.takes_over_from() == progress_.archive_id() &&
       progress_.history_id() == state->history_id) {
     cause = Origin::TAKEN_OVER;
+  }
+  // These would supersede the parent, although no operator has chosen to give up its end.
+  if (cause == Origin::MOVED || cause == Origin::RENEWED) {
+    const absl::StatusOr<bool> is_stale =
+        HasForeignEntries(location_, progress_, process_, &source_);
+    if (!is_stale.ok()) return is_stale.status();
+    if (*is_stale) cause = Origin::DIVERGED;
   }
   const absl::StatusOr<Origin> origin =
       ownership_.NewOrigin(cause, restored_.value_or(parent), state->position);

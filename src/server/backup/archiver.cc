@@ -56,6 +56,28 @@ void RecordDeparture(const BackupMember& member, stelepb::BackupConfig former,
                text::Printable(std::string(status.message())));
 }
 
+// Uploads the last writes if the new settings begin another archive. Only the running uploader can,
+// because the key file may have been overwritten. Each step sets the `deadline` of its requests.
+void FinishArchive(const BackupMember& member, archive::Uploader* uploader,
+                   std::optional<absl::Duration>* deadline) {
+  constexpr int kStepsMax = 16;
+  constexpr absl::Duration kStepTime = absl::Seconds(10);
+  const BackupSettings next = BackupSettings::Of(*member.reader->Serializable());
+  if (!next.config || uploader->is_claiming() || next.progress.oldest_revision() == 0 ||
+      (next.is_progress_current && next.config->takes_over_from() != next.progress.archive_id())) {
+    return;
+  }
+  absl::StatusOr<bool> more = true;
+  for (int i = 0; i < kStepsMax && more.value_or(false); ++i) {
+    *deadline = member.host->Now() + kStepTime;
+    more = uploader->Step(/*hurries=*/true);
+  }
+  if (!more.value_or(true)) return;
+  spdlog::warn(
+      "backup: the former archive lacks the last writes: {}",
+      more.ok() ? "too many were waiting" : text::Printable(std::string(more.status().message())));
+}
+
 }  // namespace
 
 void Archiver::OnSettings() {
@@ -143,8 +165,11 @@ void Archiver::Run() {
 void Archiver::Lead(const BackupSettings& settings) {
   LeaderSource source(
       &member_, [this] { return IsCancelled(); }, settings.progress_version);
+  std::optional<absl::Duration> finish_by;
   const auto is_over = [&] {
-    return IsCancelled() || !source.Leads() || config_version_ != settings.config_version;
+    return IsCancelled() || !source.Leads() ||
+           (finish_by ? member_.host->Now() > *finish_by
+                      : config_version_ != settings.config_version);
   };
   {
     const std::lock_guard lock(mutex_);
@@ -171,10 +196,13 @@ void Archiver::Lead(const BackupSettings& settings) {
   };
   const absl::Duration interval = absl::Milliseconds(settings.config->interval_ms());
   absl::Duration retry_pause = absl::Milliseconds(50);
+  bool works = true;  // a storage that is gone must not delay the change to another
   while (!is_over()) {
     const bool is_stopping = give_up_at_ns_ != 0;
     const absl::StatusOr<bool> more = step(is_stopping);
-    if (absl::IsAborted(more.status()) || is_over()) return;
+    if (absl::IsAborted(more.status())) return;
+    if (is_over()) break;
+    works = more.ok();
     Note(more.status(), uploader);
     if (is_stopping && more.ok() && uploader->is_claiming()) {
       claim_time_ns_ =
@@ -191,6 +219,7 @@ void Archiver::Lead(const BackupSettings& settings) {
       retry_pause = std::min({2 * retry_pause, kRetryPauseMax, interval});
     }
   }
+  if (works && uploader && source.Leads()) FinishArchive(member_, &*uploader, &finish_by);
 }
 
 // An error stands until the archive has caught up, because a retry begins with steps that succeed.

@@ -85,6 +85,21 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
   return *first;
 }
 
+void WarnOfLostHistory(const StoredConfig& before, const stelepb::BackupProgress& now) {
+  const stelepb::ArchiveOrigin& origin = now.origin();
+  if (origin.parent().empty() || origin.parent() != before.progress.archive_id()) return;
+  if (now.history_id() == before.progress.history_id() &&
+      origin.fork_revision() < before.revision) {
+    cli::Warn(absl::StrCat(
+        "the earlier archive lacks the last writes, so points between revisions ",
+        origin.fork_revision(), " and ", now.oldest_revision(), " cannot be restored"));
+  }
+  if (!before.progress.key_id().empty() && now.parent_key_id().empty()) {
+    cli::Warn(absl::StrCat("the new key does not open the earlier archive ", origin.parent(),
+                           ", because the leader no longer had its key; keep that key"));
+  }
+}
+
 // Returns once the archive has everything that was written before the call.
 absl::Status AwaitFirstCheckpoint(const cli::Session& session, const client::Caller& caller,
                                   const StoredConfig& written) {
@@ -99,6 +114,7 @@ absl::Status AwaitFirstCheckpoint(const cli::Session& session, const client::Cal
           return false;
         }
         for (const std::string& problem : report.problems()) cli::Warn(problem);
+        WarnOfLostHistory(written, now.progress);
         cli::Session::Write(status::BackupLine(report));
         return true;
       });

@@ -69,6 +69,48 @@ absl::Status CheckKeyOpensAncestors(const archive::Inventory& inventory, const s
   return absl::OkStatus();
 }
 
+absl::Status VerifyArchive(const archive::ChosenArchive& from,
+                           const stelepb::BackupProgress& progress, bool reads_all) {
+  absl::Status whole = CheckIsWhole(from, progress);
+  const std::set<archive::Checkpoint>& checkpoints = from.catalog.checkpoints;
+  const std::vector<archive::Interval> intervals = from.catalog.Intervals();
+  for (auto start = reads_all ? checkpoints.begin() : std::prev(checkpoints.end());
+       start != checkpoints.end(); ++start) {
+    std::uint64_t end = std::ranges::find_if(intervals, [&](const archive::Interval& each) {
+                          return each.last.index >= start->at.index;
+                        })->last.index;
+    if (std::next(start) != checkpoints.end()) end = std::min(end, std::next(start)->at.index);
+    if (absl::Status status = VerifyReplay(from, *start, end); !status.ok()) {
+      return status;
+    }
+  }
+  return whole;
+}
+
+// Reads the parent up to the fork, unless it was pruned.
+absl::Status VerifyParent(const archive::Inventory& inventory, const archive::Origin& child) {
+  if (!inventory.IsRestorable(child.parent())) return absl::OkStatus();
+  absl::StatusOr<archive::ChosenArchive> parent = inventory.Choose(child.parent());
+  const absl::StatusOr<bool> fits =
+      parent.ok() ? archive::FitsKey(parent->archive) : parent.status();
+  if (!fits.ok()) return fits.status();
+  if (!*fits) {  // encryption was turned off since
+    cli::Warn(absl::StrCat("the earlier archive ", child.parent(),
+                           " was not read; verify it with --archive-id and its own --key-file"));
+    return absl::OkStatus();
+  }
+  stelepb::BackupProgress fork;
+  fork.set_index(child.fork_index());
+  archive::Catalog& catalog = parent->catalog;
+  std::erase_if(catalog.checkpoints,
+                [&](const auto& each) { return each.at.index > fork.index(); });
+  std::erase_if(catalog.segments,
+                [&](const auto& each) { return each.first_index > fork.index(); });
+  catalog.quiet.clear();
+  if (catalog.checkpoints.empty()) return absl::OkStatus();
+  return VerifyArchive(*parent, fork, /*reads_all=*/true);
+}
+
 class VerifyCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -119,20 +161,18 @@ class VerifyCommand {
           from->archive.Read(archive::AuthoritiesName(*from->catalog.authorities.rbegin()));
       if (!cas.ok()) return cas.status();
     }
-    absl::Status whole = CheckIsWhole(*from, progress);
-    const std::set<archive::Checkpoint>& checkpoints = from->catalog.checkpoints;
-    const std::vector<archive::Interval> intervals = from->catalog.Intervals();
-    for (auto start = reads_all_ ? checkpoints.begin() : std::prev(checkpoints.end());
-         start != checkpoints.end(); ++start) {
-      std::uint64_t end = std::ranges::find_if(intervals, [&](const archive::Interval& each) {
-                            return each.last.index >= start->at.index;
-                          })->last.index;
-      if (std::next(start) != checkpoints.end()) end = std::min(end, std::next(start)->at.index);
-      if (absl::Status status = VerifyReplay(*from, *start, end); !status.ok()) {
-        return status;
-      }
+    absl::Status status = VerifyArchive(*from, progress, reads_all_);
+    if (status.ok()) status = CheckKeyOpensAncestors(*inventory, from->archive.id());
+    if (!status.ok() || !reads_all_) return status;
+    for (const archive::Origin& child : inventory->lineage.Ancestry(from->archive.id())) {
+      status = VerifyParent(*inventory, child);
+      if (status.ok()) continue;
+      // It is not DataLoss, because a new checkpoint does not help.
+      return absl::FailedPreconditionError(
+          absl::StrCat("the newest state can be restored, but not all of the earlier archive ",
+                       child.parent(), ": ", status.message()));
     }
-    return whole.ok() ? CheckKeyOpensAncestors(*inventory, from->archive.id()) : whole;
+    return status;
   }
 
   cli::ArchiveFlags access_;

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import unittest
 
-from archive_case import ArchiveCase, compact, contents, now, option, put, revision_of
+from archive_case import ArchiveCase, compact, contents, flip_a_bit, now, option, put, revision_of
 
 
 class LineageCase(ArchiveCase):
@@ -54,6 +54,25 @@ class CopiesTest(LineageCase):
         self.assertIn("would remove", self.at_url("prune", "--archive-id", copied).stdout)
         self.assertIn("Removed", self.at_url("prune", "--archive-id", copied, "--yes").stdout)
         self.await_states("production")
+
+    def test_a_stale_copy_does_not_supersede_a_stopped_production(self):
+        member = self.production()
+        member.stop()
+        (clone,) = self.prepare(1)
+        shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
+        member.start()
+        self.put_archived(member, "k", "newer")
+        member.stop()
+        away = self.storage.path.rename(self.root / "away")
+        clone.start()
+        for _ in range(30):  # so that only the entries tell which one is stale
+            put(clone, "k", "stale")
+        away.rename(self.storage.path)
+        self.await_archived(clone)
+        self.assert_restore_fails("choose one with --archive-id")
+        own, _ = self.await_states("disputed", "disputed")
+        self.await_problem(clone, "--take-over")
+        self.assert_fails(self.at_url("prune", "--archive-id", own, "--yes"), "last copy")
 
     def test_a_lost_cluster_that_returns_is_disputed_until_one_takes_over(self):
         lost = self.production()
@@ -137,6 +156,56 @@ class KeysTest(LineageCase):
         self.assertIn("intact", self.at_url("verify", key).stdout)
         shutil.rmtree(self.storage.path / middle)
         self.assert_fails(self.at_url("verify", key), f"does not open the earlier archive {first}")
+
+
+class FormerArchiveTest(LineageCase):
+    def test_it_gets_the_last_writes(self):
+        member = self.production()
+        self.enable(member, "--interval=1h")
+        key = self.new_key()
+        for url, flag in [(self.storage.url, "--take-over"), (self.storage.url, key),
+                          (f"file://{self.root}/newer", key)]:
+            revision, moment = put(member, "k", url + flag), now()
+            put(member, "k", "bad")
+            compact(member)
+            self.ask_ok(member, "backup", "enable", url, flag)
+            access = [key] if flag == key else []
+            for point in revision, moment:
+                self.assertEqual(self.archived_value("k", *access, "--at", point), url + flag)
+
+    def test_it_gets_them_under_an_overwritten_key(self):
+        member = self.production(self.new_key())
+        self.enable(member, "--interval=1h")
+        revision = put(member, "k", "good")
+        put(member, "k", "bad")
+        compact(member)
+        key = self.new_key()
+        self.assertNotIn("earlier archive", self.enable(member, key).stderr)
+        self.assertEqual(self.archived_value("k", key, "--at", revision), "good")
+
+    def test_verify_all_reads_it(self):
+        member = self.production()
+        segment = self.storage.objects("log")[-1]
+        self.enable(member, "--take-over")
+        member.stop()
+        self.assertIn("intact", self.at_url("verify", "--all").stdout)
+        for damage in flip_a_bit, pathlib.Path.unlink:
+            damage(segment)
+            self.assert_fails(self.at_url("verify", "--all"), "earlier archive")
+
+    def test_a_former_key_opens_another_family(self):
+        retired, key = self.new_key("retired"), self.new_key()
+        self.production(retired).stop()
+        (other,) = self.await_states("production")
+        self.enable(self.production(retired), key)
+        self.assertEqual(self.archived_value("k", key, "--archive-id", other), "production")
+
+    def test_enable_warns_if_its_key_is_gone(self):
+        member = self.production(self.new_key())
+        member.stop()
+        key = self.new_key()
+        member.start()
+        self.assertIn("does not open the earlier archive", self.enable(member, key).stderr)
 
 
 class LineTest(LineageCase):
