@@ -269,7 +269,11 @@ TEST_F(SteledStartupTest, RequestsAsLargeAsAllowedAreReplicated) {
   small.set_key("small");
   // Passed on to the leader, and from there to both.
   MemberClient& follower = cluster.client((leader + 1) % cluster.size());
-  const auto put = follower.Put(large, TimeLimit(absl::Seconds(30)));
+  auto put = follower.Put(large, TimeLimit(absl::Seconds(30)));
+  // The leader sends no heartbeat while it syncs, so a slow disk can cost it its leadership.
+  if (absl::IsUnavailable(put.status()) && cluster.Leader() != leader) {
+    put = follower.Put(large, TimeLimit(absl::Seconds(30)));
+  }
   EXPECT_TRUE(put.ok()) << put.status();
   EXPECT_TRUE(follower.Put(small, TimeLimit(absl::Seconds(10))).ok());
 }
