@@ -269,6 +269,7 @@ def restore_after_total_loss(drill, site, report=None):
     lose_everything(drill, site, report or site.restorable())
     for user in USERS:
         shutil.rmtree(site.root / user)
+        site.as_root("cert", "forget", user)  # the CAs are back, so a rotation would wait for it
     site.issue_certificates()
     drill.load.start()
 
