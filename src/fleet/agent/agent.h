@@ -38,6 +38,7 @@ class Agent {
   void SetNetwork(const std::string& subnet, const std::string& problem) {
     presence_.set_network(subnet, problem);
   }
+  void SetNetworkReport(const NetworkReport& report) { presence_.set_network_report(report); }
 
   // Whether the host is registered and in contact with the store, and its engine answers.
   bool IsHealthy() const;

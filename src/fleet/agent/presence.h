@@ -20,6 +20,7 @@ class Presence {
   void Step(Tick& tick);
 
   void set_problem(const std::string& problem) { host_.problem = problem; }
+  void set_network_report(const NetworkReport& report) { host_.network = report; }
   void set_network(const std::string& subnet, const std::string& problem) {
     host_.subnet = subnet;
     host_.network_problem = problem;

@@ -9,6 +9,7 @@
 
 #include "absl/time/time.h"
 #include "src/fleet/model/job.h"
+#include "src/fleet/model/network_report.h"
 
 namespace stele::fleet {
 
@@ -38,6 +39,7 @@ struct Host {
   std::string subnet = {};               // its part of the fleet's network, such as `10.99.3.0/24`
   std::string network_problem = {};      // why it has none
   std::string key_id = {};               // of the key with which it decrypts secrets
+  NetworkReport network = {};
 
   bool operator==(const Host&) const = default;
 };

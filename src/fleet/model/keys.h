@@ -37,6 +37,8 @@ inline std::string VolumeKey(const std::string& host, const std::string& name) {
 inline constexpr char kNetworkPrefix[] = "/stele/fleet/network/";
 inline constexpr char kNetworkJobsPrefix[] = "/stele/fleet/network/jobs/";
 inline constexpr char kEndpointsPrefix[] = "/stele/fleet/network/instances/";
+// A write of this key asks all agents to test the network now.
+inline constexpr char kNetworkTestKey[] = "/stele/fleet/network/test";
 
 inline std::string NetworkJobKey(const std::string& job) { return kNetworkJobsPrefix + job; }
 inline std::string EndpointKey(const std::string& id) { return kEndpointsPrefix + id; }

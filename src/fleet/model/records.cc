@@ -283,6 +283,26 @@ void Fields(Visitor& field, Allowances& allows) {
 }
 
 template <typename Visitor>
+void Fields(Visitor& field, NetworkFault& found) {
+  field("kind", found.kind);
+  field("detail", found.detail);
+  field("peer", found.peer);
+  field("peer_probe", found.peer_probe);
+  field("job", found.job);
+}
+
+template <typename Visitor>
+void Fields(Visitor& field, NetworkReport& report) {
+  field("tests", report.tests);
+  field("tested", report.is_tested);
+  field("request", report.request);
+  field("probe", report.probe);
+  field("tunnel_port", report.tunnel_port);
+  field("firewalls", report.firewalls);
+  field("faults", report.faults);
+}
+
+template <typename Visitor>
 void Fields(Visitor& field, Host& host) {
   field("address", host.address);
   field("url", host.url);
@@ -294,6 +314,7 @@ void Fields(Visitor& field, Host& host) {
   field("since", host.since);
   field("problem", host.problem);
   field("reads_format", host.reads_format);
+  field("network", host.network);
   field("subnet", host.subnet);
   field("network_problem", host.network_problem);
   field("key_id", host.key_id);

@@ -103,8 +103,10 @@ Demand Cluster::DemandOf(const std::string& job, const JobSpec& spec) const {
 std::string Cluster::TakeAddress(HostLoad& load) {
   ++load.addresses;
   for (int64_t i = 0; i < kAddressesPerHost; ++i) {
-    std::string address = absl::StrCat(AddressPrefix(*load.host),
-                                       kFirstAddress + (revision_ + i) % kAddressesPerHost);
+    // The highest address comes last, because the agent's probe has it while it is free.
+    constexpr int64_t kLast = kAddressesPerHost - 1;
+    std::string address = absl::StrCat(
+        AddressPrefix(*load.host), kFirstAddress + (i == kLast ? kLast : (revision_ + i) % kLast));
     if (addresses_.insert(address).second) return address;
   }
   return "";

@@ -12,8 +12,8 @@
 #include "src/command/flags.h"
 #include "src/command/runner.h"
 #include "src/command/session.h"
+#include "src/fleet/health/overview.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/stele/fleet/overview.h"
 
 namespace stele::fleet {
 

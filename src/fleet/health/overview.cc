@@ -1,4 +1,4 @@
-#include "src/stele/fleet/overview.h"
+#include "src/fleet/health/overview.h"
 
 #include <algorithm>
 #include <utility>

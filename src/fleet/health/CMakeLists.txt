@@ -1,0 +1,3 @@
+# How the fleet is doing, from its records. The commands and the agent's metrics share it.
+stele_library(stele_fleet_health SOURCES overview.cc LIBS stele_fleet_scheduler)
+stele_optimize(0 stele_fleet_health)
