@@ -40,6 +40,10 @@ struct Host {
   std::string network_problem = {};      // why it has none
   std::string key_id = {};               // of the key with which it decrypts secrets
   NetworkReport network = {};
+  std::string certificate_id = {};  // SHA-256 of its own certificate, if `url` also serves TLS
+  std::string dispute = {};         // set while it does not follow this store; `problem` says why
+  Words compose_volumes = {};       // those that Docker Compose has left there
+  bool makes_backups = false;
 
   bool operator==(const Host&) const = default;
 };
@@ -75,7 +79,8 @@ struct Assignment {
   std::optional<StringMap> image_volumes = {};
   Words tried = {};  // the hosts that could not start its predecessors
   absl::Time run_at = absl::InfinitePast();
-  Words filled_volumes = {};  // they have had data, so it must not start if one is missing
+  Words filled_volumes = {};          // they have had data, so it must not start if one is missing
+  std::optional<Words> sharers = {};  // see JobVersion
 
   bool operator==(const Assignment&) const = default;
 };
@@ -106,6 +111,7 @@ struct InstanceStatus {
   StringMap image_volumes = {};  // those that it has, or asks for
   bool has_run = false;          // its container has been started
   bool cannot_start = false;     // the last failure was the engine's, not the program's
+  bool needs_operator = false;   // waiting is unlikely to help
 
   bool operator==(const InstanceStatus&) const = default;
 };
@@ -115,16 +121,58 @@ struct Volume {
   std::string host;  // from the key
   std::string name;  // from the key: the engine's name, or one made from `path`
   std::string project = {};
-  std::string source = {};   // its name in the project
-  std::string path = {};     // if it is a host path
-  std::string target = {};   // if it is for a VOLUME of an image
-  Words users = {};          // the slots that return here, as `OWNER/SLOT`
-  bool released = false;     // it holds nothing to this host any more
-  bool remove = false;       // the agent is to delete it, and then the record
-  std::string problem = {};  // why the agent could not
-  bool filled = false;       // a container has run with it
+  std::string source = {};    // its name in the project
+  std::string path = {};      // if it is a host path
+  std::string target = {};    // if it is for a VOLUME of an image
+  Words users = {};           // the slots that return here, as `OWNER/SLOT`
+  bool released = false;      // it holds nothing to this host any more
+  bool remove = false;        // the agent is to delete it, and then the record
+  std::string problem = {};   // why the agent could not
+  bool filled = false;        // a container has run with it
+  int64_t generation = 0;     // rises whenever a copy takes the place of others
+  std::string origin = {};    // random; the same for copies that continue one history
+  std::string content = {};   // names the transfer that brought the data, if one did
+  bool pending = false;       // the agent has yet to put `content` in place
+  std::string moved_to = {};  // the host of the copy that took its place
+  int64_t bytes = 0;
+  std::optional<BackupPolicy> backup = {};  // that of `backup_job`
+  std::string backup_job = {};
+  absl::Time backup_due = absl::InfiniteFuture();  // stays in the past until a backup succeeds
+  absl::Time backup_at = absl::InfinitePast();     // of the last one that succeeded
+  std::string backup_problem = {};                 // why the last attempt failed
 
   bool operator==(const Volume&) const = default;
+};
+
+// An agent raises `count` after each change of its records. It also keeps the count on its disk, so
+// it notices when either the store or the disk has gone back in time.
+struct Mark {
+  std::string id = {};
+  int64_t count = 0;
+  std::string accepted = {};  // the Host::dispute that an operator has decided for this store
+};
+
+// The disk's side of it. The store's count must be from `low` to `high`.
+struct SavedMark {
+  std::string id = {};
+  int64_t low = 0;
+  int64_t high = 0;
+  Words held = {};  // volumes that may be changing hands, which only the store can tell
+
+  bool operator==(const SavedMark&) const = default;
+};
+
+// What a command asks an agent to do with volumes. It is a ticket on the command's lease.
+struct Transfer {
+  enum class Action { kSend, kReceive, kExport, kImport, kBackUp, kListBackups, kRestore, kDump };
+
+  Action action = Action::kSend;
+  Words volumes = {};
+  std::string from = {};  // kReceive: the other host
+  Words jobs = {};        // kReceive: their images are pulled first
+  Words snapshots = {};   // kRestore, kDump: one for each volume
+  bool live = false;      // kExport: nothing is stopped
+  bool holds = false;     // kSend: no container may run with the volumes
 };
 
 inline Words FixedPorts(const Assignment& assignment) {

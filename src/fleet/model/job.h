@@ -64,6 +64,7 @@ struct Mount {
 struct FileSet {
   std::string target;
   std::vector<File> files = {};
+  std::vector<File> directories = {};  // without data; an empty path is the target itself
 
   bool operator==(const FileSet&) const = default;
 };
@@ -246,6 +247,15 @@ struct Domain {
   bool operator==(const Domain&) const = default;
 };
 
+struct BackupPolicy {
+  std::string schedule = "@daily";
+  absl::Duration keep = absl::Hours(14 * 24);
+  bool stop = true;  // the containers that write to the volumes stop for the last changes
+  Words dump = {};   // a command whose output is backed up in place of the volumes
+
+  bool operator==(const BackupPolicy&) const = default;
+};
+
 // What a rollback brings back.
 struct JobSpec {
   ContainerSpec container;
@@ -254,6 +264,7 @@ struct JobSpec {
   std::vector<Dependency> after = {};
   std::vector<Domain> domains = {};
   std::string schedule = {};  // a cron expression
+  std::optional<BackupPolicy> backup = {};
 
   bool operator==(const JobSpec&) const = default;
 };
@@ -265,6 +276,7 @@ struct JobRequest {
   std::optional<int64_t> count = {};  // none: as many as now, or 1 for a new job
   bool global = false;                // one instance on every eligible host
   std::optional<absl::Duration> duration = {};
+  std::optional<Words> sharers = {};  // see JobVersion
 
   bool operator==(const JobRequest&) const = default;
 };
@@ -274,6 +286,9 @@ struct JobVersion {
   JobSpec spec;
   bool completed = false;  // its rollout succeeded once
   StringMap images = {};   // `REPOSITORY@DIGEST` by architecture, as first pulled
+  // The services that have one of its volumes in its version of the Compose file, as
+  // `SERVICE/VOLUME`, or `SERVICE/` for all volumes. None: unknown, as for jobs of release 0.3.0.
+  std::optional<Words> sharers = {};
 
   bool operator==(const JobVersion&) const = default;
 };

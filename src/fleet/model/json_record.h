@@ -18,7 +18,7 @@ using text::JsonText;
 using text::ToJson;
 
 // The latest. A record is written in the earliest format that can hold it.
-inline constexpr int64_t kRecordFormat = 2;
+inline constexpr int64_t kRecordFormat = 3;
 
 // The object in `text`, if it has a format that this program reads.
 absl::StatusOr<Json> ParseRecord(std::string_view text);

@@ -33,6 +33,14 @@ inline std::string VolumeKey(const std::string& host, const std::string& name) {
   return HostPrefix(host) + "volumes/" + name;
 }
 
+inline std::string MarkKey(const std::string& host) { return HostPrefix(host) + "mark"; }
+// `id` is the SHA-256 of the ticket's secret.
+inline std::string TransferKey(const std::string& host, const std::string& id) {
+  return HostPrefix(host) + "transfers/" + id;
+}
+// Held, on a lease, by the agent that writes to the backup repository.
+inline constexpr char kBackupLockKey[] = "/stele/fleet/backup-lock";
+
 // Every agent follows this prefix.
 inline constexpr char kNetworkPrefix[] = "/stele/fleet/network/";
 inline constexpr char kNetworkJobsPrefix[] = "/stele/fleet/network/jobs/";

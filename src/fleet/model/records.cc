@@ -48,6 +48,7 @@ template <typename Visitor>
 void Fields(Visitor& field, FileSet& set) {
   field("target", set.target);
   field("files", set.files);
+  field("directories", set.directories);
 }
 
 template <typename Visitor>
@@ -233,6 +234,14 @@ void Fields(Visitor& field, Domain& domain) {
 }
 
 template <typename Visitor>
+void Fields(Visitor& field, BackupPolicy& policy) {
+  field("schedule", policy.schedule);
+  field("keep", policy.keep);
+  field("stop", policy.stop);
+  field("dump", policy.dump);
+}
+
+template <typename Visitor>
 void Fields(Visitor& field, JobSpec& spec) {
   field("container", spec.container);
   field("placement", spec.placement);
@@ -240,6 +249,7 @@ void Fields(Visitor& field, JobSpec& spec) {
   field("after", spec.after);
   field("domains", spec.domains);
   field("schedule", spec.schedule);
+  field("backup", spec.backup);
 }
 
 template <typename Visitor>
@@ -248,6 +258,7 @@ void Fields(Visitor& field, JobVersion& version) {
   field("spec", version.spec);
   field("completed", version.completed);
   field("images", version.images);
+  field("sharers", version.sharers);
 }
 
 template <typename Visitor>
@@ -318,6 +329,10 @@ void Fields(Visitor& field, Host& host) {
   field("subnet", host.subnet);
   field("network_problem", host.network_problem);
   field("key_id", host.key_id);
+  field("certificate_id", host.certificate_id);
+  field("dispute", host.dispute);
+  field("compose_volumes", host.compose_volumes);
+  field("makes_backups", host.makes_backups);
 }
 
 template <typename Visitor>
@@ -343,6 +358,7 @@ void Fields(Visitor& field, Assignment& assignment) {
   field("tried", assignment.tried);
   field("run_at", assignment.run_at);
   field("filled_volumes", assignment.filled_volumes);
+  field("sharers", assignment.sharers);
 }
 
 template <typename Visitor>
@@ -357,6 +373,7 @@ void Fields(Visitor& field, InstanceStatus& status) {
   field("image_volumes", status.image_volumes);
   field("has_run", status.has_run);
   field("cannot_start", status.cannot_start);
+  field("needs_operator", status.needs_operator);
 }
 
 template <typename Visitor>
@@ -370,6 +387,17 @@ void Fields(Visitor& field, Volume& volume) {
   field("remove", volume.remove);
   field("problem", volume.problem);
   field("filled", volume.filled);
+  field("generation", volume.generation);
+  field("origin", volume.origin);
+  field("content", volume.content);
+  field("pending", volume.pending);
+  field("moved_to", volume.moved_to);
+  field("bytes", volume.bytes);
+  field("backup", volume.backup);
+  field("backup_job", volume.backup_job);
+  field("backup_due", volume.backup_due);
+  field("backup_at", volume.backup_at);
+  field("backup_problem", volume.backup_problem);
 }
 
 template <typename Visitor>
@@ -417,6 +445,7 @@ int64_t ContainerFormat(const ContainerSpec& spec) {
 }  // namespace
 
 int64_t FormatOf(const JobSpec& spec) {
+  if (spec.backup) return 3;
   const bool is_plain = spec.after.empty() && spec.domains.empty() && spec.schedule.empty();
   return is_plain ? ContainerFormat(spec.container) : 2;
 }

@@ -22,7 +22,7 @@ std::string Encode(const Volume& volume);
 std::string Encode(const NetworkJob& job);
 std::string Encode(const Endpoint& endpoint);
 
-// 2 if a program that knows only format 1 would run it wrongly; otherwise 1.
+// The earliest format whose programs run it correctly.
 int64_t FormatOf(const JobSpec& spec);
 
 absl::StatusOr<Job> DecodeJob(const std::string& name, std::string_view text);

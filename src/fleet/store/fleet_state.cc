@@ -5,6 +5,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/model/volume_records.h"
 
 namespace stele::fleet {
 namespace {
@@ -70,6 +71,22 @@ absl::Status ApplyVolume(FleetState& state, const VolumeName& name, const Entry&
   return volume.status();
 }
 
+absl::Status ApplyMark(FleetState& state, const std::string& host, const Entry& entry) {
+  state.marks.erase(host);
+  if (!entry.value) return absl::OkStatus();
+  const absl::StatusOr<Mark> mark = DecodeMark(*entry.value);
+  state.marks[host] = {mark.value_or(Mark()), entry.mod_revision};
+  return mark.status();
+}
+
+absl::Status ApplyTransfer(FleetState& state, const Entry& entry) {
+  state.transfers.erase(entry.key);
+  if (!entry.value) return absl::OkStatus();
+  const absl::StatusOr<Transfer> transfer = DecodeTransfer(*entry.value);
+  if (transfer.ok()) state.transfers[entry.key] = *transfer;
+  return transfer.status();
+}
+
 absl::Status ApplyNetworkJob(FleetState& state, const std::string& name, const Entry& entry) {
   state.network_jobs.erase(name);
   if (!entry.value) return absl::OkStatus();
@@ -101,6 +118,8 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   if (path.size() == 4 && key == VolumeKey(path[1], path[3])) {
     return ApplyVolume(state, {path[3], path[1]}, entry);
   }
+  if (path.size() == 3 && key == MarkKey(path[1])) return ApplyMark(state, path[1], entry);
+  if (path.size() == 4 && key == TransferKey(path[1], path[3])) return ApplyTransfer(state, entry);
   if (path.size() == 3 && key == NetworkJobKey(path[2])) {
     return ApplyNetworkJob(state, path[2], entry);
   }

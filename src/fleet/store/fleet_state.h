@@ -42,6 +42,11 @@ struct StoredVolume {
 // The volume's name and the host.
 using VolumeName = std::pair<std::string, std::string>;
 
+struct StoredMark {
+  Mark mark;
+  int64_t mod_revision = 0;
+};
+
 struct FleetState {
   int64_t revision = 0;  // 0 until the first snapshot
   std::map<std::string, StoredJob> jobs;
@@ -51,6 +56,8 @@ struct FleetState {
   // These instances may be running, but nothing else is known about them.
   std::set<InstanceName> malformed_assignments;
   std::map<VolumeName, StoredVolume> volumes;
+  std::map<std::string, StoredMark> marks;    // by host
+  std::map<std::string, Transfer> transfers;  // by key
   std::map<std::string, NetworkJob> network_jobs;
   std::set<std::string> endpoints;  // by instance
   std::string scheduler;            // the host that is elected, if any

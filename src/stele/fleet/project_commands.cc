@@ -95,7 +95,7 @@ absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& f
   if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
   reading.state.Apply(*snapshot);
   for (const auto& [name, stored] : reading.state.hosts) {
-    if (!stored.host || stored.host->reads_format >= kRecordFormat) continue;
+    if (!stored.host || stored.host->reads_format > 1) continue;
     const std::string cause =
         absl::StrCat("the agent of ", name, " is too old; upgrade all agents");
     if (JobsOfProject(reading.state, file.project).empty()) {

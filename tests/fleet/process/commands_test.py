@@ -100,7 +100,7 @@ class CommandsTest(MembersTest):
     def test_a_malformed_record_is_reported_as_text_and_skipped(self):
         self.fleet("run", "good", "--image=a", "--detach")
         self.put("/stele/fleet/jobs/bad\x1b[2J", "{")
-        self.put("/stele/fleet/jobs/newer", '{"format":3}')
+        self.put("/stele/fleet/jobs/newer", '{"format":4}')
         output = self.fleet("ps")
         self.assertNotIn("\x1b", output)
         self.assertIn('malformed record "/stele/fleet/jobs/bad\\x1b[2J": not a JSON', output)

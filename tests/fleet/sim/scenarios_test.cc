@@ -298,13 +298,13 @@ TEST_F(FleetScenario, AnAgentRefusesWhatItsFlagsDoNotAllow) {
 TEST_F(FleetScenario, MalformedRecordsAreReportedAndStopNothing) {
   Start(Web(3));
   const Assignment victim = world_.Running().front()->assignment;
-  world_.Put(JobKey("web"), R"({"format":3})");
+  world_.Put(JobKey("web"), R"({"format":4})");
   world_.Put(AssignmentKey(victim.host, victim.id), "{");
   world_.Put(HostKey("ghost"), R"({"format":1,"capacity":"much"})");
   world_.Deploy(Web(2, "v1", "other"));
   ExpectServiceFor(Minutes(1), 3);
   EXPECT_EQ(Serving("other"), 2);
-  EXPECT_THAT(world_.time.trace(), HasSubstr("it has format 3"));
+  EXPECT_THAT(world_.time.trace(), HasSubstr("it has format 4"));
   EXPECT_THAT(world_.time.trace(), HasSubstr("capacity: must be an object"));
 }
 
