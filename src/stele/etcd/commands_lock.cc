@@ -90,7 +90,7 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
     absl::Status printed = has_program ? absl::OkStatus() : PrintHeld(session, **client, turn.key);
     if (!printed.ok()) return printed;
     return text::Words{"ETCD_LOCK_KEY=" + turn.key, absl::StrCat("ETCD_LOCK_REV=", turn.revision),
-                       absl::StrCat("STELE_FENCING_TOKEN=", turn.create_revision)};
+                       absl::StrCat("STELE_FENCING_TOKEN=", turn.fencing_token)};
   };
   const auto outcome = supervisor::Supervisor(flags.options, wakeups, &claim).Run({prepare});
   switch (outcome.cause) {

@@ -218,8 +218,8 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
   if (!restored.ok()) return restored.status();
   if (!archive::IsArchiveUrl(arguments[0]) && !flags.is_bump_given) {
     absl::FPrintF(stderr,
-                  "Note: the revision goes back to that of the snapshot, so later revisions and "
-                  "fencing tokens will be used again. If clients have seen any, restore all "
+                  "Note: the revision goes back to that of the snapshot, so later revisions "
+                  "will be used again. If clients have seen any, restore all "
                   "members with --bump-revision 1000000000 --mark-compacted instead.\n");
   }
   // Scripts look for etcd's words.

@@ -77,7 +77,7 @@ absl::Status QueueClaim::Hold() {
   if (!waited.ok()) return waited;
   {
     const std::lock_guard lock(mutex_);
-    turn_ = {place.key(), place.turn_revision(), place.create_revision()};
+    turn_ = {place.key(), place.turn_revision(), place.fencing_token()};
     state_ = ClaimState::kHeld;
   }
   wakeups_.Notify();

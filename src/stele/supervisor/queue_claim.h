@@ -24,7 +24,7 @@ class QueueClaim final : public Claim {
   struct Turn {
     std::string key;
     std::int64_t revision = 0;  // of the store when the turn came
-    std::int64_t create_revision = 0;
+    std::int64_t fencing_token = 0;
   };
 
   QueueClaim(client::Client& client, Options options, const Wakeups& wakeups);

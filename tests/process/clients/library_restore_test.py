@@ -1,8 +1,9 @@
-"""LeaderObserver and LocalCopy follow a store that goes back in time. usage: --server STELED"""
+"""Observers and fencing tokens with a store that goes back in time. usage: --server STELED"""
 
 import pathlib
 import subprocess
 import sys
+import time
 
 from command_case import SERVER
 from delivery_case import DeliveryCase, main
@@ -39,6 +40,24 @@ class RestoreTest(DeliveryCase):
             relay.is_refused = lambda connection: False
             for name in "log", "copy":
                 self.wait_for(value, name)
+
+    def test_fencing_tokens_grow_through_restores_of_one_snapshot(self):
+        (member,) = self.cluster
+        self.stele("snapshot", "save", self.root / "snapshot")
+        tokens = []
+        for later_writes in 10, 5, 0:
+            if tokens:
+                member.wipe()
+                time.sleep(1.1)  # a token counts the time of a restore in seconds
+                self.stele("snapshot", "restore", self.root / "snapshot", f"--name={member.name}",
+                           f"--data-dir={member.data_dir}",
+                           f"--initial-cluster={member.initial_cluster}",
+                           f"--initial-advertise-peer-urls={member.peer_url}")
+                self.start_store()
+            self.write("", later_writes)
+            tokens += [int(self.stele("lock", "--ttl=60", "l", "printenv", "STELE_FENCING_TOKEN"))
+                       for _ in range(2)]
+        self.assertEqual(tokens, sorted(set(tokens)))
 
 
 if __name__ == "__main__":
