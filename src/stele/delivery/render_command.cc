@@ -36,6 +36,10 @@ void Follow(const Renderer& renderer, Replica& replica, const std::string& check
   std::optional<text::StringMap> monitored;  // the keys that the checks are about
   absl::Duration pause = absl::Seconds(1);
   while (true) {
+    const std::string with_id = absl::StrReplaceAll(
+        check, {{kConfigIdTag, check.empty() ? "" : renderer.ConfigIdOf(snapshot)}});
+    // Services that come and go must not restart the trial of a rollout.
+    if (monitor) monitor->Replace(with_id);
     const absl::Status status = renderer.Deliver(snapshot);
     if (status != logged) {
       Log(absl::StrCat("revision ", snapshot.revision,
@@ -43,10 +47,10 @@ void Follow(const Renderer& renderer, Replica& replica, const std::string& check
       pause = absl::Seconds(1);
     }
     logged = status;
-    if (!status.ok()) monitored.reset();
-    if (status.ok() && std::exchange(monitored, snapshot.keys) != snapshot.keys) {
-      const std::string id = renderer.ConfigIdOf(snapshot);
-      monitor.emplace(absl::StrReplaceAll(check, {{kConfigIdTag, id}}), timing, wakeups).Start();
+    if (!status.ok()) {
+      monitored.reset();
+    } else if (std::exchange(monitored, snapshot.keys) != snapshot.keys) {
+      monitor.emplace(with_id, timing, wakeups).Start();
     }
     const client::TimeLimit retry(status.ok() ? absl::InfiniteDuration() : pause);
     pause = std::min(2 * pause, absl::Seconds(30));

@@ -26,8 +26,7 @@ class Renderer {
   Renderer(std::vector<Target> targets, Hooks hooks)
       : targets_(std::move(targets)), hooks_(std::move(hooks)) {}
 
-  // What {{config_id}} prints. It depends on the templates and the keys, but not on the services,
-  // which may change while a rollout's check runs.
+  // What {{config_id}} prints. It changes with the keys and with the content of the files.
   std::string ConfigIdOf(const Snapshot& snapshot) const;
   // Fails if any template does.
   absl::StatusOr<text::Words> Render(const Snapshot& snapshot) const;

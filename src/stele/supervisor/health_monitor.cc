@@ -80,11 +80,12 @@ struct HealthMonitor::Series {
   fleet::Health judge;
   text::Words variables;
   absl::Duration passing_since = absl::InfiniteDuration();
-  std::int64_t relapses = 0;  // failures that followed a success
+  std::int64_t relapses = 0;                   // failures that followed a success
+  absl::Duration replaced_at = fleet::kNever;  // the first time since the last success
 };
 
 HealthMonitor::HealthMonitor(std::string check, const CheckTiming& timing, const Wakeups& wakeups)
-    : check_(std::move(check)), timing_(timing), wakeups_(wakeups), thread_([this] { Run(); }) {}
+    : timing_(timing), wakeups_(wakeups), check_(std::move(check)), thread_([this] { Run(); }) {}
 
 HealthMonitor::~HealthMonitor() {
   {
@@ -96,12 +97,12 @@ HealthMonitor::~HealthMonitor() {
 }
 
 void HealthMonitor::Start(const text::Words& variables) {
+  const std::lock_guard lock(mutex_);
   fleet::ContainerSpec spec;
   spec.health = {.command = {check_},
                  .interval = timing_.interval,
                  .start_period = timing_.start_period,
                  .retries = timing_.retries};
-  const std::lock_guard lock(mutex_);
   series_ = std::make_shared<Series>(Series{{spec, client::BootTime()}, variables});
   condition_ = {};
   changed_.notify_all();
@@ -112,6 +113,12 @@ void HealthMonitor::Stop() {
   series_.reset();
   condition_ = {};
   changed_.notify_all();
+}
+
+void HealthMonitor::Replace(const std::string& check) {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(check_, check) == check || series_ == nullptr) return;
+  series_->replaced_at = std::min(series_->replaced_at, client::BootTime());
 }
 
 Condition HealthMonitor::condition() const {
@@ -129,10 +136,19 @@ void HealthMonitor::Run() {
       changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(left, absl::Hours(1))));
       continue;
     }
+    const std::string check = check_;
     lock.unlock();
-    const absl::Status result = RunCheck(check_, series->variables, timing_.timeout);
+    const absl::Status result = RunCheck(check, series->variables, timing_.timeout);
     lock.lock();
     if (series != series_) continue;
+    if (result.ok()) {
+      series->replaced_at = check == check_ ? fleet::kNever : client::BootTime();
+    } else if (series->replaced_at != fleet::kNever &&
+               client::BootTime() - series->replaced_at <
+                   std::max(timing_.start_period, timing_.retries * timing_.interval)) {
+      changed_.wait_for(lock, absl::ToChronoNanoseconds(timing_.interval));
+      continue;
+    }
     const Condition condition = Judge(*series, result);
     if (std::exchange(condition_, condition) != condition) wakeups_.Notify();
   }

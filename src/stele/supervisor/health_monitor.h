@@ -41,6 +41,9 @@ class HealthMonitor {
   // Both forget all earlier results. A command gets the variables, which are NAME=value.
   void Start(const text::Words& variables = {});
   void Stop();
+  // Goes on with another check, and keeps the results so far. Until it first passes, the program
+  // gets the start period, or the time of the retries if that is longer.
+  void Replace(const std::string& check);
 
   Condition condition() const;
 
@@ -50,11 +53,11 @@ class HealthMonitor {
   void Run();
   Condition Judge(Series& series, const absl::Status& result) const;
 
-  const std::string check_;
   const CheckTiming timing_;
   const Wakeups& wakeups_;
   mutable std::mutex mutex_;  // for the next members
   std::condition_variable changed_;
+  std::string check_;
   std::shared_ptr<Series> series_;
   Condition condition_;
   bool is_closed_ = false;

@@ -114,6 +114,17 @@ class RenderTest(RenderCase):
             self.stele("rollout", "status", "--wait", code=code)
         self.wait_for("second", "t.out")
 
+    def test_a_replica_fails_if_the_program_keeps_old_services(self):
+        self.put_all(a="first")
+        self.follow("render", "--prefix=/c/", "--rollout=r", "--min-healthy=100ms",
+                    self.template("{{#service old}}:{{port}}{{/service old}} {{config_id}}"),
+                    "--check-interval=100ms", "--reload=grep :81 t.out || cp t.out loaded",
+                    "--program-check=grep {{config_id}} loaded")
+        self.wait_for_replicas(1)
+        self.stele("rollout", "status", "--wait")
+        self.follow("service", "register", "old", "127.0.0.1:81")
+        self.eventually(lambda: "the check failed" in self.run_stele("rollout", "status")[1])
+
     def test_braces_that_end_an_expression_early_are_explained(self):
         source = self.template("{{lua tojson({a={b=1}})}}")
         self.assertIn("write `} }`", self.stele("render", "--once", source, code=3))
