@@ -39,6 +39,10 @@ EFFECTS = {
     "podAntiAffinityPreset=hard,affinity.nodeAffinity.a=b": "requiredDuringScheduling",
     "nodeAffinityPreset.type=hard,nodeAffinityPreset.key=a,nodeAffinityPreset.values={b}":
         "nodeSelectorTerms",
+    "backup.url=s3://b/p,backup.s3VirtualHosted=true": "--s3-virtual-hosted",
+    "backup.url=s3://b/p,backup.s3InstanceRole=true": "--s3-instance-role",
+    "backup.url=s3://b/p,backup.s3Encryption=AES256": "--s3-encryption=AES256",
+    "backup.url=s3://b/p,backup.verifyEvery=1h": "--verify-every=1h",
     "pdb.minAvailable=51%": "minAvailable: 51%",
     "pdb.maxUnavailable=0": "maxUnavailable: 0",
     "replicaCount=2": "maxUnavailable: 0",

@@ -52,6 +52,12 @@ backup:
   keep: 7d
   s3Endpoint: ""
   s3Region: ""
+  s3VirtualHosted: false
+  s3InstanceRole: false
+  # AES256, aws:kms or the ID of a KMS key.
+  s3Encryption: ""
+  # How often a restore is proven. Empty: every 12 hours.
+  verifyEvery: ""
   # A Secret, and the names of its files: one like ~/.aws/credentials, the CA of the S3 server, and
   # the key that encrypts the archive.
   existingSecret: ""

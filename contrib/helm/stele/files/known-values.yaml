@@ -10,6 +10,7 @@ used:
   - (nameOverride|fullnameOverride|clusterDomain|commonLabels|replicaCount)
   - hooks.(resources|podLabels|podAnnotations)
   - backup.(url|keep|s3Endpoint|s3Region|existingSecret|credentialsFilename|caFilename|keyFilename)
+  - backup.(s3Encryption|verifyEvery)
   - restore.(from|to|archiveId)
   - auth.rbac.(rootPassword|existingSecret|existingSecretPasswordKey)
   - auth.(client|peer).(existingSecret|certFilename|certKeyFilename|caFilename)
@@ -34,6 +35,7 @@ switches:
   - auth.rbac.(create|enabled|allowNoneAuthentication)
   - auth.(client|peer).(secureTransport|useAutoTLS|enableAuthentication)
   - networkPolicy.(enabled|allowExternal|allowExternalEgress|addExternalClientAccess)
+  - backup.(s3VirtualHosted|s3InstanceRole)
   - pdb.create
   - metrics.(serviceMonitor|podMonitor|prometheusRule).enabled
 

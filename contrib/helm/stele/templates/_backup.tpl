@@ -7,6 +7,11 @@
 {{- $flags = printf "--%s=%s" $flag $value | append $flags }}
 {{- end }}
 {{- end }}
+{{- range $flag, $on := dict "s3-virtual-hosted" $backup.s3VirtualHosted "s3-instance-role" $backup.s3InstanceRole }}
+{{- if $on }}
+{{- $flags = print "--" $flag | append $flags }}
+{{- end }}
+{{- end }}
 {{- range $flag, $file := dict "s3-credentials-file" $backup.credentialsFilename "s3-ca-file" $backup.caFilename "key-file" $backup.keyFilename }}
 {{- if $file }}
 {{- $_ := required "the files of a backup need backup.existingSecret" $backup.existingSecret }}

@@ -2,6 +2,11 @@
 {{- if and .Values.backup.url (not (regexMatch "^[0-9]$" (toString .Values.forceNewClusterOnPod))) }}
 {{- $words := list "backup" "enable" .Values.backup.url (print "--keep=" .Values.backup.keep) "--dial-timeout=1m" "--command-timeout=1m" }}
 {{- $words = include "stele.archiveFlags" . | fromJsonArray | concat $words }}
+{{- range $flag, $value := dict "s3-encryption" .Values.backup.s3Encryption "verify-every" .Values.backup.verifyEvery }}
+{{- if $value }}
+{{- $words = printf "--%s=%v" $flag $value | append $words }}
+{{- end }}
+{{- end }}
 apiVersion: batch/v1
 kind: Job
 metadata:
