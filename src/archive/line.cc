@@ -73,18 +73,15 @@ Line::Line(ChosenArchive newest, const Lineage& lineage)
   parts_.push_back(std::move(newest));
 }
 
-absl::Status Line::OpenParent() {
-  const Origin& child = origins_[parts_.size() - 1];
-  absl::StatusOr<Archive> archive =
-      WithFittingKey(Archive(newest().archive.location(), child.parent()));
+absl::StatusOr<ChosenArchive> OpenParent(const Location& location, const Origin& child) {
+  absl::StatusOr<Archive> archive = WithFittingKey(Archive(location, child.parent()));
   if (!archive.ok()) return archive.status();
   absl::StatusOr<Catalog> catalog = archive->List();
   if (!catalog.ok()) return catalog.status();
   std::erase_if(catalog->checkpoints, [&child](const Checkpoint& each) {
     return each.at.index > child.fork_index() || each.at.revision > child.fork_revision();
   });
-  parts_.push_back({*std::move(archive), *std::move(catalog)});
-  return absl::OkStatus();
+  return ChosenArchive{*std::move(archive), *std::move(catalog)};
 }
 
 absl::StatusOr<ReplayPlan> Line::Plan(const Point& point, Purpose purpose,
@@ -92,7 +89,9 @@ absl::StatusOr<ReplayPlan> Line::Plan(const Point& point, Purpose purpose,
   absl::StatusOr<ReplayPlan> plan = PlanWithin(newest(), point, purpose, tail);
   for (std::size_t i = 1; i < origins_.size() && absl::IsNotFound(plan.status()); ++i) {
     if (i == parts_.size()) {
-      if (absl::Status opened = OpenParent(); !opened.ok()) return opened;
+      auto parent = OpenParent(newest().archive.location(), origins_[i - 1]);
+      if (!parent.ok()) return parent.status();
+      parts_.push_back(*std::move(parent));
     }
     if (parts_[i].catalog.checkpoints.empty()) continue;
     const Origin& child = origins_[i - 1];

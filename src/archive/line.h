@@ -20,6 +20,9 @@ struct ChosenArchive {
   Catalog catalog;
 };
 
+// The parent of `child`, with the key that fits it and without the checkpoints after the fork.
+absl::StatusOr<ChosenArchive> OpenParent(const Location& location, const Origin& child);
+
 // How to rebuild a past state.
 struct ReplayPlan {
   const ChosenArchive* from = nullptr;  // belongs to the line
@@ -48,8 +51,6 @@ class Line {
                                   const SegmentContent* tail = nullptr);
 
  private:
-  absl::Status OpenParent();
-
   const std::vector<Origin> origins_;  // newest first
   std::deque<ChosenArchive> parts_;    // the same, as far as they were needed
 };

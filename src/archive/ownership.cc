@@ -5,7 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/key_chain.h"
+#include "absl/time/time.h"
+#include "src/archive/succession.h"
 
 namespace stele::archive {
 namespace {
@@ -16,20 +17,18 @@ constexpr std::int64_t kAbsenceMs = 30'000;
 // A member is often stopped to copy its files, and may start again after the copy.
 constexpr std::int64_t kCopyHeadStartMs = 600'000;
 
-// Snapshot files and old disks bring back the key of their time.
-absl::Status CheckKeyIsCurrent(const Location& location, const Lineage& lineage,
-                               const Origin& origin) {
-  const std::map<std::string, Standing> standings = lineage.Standings();
-  const std::vector<Origin> family = lineage.Family(origin.family());
-  const auto last = std::find_if(family.rbegin(), family.rend(), [&](const Origin& each) {
-    return standings.at(each.id()) != Standing::kCopy && lineage.folders.contains(each.id());
-  });
-  if (last == family.rend() || last->id() == origin.parent()) return absl::OkStatus();
-  const absl::StatusOr<bool> fits = FitsKey(Archive(location, last->id()));
-  if (!fits.ok() || *fits) return fits.status();
-  return absl::FailedPreconditionError(
-      "this cluster has a backup key that was replaced later, and uploads nothing; run `stele "
-      "backup enable` with the newest --key-file, or with --yes to keep this one");
+// Empty unless a restore has brought back a shorter retention, and nobody has chosen one since.
+std::string ShorterRetentionProblem(const Lineage& lineage, const Origin& origin,
+                                    const stelepb::BackupConfig& config) {
+  const std::int64_t last_ms = NewestSettings(lineage, PredecessorOf(lineage, origin)).keep_ms;
+  if ((origin.cause() != Origin::RESTORED && origin.cause() != Origin::FORCED) ||
+      last_ms <= config.keep_ms() || NewestSettings(lineage, origin.id()).number > 1 ||
+      config.unencrypted_cluster_id() == origin.owner()) {
+    return "";
+  }
+  return absl::StrCat(
+      "the backup keeps less than before the restore; run `stele backup enable URL` with --keep ",
+      absl::FormatDuration(absl::Milliseconds(last_ms)), ", or with --yes to leave it so");
 }
 
 }  // namespace
@@ -124,6 +123,14 @@ absl::Status Ownership::Publish(const std::string& name, Lineage* lineage) const
   return status;
 }
 
+absl::Status Ownership::PublishSettings(Lineage* lineage) const {
+  const std::string& id = progress_.archive_id();
+  PublishedSettings settings = {NewestSettings(*lineage, id).number, around_.config->keep_ms(),
+                                around_.config->includes_cas()};
+  if (!lineage->names.contains(NameOf(settings, id))) ++settings.number;
+  return Publish(NameOf(settings, id), lineage);
+}
+
 absl::Status Ownership::Object(Lineage* lineage) const {
   const std::string& own = progress_.archive_id();
   const std::optional<std::int64_t> watched_ms = around_.process->watched_ms;
@@ -168,12 +175,13 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
   if (*is_refused) return Fork(Origin::COPIED);
   absl::Status status = Publish(NameOf(progress_.origin()), &*lineage);
   if (status.ok()) status = Object(&*lineage);
+  if (status.ok()) status = PublishSettings(&*lineage);
   if (status.ok()) status = FindAncestors(*lineage);
   if (!status.ok()) return status;
   around_.process->watched_ms = source_.ElapsedMs();
   const Standing standing = lineage->Standings()[progress_.archive_id()];
   problem_ = standing == Standing::kProduction || around_.process->is_drill
-                 ? ""
+                 ? ShorterRetentionProblem(*lineage, progress_.origin(), *around_.config)
                  : absl::StrCat(
                        "another copy of this cluster has used the backup's URL, so a restore does "
                        "not take this cluster's archive (",
@@ -219,10 +227,15 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
         "this cluster has settings from before its backup was encrypted, and uploads nothing; run "
         "`stele backup enable` with --key-file, or with --yes to go without");
   }
-  if (origin.is_encrypted() && progress_.key_id() == around_.config->key_id() &&
-      cause != Origin::RENEWED && around_.config->unencrypted_cluster_id() != origin.owner()) {
-    const absl::Status current = CheckKeyIsCurrent(*around_.location, *lineage, origin);
+  if (cause != Origin::RENEWED && around_.config->unencrypted_cluster_id() != origin.owner()) {
+    const absl::Status current =
+        CheckSettingsAreCurrent(*around_.location, *lineage, origin, *around_.config, progress_);
     if (!current.ok()) return current;
+  }
+  if (origin.cause() == Origin::RENEWED && origin.parent().empty()) {
+    const absl::StatusOr<bool> has_all = HasAllOfProduction(*around_.location, *lineage, progress_);
+    if (!has_all.ok()) return has_all.status();
+    if (!*has_all) origin.set_cause(Origin::DIVERGED);
   }
   return origin;
 }

@@ -47,13 +47,14 @@ class Ownership {
   // The origin of a new archive. `parent` has the last state that the two share.
   absl::StatusOr<Origin> NewOrigin(Origin::Cause cause, const stelepb::BackupRestored& parent,
                                    const Position& now) const;
-  // Why a restore would not take this archive, as of the last Watch; or empty.
+  // What the operator must decide about this archive, as of the last Watch; or empty.
   const std::string& problem() const { return problem_; }
 
  private:
   std::string ClaimName(const std::string& token) const;
   absl::StatusOr<bool> IsRefused(const std::string& token) const;
   absl::Status Publish(const std::string& name, Lineage* lineage) const;
+  absl::Status PublishSettings(Lineage* lineage) const;
   absl::Status Object(Lineage* lineage) const;
   absl::Status FindAncestors(const Lineage& lineage);
 

@@ -1,4 +1,5 @@
-// Tests an archive by restoring its newest state, and by reading a part of its older objects.
+// Tests an archive by restoring its newest state, and by reading a part of the older objects of
+// the archive and its ancestors.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +29,7 @@ struct ProofRequest {
   server::Disk* disk = nullptr;  // null if there is no room: the objects are then only read
   std::string dir;               // the caller removes it
   ReplayOptions options;
+  std::int64_t keep_ms = 0;
 };
 
 // Reads one object at a time, on the calling thread. Damage is a result. An error means that the

@@ -1,7 +1,7 @@
 // Where a cluster's backup went on after an archive.
 #pragma once
 
-#include <map>
+#include <cstdint>
 #include <string>
 
 #include "src/archive/inventory.h"
@@ -15,19 +15,31 @@ inline constexpr int kUnrelatedGeneration = -1;
 inline std::string DepartureName(const std::string& id) { return kLineageFolder + id + "-left"; }
 
 // The archive with the newest CAs and backup settings for a restore of archive `id`.
-inline std::string LastSuccessor(const Inventory& inventory, const std::string& id) {
-  const std::map<std::string, Standing> standings = inventory.lineage.Standings();
-  const Origin& origin = inventory.lineage.origins.at(id);
-  if (standings.at(id) != Standing::kSuperseded || origin.generation() == kUnrelatedGeneration) {
-    return id;
-  }
-  std::string last = id;
-  for (const Origin& each : inventory.lineage.Family(origin.family())) {
-    if (standings.at(each.id()) != Standing::kCopy && inventory.IsRestorable(each.id())) {
-      last = each.id();
-    }
-  }
-  return last;
-}
+std::string LastSuccessor(const Inventory& inventory, const std::string& id);
+
+// What the owner of an archive publishes of its settings. Snapshot files and old disks bring back
+// the settings of their time, and this shows that they were changed later.
+struct PublishedSettings {
+  std::int64_t number = 0;  // counts the changes, from 1; 0 if nothing is published
+  std::int64_t keep_ms = 0;
+  bool includes_cas = false;
+};
+
+std::string NameOf(const PublishedSettings& settings, const std::string& id);
+PublishedSettings NewestSettings(const Lineage& lineage, const std::string& id);
+
+// The ID of the last archive of the family before `origin` that is no copy and has objects, or "".
+std::string PredecessorOf(const Lineage& lineage, const Origin& origin);
+
+// FailedPrecondition if a new archive would use a URL, a key or a consent that was withdrawn.
+// What differs between `config` and `before` is the operator's own choice.
+absl::Status CheckSettingsAreCurrent(const Location& location, const Lineage& lineage,
+                                     const Origin& origin, const stelepb::BackupConfig& config,
+                                     const stelepb::BackupProgress& before);
+
+// For a cluster that comes from another URL: whether it has everything that production's archive
+// at this one has.
+absl::StatusOr<bool> HasAllOfProduction(const Location& location, const Lineage& lineage,
+                                        const stelepb::BackupProgress& progress);
 
 }  // namespace stele::archive

@@ -58,6 +58,8 @@ struct UploadProcess {
   std::optional<std::int64_t> watched_ms;
   // Keys that the cluster has used, which a new archive may need for its parent.
   std::vector<ArchiveKey> keys;
+  // The last archive at whose URL it has recorded that the cluster left.
+  std::string departed_from;
 };
 
 }  // namespace stele::archive

@@ -68,6 +68,20 @@ absl::StatusOr<bool> HasForeignEntries(Location location, const stelepb::BackupP
   return shared < end.index && progress.writer().run() != process.self.run();
 }
 
+// Gives the record of a new archive the departures of the former record, and its own.
+void AddDepartures(const stelepb::BackupProgress& former, const UploadProcess& process,
+                   stelepb::BackupProgress* fresh) {
+  constexpr int kDeparturesMax = 8;
+  auto& departures = *fresh->mutable_departures() = former.departures();
+  if (former.archive_id().empty() || former.url() == fresh->url()) return;
+  if (departures.size() >= kDeparturesMax) departures.erase(departures.begin());
+  stelepb::ArchiveDeparture& departure = *departures.Add();
+  departure.set_archive_id(former.archive_id());
+  departure.set_index(former.index());
+  departure.set_revision(former.newest_revision());
+  departure.set_is_recorded(process.departed_from == former.archive_id());
+}
+
 }  // namespace
 
 bool IsCurrent(const stelepb::BackupProgress& progress, const stelepb::BackupConfig& config,
@@ -231,6 +245,7 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
   fresh.set_owes_parent_key(location_.key && origin->parent() == progress_.archive_id() &&
                             !origin->parent().empty() && progress_.key_id() != config_.key_id());
   fresh.set_doubtful_until_ms(progress_.doubtful_until_ms());
+  AddDepartures(progress_, process_, &fresh);
   *fresh.mutable_origin() = *origin;
   *fresh.mutable_writer() = process_.self;
   fresh.mutable_writer()->set_token(source_.NewId());

@@ -6,6 +6,7 @@
 #include <random>
 #include <string>
 
+#include "src/archive/losses.h"
 #include "src/archive/retention.h"
 
 namespace stele::archive {
@@ -88,6 +89,21 @@ TEST(RetentionTest, ThePromisedIntervalStaysWhateverTheClockDoes) {
     EXPECT_LT(At(100).time_ms - At(next->at.index).time_ms, keep_ms + 1000) << "keeps too much";
   }
   EXPECT_GT(expirations, 400);
+}
+
+TEST(Losses, AreTheRetainedRevisionsOutsideAllIntervals) {
+  const auto lost = [](const std::vector<Interval>& restorable, std::int64_t since_ms) {
+    std::string text;
+    for (const auto& loss : FindLosses({At(2), At(20)}, restorable, since_ms)) {
+      text +=
+          std::to_string(loss.first_revision()) + "-" + std::to_string(loss.last_revision()) + " ";
+    }
+    return text;
+  };
+  EXPECT_EQ(lost({{At(2), At(9)}, {At(10), At(25)}, {At(30), At(31)}}, 0), "");
+  EXPECT_EQ(lost({}, 0), "2-20 ");
+  EXPECT_EQ(lost({{At(4), At(6)}, {At(10), At(15)}}, 0), "2-3 7-9 16-20 ");
+  EXPECT_EQ(lost({{At(4), At(6)}, {At(10), At(15)}}, At(10).time_ms), "16-20 ");
 }
 
 }  // namespace

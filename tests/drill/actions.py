@@ -239,6 +239,7 @@ def damage_the_archive(drill, site):
     chunks = sorted(site.archive.glob(f"{site.restorable()['archive_id']}/chunks/*"))
     drill.random.choice(chunks).write_bytes(b"")
     site.admin("backup", "now")
+    site.admin("backup", "enable", site.url, "--accept-loss")  # the oldest checkpoint may be lost
     wait_until("a write is acknowledged", drill.load.write)
 
 

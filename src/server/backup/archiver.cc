@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/archive/losses.h"
 #include "src/archive/succession.h"
 #include "src/base/sha256.h"
 #include "src/server/backup/leader_source.h"
@@ -36,8 +37,8 @@ std::string PlaceOf(const std::string& directory) {
 }
 
 // Tells a restore from the former URL that its settings are obsolete. That storage may be gone, so
-// there is one short attempt.
-void RecordDeparture(const BackupMember& member, stelepb::BackupConfig former,
+// there is one short attempt. Returns whether it succeeded.
+bool RecordDeparture(const BackupMember& member, stelepb::BackupConfig former,
                      const std::string& archive_id) {
   former.clear_key_file();
   former.clear_key_id();
@@ -51,9 +52,10 @@ void RecordDeparture(const BackupMember& member, stelepb::BackupConfig former,
     status = archive::ReadMarker(location->storage.get(), /*creates=*/false).status();
   }
   if (status.ok()) status = location->storage->Put(archive::DepartureName(archive_id), "\n");
-  if (status.ok()) return;
+  if (status.ok()) return true;
   spdlog::warn("backup: cannot record the new URL at the former one: {}",
                text::Printable(std::string(status.message())));
+  return false;
 }
 
 // Uploads the last writes if the new settings begin another archive. Only the running uploader can,
@@ -143,8 +145,9 @@ void Archiver::Run() {
       // A copy that gets its own URL must not speak for production's archive.
       if (former && settings.config && former->url() != settings.config->url() &&
           former->url() == settings.progress.url() &&
-          settings.progress.writer().run() == process_.self.run()) {
-        RecordDeparture(member_, *former, settings.progress.archive_id());
+          settings.progress.writer().run() == process_.self.run() &&
+          RecordDeparture(member_, *former, settings.progress.archive_id())) {
+        process_.departed_from = settings.progress.archive_id();
       }
       if (settings.config) {
         former = settings.config;
@@ -275,6 +278,10 @@ void Archiver::Report(stelepb::BackupReport* report) const {
     report->add_problems(
         absl::StrCat("the last test of a restore failed: ", settings.progress.proof().error(),
                      "; a new checkpoint replaces it"));
+  }
+  if (const std::string lost = archive::LossProblem(*settings.config, settings.progress.proof());
+      settings.is_progress_current && !lost.empty()) {
+    report->add_problems(lost);
   }
   // Until its first attempt has ended, a new leader of an idle cluster would report hours.
   const bool is_known = covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !error_.empty());

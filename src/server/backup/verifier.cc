@@ -143,7 +143,8 @@ absl::Status Verifier::Prove(const BackupSettings& settings, const archive::Loca
       host.UnixMilliseconds(),
       has_room(2) ? member_.disk : nullptr,
       absl::StrCat(member_.store_dir, "/proof-", absl::Hex(host.RandomBits())),
-      archive::SmallReplayOptions()};
+      archive::SmallReplayOptions(),
+      settings.config->keep_ms()};
   absl::Duration resumed = host.Now();
   request.options.progress = [&](const char*, std::int64_t, std::int64_t) -> absl::Status {
     if (!is_stopping_) {

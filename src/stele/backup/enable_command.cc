@@ -85,6 +85,23 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
   return *first;
 }
 
+void WarnOfFormerUrl(const StoredConfig& before, const stelepb::BackupProgress& now) {
+  if (now.history_id() != before.progress.history_id()) return;
+  for (const stelepb::ArchiveDeparture& departure : now.departures()) {
+    if (departure.archive_id() != before.progress.archive_id()) continue;
+    const std::string url = text::Printable(before.progress.url());
+    if (departure.revision() < before.revision) {
+      cli::Warn(absl::StrCat(url, " lacks the last writes, so points between revisions ",
+                             departure.revision(), " and ", now.oldest_revision(),
+                             " cannot be restored"));
+    }
+    if (!departure.is_recorded()) {
+      cli::Warn(absl::StrCat("the move is not recorded at ", url,
+                             ", so a restore from there will not warn that its data is old"));
+    }
+  }
+}
+
 void WarnOfLostHistory(const StoredConfig& before, const stelepb::BackupProgress& now) {
   const stelepb::ArchiveOrigin& origin = now.origin();
   if (origin.parent().empty() || origin.parent() != before.progress.archive_id()) return;
@@ -115,6 +132,7 @@ absl::Status AwaitFirstCheckpoint(const cli::Session& session, const client::Cal
         }
         for (const std::string& problem : report.problems()) cli::Warn(problem);
         WarnOfLostHistory(written, now.progress);
+        WarnOfFormerUrl(written, now.progress);
         cli::Session::Write(status::BackupLine(report));
         return true;
       });
@@ -135,6 +153,8 @@ class EnableCommand {
               "Keep the CAs of --init in the encrypted archive (default: yes for a first backup)");
     flags.Add("take-over", &takes_over_,
               "Declare this cluster production, among its copies at the URL");
+    flags.Add("accept-loss", &accepts_loss_,
+              "Stop reporting the earlier revisions that are known not to be restorable");
     flags.Add("s3-encryption", &s3_encryption_,
               "Ask the server to encrypt: AES256, aws:kms, or the ID of a KMS key");
     flags.Add("yes", &is_confirmed_, "Allow a shorter --keep, or the end of encryption");
@@ -212,6 +232,16 @@ class EnableCommand {
     if (flags_->IsGiven("s3-instance-role")) config->set_s3_instance_role(access_.s3_instance_role);
     config->set_takes_over_from(takes_over_ ? stored.progress.archive_id() : "");
     if (is_confirmed_) config->set_unencrypted_cluster_id(stored.cluster_id);
+    if (accepts_loss_) {
+      config->clear_accepted_losses();
+      for (const stelepb::ArchiveLoss& loss : stored.progress.proof().losses()) {
+        config->add_accepted_losses(loss.first_revision());
+      }
+    }
+    // What was written while the backup was off was not meant to be kept.
+    if (!stored.config && stored.progress.url() == config->url()) {
+      config->add_accepted_losses(stored.progress.newest_revision() + 1);
+    }
   }
 
   // For the same URL, what is not given stays: a forgotten flag must not expire or expose the data.
@@ -263,6 +293,7 @@ class EnableCommand {
   absl::Duration verify_period_;
   bool includes_cas_ = false;
   bool takes_over_ = false;
+  bool accepts_loss_ = false;
   std::string s3_encryption_;
 };
 

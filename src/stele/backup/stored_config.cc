@@ -1,11 +1,13 @@
 #include "src/stele/backup/stored_config.h"
 
+#include <algorithm>
 #include <iostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/archive/location.h"
+#include "src/archive/losses.h"
 #include "src/base/monotonic_time.h"
 #include "src/command/exit_status.h"
 #include "src/stele/status/backup_text.h"
@@ -13,6 +15,21 @@
 #include "src/text/printable.h"
 
 namespace stele::backup {
+namespace {
+
+// Removes and returns the one problem that does not concern the newest state.
+std::string TakeLoss(const StoredConfig& stored, stelepb::BackupReport* report) {
+  std::string loss =
+      stored.config ? archive::LossProblem(*stored.config, stored.progress.proof()) : "";
+  auto& problems = *report->mutable_problems();
+  const auto found =
+      std::find_if(problems.begin(), problems.end(),
+                   [&loss](const std::string& each) { return each.ends_with(loss); });
+  if (!loss.empty() && found != problems.end()) problems.erase(found);
+  return loss;
+}
+
+}  // namespace
 
 absl::StatusOr<StoredConfig> ReadStoredConfig(const client::Caller& caller) {
   const absl::StatusOr<stelepb::ListSettingsResponse> listed =
@@ -76,10 +93,14 @@ absl::Status AwaitLeader(
   absl::Time last_good = began;
   for (bool is_told = false;; absl::SleepFor(absl::Milliseconds(100))) {
     const absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
-    const std::optional<stelepb::BackupReport> report = status::BackupOf(surveyor.Run());
+    std::optional<stelepb::BackupReport> report = status::BackupOf(surveyor.Run());
     std::string error = report ? report->error() : "backup was turned off meanwhile";
     if (!stored.ok()) error = std::string(stored.status().message());
-    if (error.empty() && is_done(*stored, *report)) return absl::OkStatus();
+    const std::string loss = error.empty() ? TakeLoss(*stored, &*report) : "";
+    if (error.empty() && is_done(*stored, *report)) {
+      if (!loss.empty()) cli::Warn(loss);
+      return absl::OkStatus();
+    }
     // Damage is a problem until the leader has replaced it, which is worth the wait.
     if (error.empty() &&
         report->problems_size() > (stored->progress.proof().error().empty() ? 0 : 1)) {

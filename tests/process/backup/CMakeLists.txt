@@ -9,7 +9,7 @@ stele_python_test(stele_archive_minio_test faults_test.py TIMEOUT 900 SERIAL LON
 stele_python_test(stele_archive_kubernetes_test kubernetes_test.py TIMEOUT 600 WEIGHT 2 LONG)
 stele_python_test(stele_archive_lineage_test lineage_test.py TIMEOUT 400
   SHORT_ARGS CopiesTest KeysTest.test_an_early_point_gets_the_newest_settings
-    FormerArchiveTest.test_it_gets_the_last_writes FormerArchiveTest.test_verify_all_reads_it
+    FormerArchiveTest.test_it_gets_the_last_writes LostHistoryTest
   ARGS --clock-library $<TARGET_FILE:stele_clock_offset> --release ${previous_release})
 stele_python_test(stele_archive_proof_test proof_test.py TIMEOUT 400
   SHORT_ARGS ProofTest CredentialsTest)

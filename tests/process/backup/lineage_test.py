@@ -11,6 +11,7 @@ import sys
 import unittest
 
 from archive_case import ArchiveCase, compact, contents, flip_a_bit, now, option, put, revision_of
+from storages import Directory
 
 
 class LineageCase(ArchiveCase):
@@ -206,6 +207,87 @@ class FormerArchiveTest(LineageCase):
         key = self.new_key()
         member.start()
         self.assertIn("does not open the earlier archive", self.enable(member, key).stderr)
+
+
+class LostHistoryTest(LineageCase):
+    def write_history(self):
+        """Returns the member, and the segment with revision 3."""
+        member = self.production(self.new_key(), "--verify-every=1s")
+        self.put_archived(member, "k", "lost")
+        segment = next(each for each in self.storage.objects("log") if each.name.endswith("-3"))
+        self.put_archived(member, "k", "later")
+        return member, segment
+
+    def await_no_problem(self, member):
+        member.wait_until("reported no problem",
+                          lambda: self.ask(member, "backup", "status").returncode == 0)
+
+    def test_an_old_segment_is_a_problem_until_the_loss_is_accepted(self):
+        member, segment = self.write_history()
+        self.ask_ok(member, "backup", "now")
+        flip_a_bit(segment)
+        self.await_problem(member, "not revisions 3 to 3")
+        self.assertEqual(self.ask(member, "status").returncode, 1)
+        self.assertIn("--accept-loss", self.ask_ok(member, "backup", "now").stderr)
+        self.enable(member, "--accept-loss")
+        self.await_no_problem(member)
+
+    def test_the_schedule_reads_ancestors(self):
+        member, segment = self.write_history()
+        whole = segment.read_bytes()
+        self.enable(member, self.new_key())
+        for damage in flip_a_bit, pathlib.Path.unlink:
+            damage(segment)
+            self.await_problem(member, "not revisions 3 to 4")
+            segment.write_bytes(whole)
+            self.await_no_problem(member)
+
+
+class OldSettingsTest(LineageCase):
+    def restore_from_before(self, *words):
+        member = self.production("--keep=1h")
+        self.ask_ok(member, "snapshot", "save", self.root / "snapshot")
+        self.ask_ok(member, "backup", "enable", *words)
+        member.stop()
+        return self.restore_snapshot()
+
+    def test_a_snapshot_does_not_return_to_a_former_url(self):
+        restored = self.restore_from_before(f"file://{self.root}/newer")
+        self.await_problem(restored, "URL that was replaced")
+        self.await_states("production")
+        self.ask_ok(restored, "backup", "enable", f"file://{self.root}/newer")
+
+    def test_a_snapshot_reports_its_shorter_retention(self):
+        restored = self.restore_from_before(self.use(Directory(self.root)).url, "--keep=99h")
+        self.await_problem(restored, "--keep 99h")
+        self.assertNotIn("keeps less", self.enable(restored, "--keep=50h").stderr)
+
+    def test_only_a_cluster_that_lacks_nothing_comes_back_as_production(self):
+        member = self.production()
+        self.assertNotIn("not recorded", self.leave_and_return(member).stderr)
+        self.await_states("superseded", "production")
+        member.stop()
+        (clone,) = self.prepare(1)
+        shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
+        member.start()
+        self.put_archived(member, "k", "newer")
+        member.stop()
+        clone.start()
+        self.leave_and_return(clone)
+        self.assert_restore_fails("choose one with --archive-id")
+
+    def leave_and_return(self, member):
+        left = self.ask_ok(member, "backup", "enable", f"file://{member.data_dir}-archive")
+        self.enable(member)
+        return left
+
+    def test_leaving_a_dead_url_says_what_it_lacks(self):
+        member = self.production()
+        self.storage.fail()
+        put(member, "k", "unsent")
+        warnings = self.ask_ok(member, "backup", "enable", f"file://{self.root}/newer").stderr
+        self.assertIn("lacks the last writes", warnings)
+        self.assertIn("not recorded", warnings)
 
 
 class LineTest(LineageCase):

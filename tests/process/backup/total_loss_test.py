@@ -76,6 +76,22 @@ class AuthoritiesTest(TotalLossCase):
         member.start().ready()
         self.assertNotIn("holds the CAs", self.stele("backup", "now"))
 
+    def test_a_snapshot_file_does_not_bring_the_consent_back(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        member = self.init()
+        self.stele("backup", "enable", *archive, "--interval=200ms")
+        self.stele("snapshot", "save", "snapshot")
+        self.stele("backup", "enable", *archive, "--include-cas=false")
+        member.stop()
+        member.wipe()
+        (self.root / "env").touch()
+        self.stele("snapshot", "restore", "snapshot", f"--data-dir={member.data_dir}",
+                   files=self.root)
+        member.start().ready()
+        member.wait_for_log("would upload its CAs")
+        self.stele("backup", "enable", *archive, "--include-cas=false")
+        self.assertNotIn("holds the CAs", self.stele("backup", "now"))
+
     def test_an_early_point_gets_the_newest_cas_and_revocations_after_consent(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
