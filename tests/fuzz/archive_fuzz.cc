@@ -1,12 +1,15 @@
 // What a bucket returns, and the URL of a backup.
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "src/archive/archive.h"
 #include "src/archive/retention.h"
 #include "src/archive/s3_listing.h"
+#include "src/archive/succession.h"
 #include "src/raft/check.h"
 #include "tests/fuzz/fuzz_target.h"
 
@@ -107,15 +110,33 @@ void CheckCatalog(fuzz::Input input) {
   }
 }
 
+// Any names in the folder of the lineage, which may describe cycles or missing parents.
+void CheckLineage(std::string_view names) {
+  Lineage lineage;
+  const std::vector<std::string> words = absl::StrSplit(std::string(names), ' ');
+  for (const std::string& word : words) lineage.Add(kLineageFolder + word);
+  std::set<std::string> families_with_production;
+  for (const auto& [id, standing] : lineage.Standings()) {
+    const Origin& origin = lineage.origins.at(id);
+    STELE_CHECK(lineage.Ancestry(id).size() <= lineage.origins.size());
+    STELE_CHECK(standing != Standing::kProduction ||
+                families_with_production.insert(origin.family()).second);
+    const PublishedSettings settings = NewestSettings(lineage, id);
+    STELE_CHECK(settings.number == 0 || lineage.names.contains(NameOf(settings, id)));
+  }
+}
+
 void Run(std::string_view bytes) {
   fuzz::Input input(bytes);
-  switch (input.TakeByte() % 4) {
+  switch (input.TakeByte() % 8) {
     case 0:
       return CheckObject(input.rest());
     case 1:
       return CheckListing(input.rest());
     case 2:
       return CheckUrl(input.rest());
+    case 4:
+      return CheckLineage(input.rest());
     default:
       return CheckCatalog(input);
   }
