@@ -7,6 +7,7 @@
 #include "src/stele/console/commands.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/status_section.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/quota/commands.h"
 #include "src/stele/status/commands.h"
@@ -16,10 +17,11 @@ namespace stele::cli {
 std::vector<Command> ExtensionCommands() {
   std::vector<Command> commands;
   auto* const file_commands = +[] { return history::FileCommands(delivery::AwaitRollouts); };
+  auto* const status_commands = +[] { return status::StatusCommands(fleet::ReadStatusSection); };
   for (auto* group :
        {history::HistoryCommands,  history::UndoCommands,   file_commands,
         history::EditCommands,     delivery::ExecCommands,  delivery::RenderCommands,
-        delivery::RolloutCommands, status::StatusCommands,  status::TopCommands,
+        delivery::RolloutCommands, status_commands,         status::TopCommands,
         status::ListCommands,      console::Commands,       fleet::Commands,
         backup::Commands,          quota::Commands,         cluster::InviteCommands,
         cluster::CertCommands,     cluster::RenewCommands,  cluster::RevokeCommands,

@@ -1,6 +1,7 @@
 // The flags of stele-agent, and the settings that follow from them and from this machine.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -37,6 +38,7 @@ struct AgentSettings {
   std::string resolv_conf;  // empty if the upstreams are given
   std::optional<ListenAddress> http;
   network::Wishes network;
+  std::function<Words()> store_endpoints;  // including the members that the client has found
 };
 
 struct AgentFlags {

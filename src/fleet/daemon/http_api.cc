@@ -64,12 +64,17 @@ void HttpApi::Serve(const httplib::Request& request, httplib::Response& response
     Answer(response, 405, "only GET is served");
   } else if (request.path == "/health") {
     Answer(response, is_healthy_ ? 200 : 503, is_healthy_ ? "ok" : "see the agent's log");
+  } else if (request.path == "/metrics") {
+    const absl::StatusOr<std::string> text = metrics_.Text(client_);
+    if (!text.ok()) return Answer(response, 503, "the agent cannot read the fleet from the store");
+    response.status = 200;
+    response.set_content(*text, "text/plain; version=0.0.4");
   } else if (request.path == "/v1/targets") {
     ServeTargets(request, response);
   } else if (request.path == "/v1/logs") {
     ServeLogs(request, response);
   } else {
-    Answer(response, 404, "the paths are /health, /v1/targets and /v1/logs");
+    Answer(response, 404, "the paths are /health, /metrics, /v1/targets and /v1/logs");
   }
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/fleet/daemon/exec_api.h"
+#include "src/fleet/daemon/metrics_page.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/store/client_calls.h"
@@ -35,6 +36,7 @@ class HttpApi {
   const DockerEngine& docker_;
   ExecApi exec_;
   std::atomic<bool> is_healthy_ = false;
+  MetricsPage metrics_;
   std::atomic<int> log_streams_ = 0;
   std::unique_ptr<http::Server> server_;
 };

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <memory>
 #include <optional>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -24,6 +25,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/keeper.h"
+#include "src/fleet/network/removal.h"
 #include "src/fleet/runtime/client_store.h"
 #include "src/fleet/update/updater.h"
 
@@ -54,10 +56,10 @@ absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi
 }
 
 // Returns null if this agent cannot have the container network.
-std::unique_ptr<network::Keeper> StartNetwork(const AgentSettings& settings, bool has_dns,
-                                              client::Client& client, const Catalog& catalog,
-                                              const DockerApi& engine, EventLoop& loop,
-                                              Agent& agent) {
+std::unique_ptr<network::Keeper> StartNetwork(const AgentSettings& settings,
+                                              const std::string& dns_server, client::Client& client,
+                                              const Catalog& catalog, const DockerApi& engine,
+                                              EventLoop& loop, Agent& agent) {
   const Host& host = settings.agent.host;
   const auto commit = [&client](const Transaction& each) {
     return CommitTransaction(client, each);
@@ -65,17 +67,28 @@ std::unique_ptr<network::Keeper> StartNetwork(const AgentSettings& settings, boo
   const auto report = [&loop, &agent](const std::string& subnet, const std::string& problem) {
     loop.Post([&agent, subnet, problem] { agent.SetNetwork(subnet, problem); });
   };
+  const auto report_tests = [&loop, &agent](const NetworkReport& found) {
+    loop.Post([&agent, found] { agent.SetNetworkReport(found); });
+  };
   auto keeper = network::Keeper::Start(
-      {settings.network, host.name, host.address, has_dns,
-       NetworkDirectory(settings.state_directory), commit, report, LogInfo, LogWarning},
+      {settings.network, host.name, host.address, dns_server,
+       NetworkDirectory(settings.state_directory), commit, report, LogInfo, LogWarning,
+       settings.store_endpoints, absl::Seconds(settings.agent.ttl_seconds), report_tests},
       catalog, engine);
   if (keeper.ok()) {
     agent.SetNetwork((*keeper)->saved_subnet(), "");
+    agent.SetNetworkReport({.tests = true});
     return *std::move(keeper);
   }
   LogInfo(absl::StrCat("this host has no container network: ", keeper.status().message()));
   agent.SetNetwork("", std::string(keeper.status().message()));
   return nullptr;
+}
+
+std::jthread RemoveNetworkIfOff(const AgentSettings& settings, const DockerApi& engine) {
+  if (!settings.network.is_off) return {};
+  return std::jthread(network::RemoveNetwork, NetworkDirectory(settings.state_directory),
+                      std::cref(engine), LogInfo);
 }
 
 // After a reboot, the rules must be there before the containers start again.
@@ -119,7 +132,8 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
   agent.emplace(settings.agent, store, engine, **machine);
   const std::unique_ptr<network::Keeper> keeper = StartNetwork(
-      settings, !defaults.network.dns_server.empty(), client, catalog, docker.api(), loop, *agent);
+      settings, defaults.network.dns_server, client, catalog, docker.api(), loop, *agent);
+  const std::jthread removal = RemoveNetworkIfOff(settings, docker.api());
   const auto publish = [&keeper](std::shared_ptr<const network::View> view) {
     if (keeper) keeper->Update(std::move(view));
   };
@@ -193,6 +207,11 @@ int Main(const Words& words) {
   const absl::StatusOr<client::Client*> client =
       session.client(RememberMembers(own, *settings, global));
   if (!client.ok()) return Complain(client.status(), kUsageError);
+  settings->store_endpoints = [&session, &global] {
+    Words endpoints = session.LearnedEndpoints();
+    endpoints.insert(endpoints.end(), global.endpoints.begin(), global.endpoints.end());
+    return endpoints;
+  };
   const auto connect = [&session](const std::string& url) { return session.ClientOf(url); };
   return Complain(Serve(own, *std::move(settings), **client, connect), EXIT_FAILURE);
 }

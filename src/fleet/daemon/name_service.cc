@@ -67,6 +67,7 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
   }
   if (serves_containers) {
     defaults.dns_server = address;
+    defaults.host_resolv_conf = "/etc/resolv.conf";
     defaults.dns_domain = settings.agent.domain;
     defaults.resolver_directory = options.resolver_directory;
   } else {

@@ -341,8 +341,10 @@ Decision Answer(const Catalog& catalog, const Query& query) {
   // Replying to a reply could start an endless exchange with another server.
   if (query.wire.size() < LDNS_HEADER_SIZE || LDNS_QR_WIRE(BytesOf(query.wire)) != 0) return {};
   // An answer for a container whose record is late could be another project's. It asks again.
+  // The agent's probe has no record either, and sends only a header.
   const std::shared_ptr<const Directory> directory = catalog.directory();
-  if (directory != nullptr && directory->IsForContainers(query.client_address) &&
+  if (query.wire.size() > LDNS_HEADER_SIZE && directory != nullptr &&
+      directory->IsForContainers(query.client_address) &&
       directory->EndpointAt(query.client_address) == nullptr) {
     return {};
   }

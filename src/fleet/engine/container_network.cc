@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "src/fleet/system/files.h"
 #include "src/fleet/system/ipv4.h"
@@ -15,8 +16,25 @@ namespace {
 
 constexpr char kResolvConf[] = "/etc/resolv.conf";
 
+// As in the C library, the last `search` or `domain` line counts.
+Words SearchDomainsIn(const std::string& resolv_conf_text) {
+  Words domains;
+  for (const absl::string_view line : absl::StrSplit(resolv_conf_text, '\n')) {
+    const Words words = absl::StrSplit(line.substr(0, line.find_first_of("#;")),
+                                       absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
+    if (words.size() >= 2 && (words[0] == "search" || words[0] == "domain")) {
+      domains.assign(words.begin() + 1, words.end());
+    }
+  }
+  return domains;
+}
+
 Words SearchDomains(const EngineOptions& options, const NetworkDefaults& defaults) {
   Words domains = options.dns_search;
+  if (domains.empty() && !defaults.dns_server.empty()) {
+    domains = SearchDomainsIn(ContentOf(defaults.host_resolv_conf));
+    std::erase(domains, defaults.dns_domain);
+  }
   std::erase(domains, ".");
   if (!defaults.dns_server.empty()) domains.insert(domains.begin(), defaults.dns_domain);
   return domains;

@@ -17,6 +17,8 @@ struct NetworkDefaults {
   std::string host_address = {};
   // For the resolv.conf of each address, and see DnsOptions. Empty: no file is written.
   std::string resolver_directory = {};
+  // The host's resolv.conf, whose search domains a job gets unless it names its own.
+  std::string host_resolv_conf = {};
 };
 
 // Adds to the body of /containers/create, and writes the files that it then refers to.

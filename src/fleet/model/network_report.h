@@ -15,6 +15,7 @@ inline constexpr char kDns[] = "dns";                // containers cannot reach 
 inline constexpr char kForwarding[] = "forwarding";  // no traffic between the host's containers
 inline constexpr char kIngress[] = "ingress";        // no traffic from outside to containers
 inline constexpr char kTunnel[] = "tunnel";          // nothing reaches the peer's containers
+inline constexpr char kSilent[] = "silent";          // the same, for less than a lease's TTL
 inline constexpr char kFiltered[] = "filtered";      // only some protocols reach them
 inline constexpr char kMtu[] = "mtu";                // only small packets reach them
 inline constexpr char kProxyPort[] = "proxy-port";   // the firewall restricts port 80 or 443
@@ -22,6 +23,9 @@ inline constexpr char kPort[] = "port";              // a published port or a do
 inline constexpr char kOverlap[] = "overlap";        // another network uses the fleet's addresses
 inline constexpr char kUntested[] = "untested";      // the probes cannot be set up
 }  // namespace fault
+
+// The Host::network_problem of an agent that removes the network. Its instances must leave it.
+inline constexpr char kNetworkIsOff[] = "the agent has --network=off";
 
 struct NetworkFault {
   std::string kind;

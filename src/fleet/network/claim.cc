@@ -5,9 +5,39 @@
 namespace stele::fleet::network {
 namespace {
 
+// What the host would lose by giving the subnet to the fleet; empty if nothing.
+std::string HiddenBy(const Subnet& subnet, const Applicant& applicant) {
+  for (const Subnet& route : applicant.policy_routes) {
+    if (Competes(route, subnet)) return "the host's route to " + route.Text();
+  }
+  return VitalIn(applicant.vital, subnet);
+}
+
+// For a new fleet.
+Subnet UnusedRange(const Applicant& applicant) {
+  for (const char* text : {kDefaultRange, "10.208.0.0/13", "198.18.0.0/15"}) {
+    if (HiddenBy(*Subnet::Parse(text), applicant).empty()) return *Subnet::Parse(text);
+  }
+  return *Subnet::Parse(kDefaultRange);
+}
+
+std::string OtherRangeHint(const View& view) {
+  return view.settings ? absl::StrCat("choose another range in ", kSettingsKey)
+                       : "choose another range with --network-range";
+}
+
+std::optional<ClaimStep> Withdrawal(const Subnet& subnet, const Applicant& applicant,
+                                    const std::string& remedy) {
+  const std::string hidden = HiddenBy(subnet, applicant);
+  if (hidden.empty()) return std::nullopt;
+  return ClaimStep{.problem = absl::StrCat("the fleet's addresses ", subnet.Text(), " would hide ",
+                                           hidden, "; ", remedy),
+                   .must_withdraw = true};
+}
+
 Settings WantedSettings(const View& view, const Applicant& applicant) {
-  const Settings usual = view.settings.value_or(
-      applicant.former_settings.value_or(Settings{*Subnet::Parse(kDefaultRange)}));
+  const Settings usual =
+      view.settings.value_or(applicant.former_settings.value_or(Settings{UnusedRange(applicant)}));
   return {applicant.range.value_or(usual.range), applicant.mode.value_or(usual.mode)};
 }
 
@@ -22,11 +52,9 @@ std::string ProblemWith(const View& view, const Applicant& applicant, const Sett
                         "'");
   }
   for (const Subnet& route : applicant.routes) {
-    // Shorter ones stand in for the default route.
-    if (route.length < 8 || !route.Overlaps(wanted.range)) continue;
+    if (!Competes(route, wanted.range)) continue;
     return absl::StrCat("the fleet's range ", wanted.range.Text(), " overlaps the host's route to ",
-                        route.Text(), "; choose another range ",
-                        view.settings ? absl::StrCat("in ", kSettingsKey) : "with --network-range");
+                        route.Text(), "; ", OtherRangeHint(view));
   }
   return "";
 }
@@ -35,7 +63,8 @@ std::string ProblemWith(const View& view, const Applicant& applicant, const Sett
 std::optional<Ipv4> FreeSubnet(const View& view, const Applicant& applicant) {
   const Subnet& range = view.settings->range;
   const auto is_free = [&](Ipv4 first) {
-    return IsHostSubnet(range, first) && !view.claims.contains(first);
+    return IsHostSubnet(range, first) && !view.claims.contains(first) &&
+           HiddenBy({first, kHostLength}, applicant).empty();
   };
   if (applicant.former_subnet && is_free(applicant.former_subnet->first)) {
     return applicant.former_subnet->first;
@@ -60,6 +89,9 @@ void WriteIfUnchanged(const std::string& key, int64_t mod_revision,
 
 ClaimStep DecideClaim(const View& view, const Applicant& applicant) {
   const Settings wanted = WantedSettings(view, applicant);
+  if (auto refusal = Withdrawal(VirtualAddresses(wanted.range), applicant, OtherRangeHint(view))) {
+    return *refusal;
+  }
   ClaimStep step = {.problem = ProblemWith(view, applicant, wanted)};
   if (!step.problem.empty()) return step;
   if (!view.settings) {
@@ -79,9 +111,13 @@ ClaimStep DecideClaim(const View& view, const Applicant& applicant) {
   if (chosen) {
     step.subnet = {*chosen, kHostLength};
     const StoredClaim& stored = view.claims.at(*chosen);
-    if (stored.claim != applicant.claim) {
-      WriteIfUnchanged(ClaimKey(*chosen), stored.mod_revision, Encode(applicant.claim),
-                       step.transaction);
+    const std::string remedy = "give the host other ones with: stele del " + ClaimKey(*chosen);
+    if (auto refusal = Withdrawal(*step.subnet, applicant, remedy)) return *refusal;
+    Claim claim = applicant.claim;
+    // A host and its clone must not take turns at announcing their probes.
+    if (!applicant.is_registered) claim.probe = stored.claim.probe;
+    if (stored.claim != claim) {
+      WriteIfUnchanged(ClaimKey(*chosen), stored.mod_revision, Encode(claim), step.transaction);
     }
   } else if (const std::optional<Ipv4> free = FreeSubnet(view, applicant)) {
     WriteIfUnchanged(ClaimKey(*free), 0, Encode(applicant.claim), step.transaction);

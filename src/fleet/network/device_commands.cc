@@ -34,8 +34,10 @@ Link LinkOf(const Json& entry) {
       }
     }
   }
-  link.lacks_hairpin = Member<std::string>(entry, "/master") == kBridge &&
-                       !Member<bool>(entry, "/linkinfo/info_slave_data/hairpin");
+  link.is_on_bridge = Member<std::string>(entry, "/master") == kBridge;
+  link.is_filtered = Member<int64_t>(entry, "/linkinfo/info_data/nf_call_iptables") == 1;
+  link.lacks_hairpin =
+      link.is_on_bridge && !Member<bool>(entry, "/linkinfo/info_slave_data/hairpin");
   link.source = Member<std::string>(entry, "/linkinfo/info_data/local");
   return link;
 }
@@ -52,8 +54,7 @@ std::string RouteCommands(const Plan& plan, const std::map<Ipv4, Route>& present
     absl::StrAppend(&commands, "route replace ", route.destination.Text(), " dev ", tunnel, " src ",
                     GatewayOf(plan.subnet).Text(), details, "\n");
   };
-  // Gives the virtual addresses a route, and keeps unknown ones from leaving the host.
-  require({plan.settings.range, tunnel}, "");
+  require({VirtualAddresses(plan.settings.range), tunnel}, "");
   for (const Peer& peer : plan.peers) {
     std::string details = absl::StrCat(" mtu ", peer.mtu);
     if (plan.settings.mode == Mode::kVxlan) {
@@ -88,9 +89,12 @@ HostDevices ParseDevices(const std::string& links, const std::string& routes) {
     const auto text = Member<std::string>(entry, "/dst");
     const auto destination =
         Subnet::Parse(text.find('/') == std::string::npos ? text + "/32" : text);
-    if (!destination) continue;
+    const auto table = Member<std::string>(entry, "/table");
+    const bool is_main = table.empty() || table == "main";
+    // Only a route that leads to other machines has no type.
+    if (!destination || (!is_main && entry.contains("type"))) continue;
     devices.routes.push_back({*destination, Member<std::string>(entry, "/dev"),
-                              Member<int64_t>(entry, "/metrics/0/mtu")});
+                              Member<int64_t>(entry, "/metrics/0/mtu"), is_main});
   }
   return devices;
 }
@@ -109,7 +113,7 @@ std::string TunnelCommands(const Plan& plan, const HostDevices& devices) {
   }
   std::map<Ipv4, Route> present;
   for (const Route& route : devices.routes) {
-    if (route.device == tunnel.name) present[route.destination.first] = route;
+    if (route.is_main && route.device == tunnel.name) present[route.destination.first] = route;
   }
   return commands + RouteCommands(plan, present);
 }

@@ -17,12 +17,15 @@ struct Link {
   std::vector<Ipv4> addresses = {};
   bool lacks_hairpin = false;  // it is a port of the bridge that cannot send a frame back
   std::string source = {};     // of a VXLAN device's packets
+  bool is_on_bridge = false;
+  bool is_filtered = false;  // it is a bridge whose frames pass the IP rules
 };
 
 struct Route {
   Subnet destination;
   std::string device;
   int64_t mtu = 0;
+  bool is_main = true;  // its table
 
   bool operator==(const Route&) const = default;
 };
@@ -36,7 +39,7 @@ struct HostDevices {
   const Link* WithAddress(Ipv4 address) const;
 };
 
-// From `ip -json -details address` and `ip -json -4 route`.
+// From `ip -json -details address` and `ip -json -4 route show table all`.
 HostDevices ParseDevices(const std::string& links, const std::string& routes);
 
 // The results below are input for `ip -batch`, and empty if there is nothing to do.

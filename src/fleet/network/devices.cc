@@ -10,14 +10,9 @@ namespace {
 
 constexpr char kWireguardTools[] = "wireguard-tools";
 
-absl::Status RunBatch(const char* program, const std::string& commands) {
-  if (commands.empty()) return absl::OkStatus();
-  return RunTool("iproute2", {program, "-force", "-batch", "-"}, commands).status();
-}
-
 // For an entrance at 127.0.0.1. The rules drop what a container sends to such an address.
 absl::Status RouteLoopback(const std::string& device) {
-  return SwitchOn(absl::StrCat("ipv4/conf/", device, "/route_localnet"));
+  return SetSwitch(absl::StrCat("ipv4/conf/", device, "/route_localnet"), true);
 }
 
 }  // namespace
@@ -25,7 +20,7 @@ absl::Status RouteLoopback(const std::string& device) {
 absl::Status Devices::Survey() {
   const auto links = RunTool("iproute2", {"ip", "-json", "-details", "address"});
   if (!links.ok()) return links.status();
-  const auto routes = RunTool("iproute2", {"ip", "-json", "-4", "route"});
+  const auto routes = RunTool("iproute2", {"ip", "-json", "-4", "route", "show", "table", "all"});
   if (!routes.ok()) return routes.status();
   found_ = ParseDevices(*links, *routes);
   return absl::OkStatus();
@@ -69,6 +64,15 @@ absl::Status Devices::RemoveTunnel(Mode mode) {
   if (found_.Find(TunnelOf(mode)) == nullptr) return absl::OkStatus();
   absl::Status status = RunBatch("ip", "link delete " + TunnelOf(mode) + "\n");
   status.Update(Survey());
+  return status;
+}
+
+absl::Status Devices::Disconnect() {
+  absl::Status status = RemoveTunnel(Mode::kVxlan);
+  status.Update(RemoveTunnel(Mode::kWireguard));
+  if (const Link* bridge = found_.Find(kBridge); bridge != nullptr && bridge->is_up) {
+    status.Update(RunBatch("ip", absl::StrCat("link set ", kBridge, " down\n")));
+  }
   return status;
 }
 
@@ -120,6 +124,12 @@ void Devices::PrepareBridge() {
   const Link* bridge = found_.Find(kBridge);
   if (bridge == nullptr) return;
   std::string commands = HairpinCommands(found_);
+  if (!bridge->is_up) absl::StrAppend(&commands, "link set ", kBridge, " up\n");
+  if (!bridge->is_filtered) {
+    // The global switch would also subject the host's other bridges to the engine's rules.
+    absl::StrAppend(&commands, "link set ", kBridge,
+                    " type bridge nf_call_iptables 1 nf_call_ip6tables 1\n");
+  }
   if (bridge->index != prepared_bridge_) {
     // Until its MAC address is set, a bridge takes that of a port, and changes it with the ports.
     absl::StrAppend(&commands, "link set ", kBridge, " address ", bridge->mac, "\n");

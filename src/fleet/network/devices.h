@@ -28,6 +28,8 @@ class Devices {
   // If it is `thorough`, it also rewrites what Survey does not see.
   absl::Status Apply(const Plan& plan, bool thorough);
   absl::Status RemoveTunnel(Mode mode);
+  // Leaves the host without a route into the network, until the next Apply of an active plan.
+  absl::Status Disconnect();
 
  private:
   bool Fits(const Link& tunnel, const Plan& plan) const;

@@ -1,6 +1,8 @@
 #include "src/fleet/network/engine_network.h"
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/fleet/network/tool.h"
 
 namespace stele::fleet::network {
 namespace {
@@ -42,14 +44,31 @@ Json DockerNetwork(const Plan& plan) {
                                 {"com.docker.network.driver.mtu", absl::StrCat(plan.mtu)}}}};
 }
 
+// From version 28 on, Docker drops what is routed to a container unless the network has this mode.
+// The agent's own rules protect the containers. Docker 27 refuses the mode.
+absl::Status CreateDockerNetwork(const DockerApi& api, const Plan& plan, HttpCall call) {
+  const absl::StatusOr<Json> version = api.Call({.url = "/version"});
+  if (absl::IsUnavailable(version.status())) return version.status();
+  const std::string text = version.ok() && version->is_object() ? TextAt(*version, "/Version") : "";
+  Json network = DockerNetwork(plan);
+  if (int major = 0; absl::SimpleAtoi(text.substr(0, text.find('.')), &major) && major >= 28) {
+    network["Options"]["com.docker.network.bridge.gateway_mode_ipv4"] = "nat-unprotected";
+  }
+  call.json = JsonText(network);
+  return api.Call(call).status();
+}
+
+}  // namespace
+
 absl::Status DeleteEngineNetwork(const DockerApi& api) {
   const HttpCall call = {.method = "DELETE", .url = NetworkPath()};
   absl::Status status = CallPodman(api, call).status();
   if (absl::IsNotFound(status)) status = api.Call(call).status();
-  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  if (!status.ok() && !absl::IsNotFound(status)) return status;
+  // podman leaves the bridge behind if the probe was attached when the last container ended.
+  RunBatch("ip", absl::StrCat("link delete ", kBridge, "\n")).IgnoreError();
+  return absl::OkStatus();
 }
-
-}  // namespace
 
 absl::StatusOr<bool> HasEngineNetwork(const DockerApi& api, const Plan& plan,
                                       absl::Duration timeout) {
@@ -75,8 +94,7 @@ absl::Status CreateEngineNetwork(const DockerApi& api, const Plan& plan) {
   HttpCall call = {
       .method = "POST", .url = "/networks/create", .json = JsonText(PodmanNetwork(plan))};
   if (status.ok()) status = CallPodman(api, call).status();
-  call.json = JsonText(DockerNetwork(plan));
-  if (absl::IsNotFound(status)) status = api.Call(call).status();
+  if (absl::IsNotFound(status)) status = CreateDockerNetwork(api, plan, call);
   if (status.ok()) return status;
   return {status.code(), absl::StrCat("cannot create the engine's network ", kEngineNetwork, ": ",
                                       status.message())};

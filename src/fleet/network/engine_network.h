@@ -11,6 +11,9 @@ namespace stele::fleet::network {
 absl::StatusOr<bool> HasEngineNetwork(const DockerApi& api, const Plan& plan,
                                       absl::Duration timeout);
 
+// Fails while containers use it.
+absl::Status DeleteEngineNetwork(const DockerApi& api);
+
 // Replaces one with another subnet, which fails while containers use it.
 absl::Status CreateEngineNetwork(const DockerApi& api, const Plan& plan);
 

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "src/fleet/network/host_firewall.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/ruleset.h"
 #include "src/fleet/network/tool.h"
@@ -13,25 +14,37 @@ namespace {
 absl::Status LoadBridgeFilter(bool is_trial) {
   std::error_code ignored;
   if (std::filesystem::exists("/proc/sys/net/bridge", ignored)) return absl::OkStatus();
-  return RunTool("kmod", {"modprobe", is_trial ? "--dry-run" : "--", "br_netfilter"}).status();
+  absl::Status status =
+      RunTool("kmod", {"modprobe", is_trial ? "--dry-run" : "--", "br_netfilter"}).status();
+  if (is_trial || !status.ok()) return status;
+  // The module starts by filtering all bridges. Devices turns that on for the agent's own.
+  for (const char* tables : {"iptables", "ip6tables", "arptables"}) {
+    status.Update(SetSwitch(absl::StrCat("bridge/bridge-nf-call-", tables), false));
+  }
+  return status;
 }
 
 absl::Status PrepareKernel() {
   absl::Status status = LoadBridgeFilter(false);
-  status.Update(SwitchOn("bridge/bridge-nf-call-iptables"));
-  status.Update(SwitchOn("bridge/bridge-nf-call-ip6tables"));
-  status.Update(SwitchOn("ipv4/ip_forward"));
+  status.Update(SetSwitch("ipv4/ip_forward", true));
   return status;
 }
 
-absl::Status OpenIptables() {
-  // It fails where nftables has a table `filter` that iptables did not make, and so does not use.
-  const absl::StatusOr<std::string> listing = RunTool("iptables", {"iptables", "-w", "-S"});
-  if (!listing.ok()) return absl::OkStatus();
+absl::StatusOr<std::string> Iptables(Words call) {
+  call.insert(call.begin(), {"iptables", "-w"});
+  return RunTool("iptables", call);
+}
+
+// Empty where nftables has a table `filter` that iptables did not make, and so does not use.
+std::string IptablesListing() { return Iptables({"-S"}).value_or(""); }
+
+absl::Status OpenIptables(const std::string& listing) {
   absl::Status status;
-  for (Words& call : MissingIptablesRules(*listing)) {
-    call.insert(call.begin(), {"iptables", "-w"});
-    status.Update(RunTool("iptables", call).status());
+  if (listing.empty()) return status;
+  for (const Words& call : MissingIptablesRules(listing)) status.Update(Iptables(call).status());
+  // This fails on a kernel without that table, where Docker has no rules in it either.
+  if (DockerShieldsBridge(listing) && !Iptables(RawExemption("-C")).ok()) {
+    Iptables(RawExemption("-I")).IgnoreError();
   }
   return status;
 }
@@ -49,20 +62,31 @@ absl::Status Firewall::Apply(const Plan& plan, bool thorough) {
   const bool is_disturbed = IsDisturbed();
   absl::Status status;
   if (plan.is_active) status = PrepareKernel();
-  if (plan.is_active && (thorough || is_disturbed)) status.Update(OpenIptables());
+  if (plan.is_active && (thorough || is_disturbed)) {
+    const std::string listing = IptablesListing();
+    status.Update(OpenIptables(listing));
+    others_ =
+        FirewallsIn(listing, RunTool("nftables", {"nft", "--json", "list", "chains"}).value_or(""));
+  }
   if (rules == applied_ && !IsDisturbed()) return status;
   applied_.clear();
   const uint32_t before = RulesetGeneration();
   absl::Status loaded = RunTool("nftables", {"nft", "-f", "-"}, rules).status();
   if (!loaded.ok()) {
     // The table may have chains of the same names from another version.
-    loaded = RunTool("nftables", {"nft", "-f", "-"},
-                     "add table inet stele\ndelete table inet stele\n" + rules)
-                 .status();
+    loaded = RunTool("nftables", {"nft", "-f", "-"}, kDeleteTable + rules).status();
   }
   if (!loaded.ok()) return loaded;
   applied_ = std::move(rules);
   generation_ = before == 0 ? 0 : before + 1;
+  return status;
+}
+
+absl::Status Firewall::Remove() {
+  absl::Status status = RunTool("nftables", {"nft", "-f", "-"}, kDeleteTable).status();
+  for (const Words& call : IptablesRemovals(IptablesListing()))
+    status.Update(Iptables(call).status());
+  Iptables(RawExemption("-D")).IgnoreError();  // most hosts do not have it
   return status;
 }
 

@@ -20,7 +20,14 @@ class Firewall {
   // Whether anybody has changed any rule since Apply.
   bool IsDisturbed() const;
 
+  // The host's other firewalls, as Apply last saw them. See NetworkReport::firewalls.
+  const Words& others() const { return others_; }
+
+  // Deletes all rules that Apply has ever made.
+  static absl::Status Remove();
+
  private:
+  Words others_;
   std::string applied_;
   uint32_t generation_ = 0;
 };

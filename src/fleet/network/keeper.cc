@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/network/engine_network.h"
+#include "src/fleet/network/overlap.h"
 #include "src/fleet/network/ruleset.h"
 #include "src/fleet/network/tool.h"
 #include "src/fleet/system/files.h"
@@ -18,7 +19,6 @@
 namespace stele::fleet::network {
 namespace {
 
-constexpr char kSubnetFile[] = "subnet";
 // How often the rules, the ports and the proxy are looked at, and how often everything else.
 constexpr absl::Duration kGlance = absl::Seconds(1);
 constexpr absl::Duration kInspection = absl::Minutes(1);
@@ -38,13 +38,14 @@ std::set<std::string> ReadyInstances(const View& view, const Catalog& catalog) {
 
 std::string WhyImpossible(const KeeperOptions& options) {
   const std::optional<Ipv4> address = Ipv4::Parse(options.address);
-  if (options.wishes.is_off) return "the agent has --network=off";
+  if (options.wishes.is_off) return kNetworkIsOff;
   if (options.address.starts_with("127.") || options.address == "::1") {
     return "the agent's --address is a loopback address";
   }
   if (!address) return "the agent's --address is not an IPv4 address";
   if (geteuid() != 0) return "the agent does not run as root";
-  if (!options.has_dns) return "containers cannot use the agent's DNS server; see --dns-listen";
+  if (options.dns_server.empty())
+    return "containers cannot use the agent's DNS server; see --dns-listen";
   return "";
 }
 
@@ -74,6 +75,9 @@ Keeper::Keeper(KeeperOptions options, const Catalog& catalog, const DockerApi& e
       device_changes_(WatchDevices()),
       devices_(options_.directory, address_),
       proxy_(options_.directory / "proxy"),
+      surroundings_(options_.store_endpoints),
+      self_test_(Ipv4::Parse(options_.dns_server).value_or(address_), options_.lease_ttl,
+                 options_.report_tests),
       subnet_(saved_subnet_),
       thread_([this] { Run(); }) {}
 
@@ -87,6 +91,10 @@ void Keeper::Update(std::shared_ptr<const View> view) {
   const std::lock_guard lock(mutex_);
   view_.swap(view);
   eventfd_write(wake_.get(), 1);
+}
+
+void Keeper::set_registered(bool is_registered) {
+  if (is_registered_.exchange(is_registered) != is_registered) eventfd_write(wake_.get(), 1);
 }
 
 void Keeper::Run() {
@@ -119,6 +127,7 @@ void Keeper::Run() {
     const absl::Status status = Converge(*view, is_due);
     has_begun_ = true;
     Report(status);
+    Test(*view);
     if (!status.ok()) {
       inspect_at = client::BootTime() + kGlance * std::clamp(failures_, 1, 30);
     } else if (is_due) {
@@ -129,9 +138,10 @@ void Keeper::Run() {
 }
 
 absl::Status Keeper::Converge(const View& view, bool thorough) {
-  const absl::StatusOr<Applicant> applicant = Describe(view);
+  const absl::StatusOr<Applicant> applicant = Describe(view, thorough);
   if (!applicant.ok()) return applicant.status();
   const ClaimStep step = DecideClaim(view, *applicant);
+  if (step.must_withdraw) Withdraw();
   if (!step.problem.empty()) {
     // A host that was told to encrypt must not go on without.
     if (options_.wishes.mode == Mode::kWireguard) devices_.RemoveTunnel(Mode::kVxlan).IgnoreError();
@@ -144,7 +154,7 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
     held_ports_ = HeldPorts();
     status =
         Carry(MakePlan(view, {*step.subnet, applicant->claim.mtu, ReadyInstances(view, catalog_),
-                              held_ports_, IsInstalled("haproxy")}),
+                              held_ports_, IsInstalled("haproxy"), applicant->vital}),
               thorough);
   }
   if (step.transaction.writes.empty() || !view.is_live) return status;
@@ -156,7 +166,7 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
   return absl::UnknownError(absl::StrCat("cannot claim a subnet: ", written.message()));
 }
 
-absl::StatusOr<Applicant> Keeper::Describe(const View& view) {
+absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
   absl::Status status = is_capable_ ? absl::OkStatus() : Firewall::Check();
   is_capable_ = status.ok();
   if (status.ok() && !is_surveyed_) status = devices_.Survey();
@@ -179,14 +189,16 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view) {
     if (!key.ok()) return key.status();
     applicant.claim.public_key = *key;
   }
+  applicant.claim.probe = self_test_.name();
+  applicant.vital = surroundings_.Find(view, found, applicant.former_subnet, thorough);
+  // A route that appears later does not end a network that is in use. It is reported as a fault.
+  const bool is_in_use =
+      view.settings && std::ranges::any_of(found.routes, [&](const Route& route) {
+        return route.destination.first == view.settings->range.first && IsOwnDevice(route.device);
+      });
   for (const Route& route : found.routes) {
-    // A route that appears later does not end a network that is in use.
-    if (view.settings && route.destination == view.settings->range &&
-        route.device.starts_with(kDevicePrefix)) {
-      applicant.routes.clear();
-      break;
-    }
-    if (!route.device.starts_with(kDevicePrefix)) applicant.routes.push_back(route.destination);
+    if (is_in_use || IsOwnDevice(route.device)) continue;
+    (route.is_main ? applicant.routes : applicant.policy_routes).push_back(route.destination);
   }
   return applicant;
 }
@@ -194,24 +206,59 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view) {
 absl::Status Keeper::Carry(Plan plan, bool thorough) {
   const std::optional<Plan> former = std::exchange(plan_, std::move(plan));
   thorough = thorough || !former || former->is_active != plan_->is_active;
+  const bool was_disturbed = firewall_.IsDisturbed();
   absl::Status status = firewall_.Apply(*plan_, thorough);
   if (!status.ok()) return status;
   has_begun_ = true;
   const absl::Status provided = ProvideEngineNetwork(*plan_, thorough);
   status = devices_.Apply(*plan_, thorough);
   status.Update(provided);
-  Words warnings = plan_->warnings;
   if (const absl::Status proxied = proxy_.Apply(*plan_); !proxied.ok()) {
-    warnings.push_back(
-        absl::StrCat("domains are not served as they should be: ", proxied.message()));
+    plan_->faults.push_back(
+        {fault::kPort,
+         absl::StrCat("domains are not served as they should be: ", proxied.message())});
   }
-  Warn(warnings);
-  if (!former) return status;
-  for (Words& call : StaleFlows(*former, *plan_, address_)) {
+  for (NetworkFault& found : OverlappingRoutes(*plan_, devices_.found())) {
+    plan_->faults.push_back(std::move(found));
+  }
+  Warn(plan_->faults);
+  ClearStaleFlows(former.value_or(Plan()), was_disturbed);
+  return status;
+}
+
+void Keeper::ClearStaleFlows(const Plan& former, bool had_gap) {
+  std::set<Ipv4> addresses;
+  for (const Link& link : devices_.found().links) {
+    if (link.name != kOutsideProbe) addresses.insert(link.addresses.begin(), link.addresses.end());
+  }
+  if (std::exchange(host_addresses_, addresses) != addresses) had_gap = true;
+  for (Words& call : StaleFlows(former, *plan_, addresses, had_gap)) {
     call.insert(call.begin(), {"conntrack", "--delete", "--proto", "udp"});
     RunTool("conntrack", call).IgnoreError();  // it fails if there is no such flow
   }
-  return status;
+}
+
+// Also undoes what an earlier agent has set up.
+void Keeper::Withdraw() {
+  if (plan_) plan_ = Plan{plan_->settings, plan_->subnet, plan_->mtu};
+  wanted_ports_.clear();
+  held_ports_.clear();
+  absl::Status status = devices_.Disconnect();
+  status.Update(firewall_.Apply({}, false));
+  status.Update(proxy_.Apply({}));
+  if (!status.ok()) options_.warn(absl::StrCat("container network: ", status.message()));
+}
+
+void Keeper::Test(const View& view) {
+  if (!plan_ && problem_.empty()) return;
+  const Plan plan = problem_.empty() ? *plan_ : Plan();
+  const auto own = view.claims.find(plan.subnet.first);
+  self_test_.Apply(plan, devices_.found(),
+                   own == view.claims.end() ? std::nullopt : own->second.claim.probe,
+                   {.request = view.test_request,
+                    .tunnel_port = TunnelPort(plan.settings.mode),
+                    .firewalls = firewall_.others(),
+                    .faults = plan.faults});
 }
 
 absl::Status Keeper::ProvideEngineNetwork(const Plan& plan, bool thorough) {
@@ -260,8 +307,9 @@ void Keeper::Report(const absl::Status& status) {
 }
 
 // Each once, for as long as it holds.
-void Keeper::Warn(const Words& warnings) {
-  const std::set<std::string> known = std::exchange(warnings_, {warnings.begin(), warnings.end()});
+void Keeper::Warn(const std::vector<NetworkFault>& faults) {
+  const std::set<std::string> known = std::exchange(warnings_, {});
+  for (const NetworkFault& found : faults) warnings_.insert(found.detail);
   for (const std::string& warning : warnings_) {
     if (!known.contains(warning)) options_.warn(warning);
   }

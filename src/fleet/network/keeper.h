@@ -19,6 +19,8 @@
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/mirror.h"
 #include "src/fleet/network/proxy.h"
+#include "src/fleet/network/self_test.h"
+#include "src/fleet/network/surroundings.h"
 #include "src/fleet/network/wishes.h"
 
 namespace stele::fleet::network {
@@ -27,13 +29,17 @@ struct KeeperOptions {
   Wishes wishes;
   std::string host;
   std::string address;
-  bool has_dns = false;  // containers can use the agent's DNS server
+  std::string dns_server;  // the agent's, if containers can use it
   std::filesystem::path directory;
   // These are called on the keeper's thread.
   std::function<absl::StatusOr<Outcome>(const Transaction&)> commit;
   std::function<void(const std::string& subnet, const std::string& problem)> report;
   Log info;
   Log warn;
+  std::function<Words()> store_endpoints;
+  // For the prober.
+  absl::Duration lease_ttl;
+  Prober::Publish report_tests;
 };
 
 // Its public methods are thread-safe.
@@ -50,7 +56,7 @@ class Keeper {
 
   // Also call it when the catalog has changed.
   void Update(std::shared_ptr<const View> view);
-  void set_registered(bool is_registered) { is_registered_ = is_registered; }
+  void set_registered(bool is_registered);
   // Whether it has worked on a view.
   bool has_begun() const { return has_begun_; }
 
@@ -60,12 +66,15 @@ class Keeper {
   void Run();
   // Unavailable means that there is nothing to report yet.
   absl::Status Converge(const View& view, bool thorough);
-  absl::StatusOr<Applicant> Describe(const View& view);
+  absl::StatusOr<Applicant> Describe(const View& view, bool thorough);
+  void Withdraw();
+  void ClearStaleFlows(const Plan& former, bool had_gap);
+  void Test(const View& view);
   absl::Status Carry(Plan plan, bool thorough);
   absl::Status ProvideEngineNetwork(const Plan& plan, bool thorough);
   std::set<HostPort> HeldPorts() const;
   void Report(const absl::Status& status);
-  void Warn(const Words& warnings);
+  void Warn(const std::vector<NetworkFault>& faults);
 
   const KeeperOptions options_;
   const Ipv4 address_;
@@ -85,6 +94,9 @@ class Keeper {
   Firewall firewall_;
   Devices devices_;
   Proxy proxy_;
+  Surroundings surroundings_;
+  SelfTest self_test_;
+  std::set<Ipv4> host_addresses_;
   bool is_capable_ = false;
   bool is_surveyed_ = false;
   std::optional<Plan> plan_;

@@ -69,9 +69,10 @@ Descriptor LockNamespace() {
   return Bind(lock, sockaddr_un{AF_UNIX, "\0stele-agent-network"}) ? std::move(lock) : Descriptor();
 }
 
-absl::Status SwitchOn(const std::string& name) {
+absl::Status SetSwitch(const std::string& name, bool is_on) {
+  const char* value = is_on ? "1\n" : "0\n";
   const std::string path = "/proc/sys/net/" + name;
-  if (ContentOf(path) == "1\n" || (std::ofstream(path) << "1" << std::flush)) {
+  if (ContentOf(path) == value || (std::ofstream(path) << value << std::flush)) {
     return absl::OkStatus();
   }
   return absl::UnknownError(

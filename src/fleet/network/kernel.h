@@ -24,7 +24,7 @@ bool IsHeld(const HostPort& port);
 // Held by at most one process in a network namespace; invalid for any other.
 Descriptor LockNamespace();
 
-// Sets a switch below /proc/sys/net, unless it is on.
-absl::Status SwitchOn(const std::string& name);
+// Sets a switch below /proc/sys/net, unless it has that state.
+absl::Status SetSwitch(const std::string& name, bool is_on);
 
 }  // namespace stele::fleet::network

@@ -68,12 +68,14 @@ class Planner {
   Planner(const View& view, const Situation& situation)
       : view_(view),
         situation_(situation),
+        endpoints_(ValidEndpoints(view)),
         plan_{*view.settings, situation.subnet, situation.mtu, !view.jobs.empty()} {}
 
   Plan Make() && {
     if (!plan_.is_active) return std::move(plan_);
     AddPeers();
     Collect();
+    PlaceProbe();
     for (const auto& [number, service] : services_) AddSites(service);
     for (const auto& [number, service] : services_) AddEntrances(service);
     for (const auto& [number, service] : services_) {
@@ -95,15 +97,39 @@ class Planner {
           !IsHostSubnet(plan_.settings.range, first)) {
         continue;
       }
-      plan_.peers.push_back(
-          {{first, kHostLength}, claim.address, std::min(claim.mtu, plan_.mtu), claim.public_key});
+      const Subnet subnet = {first, kHostLength};
+      if (const std::string vital = VitalIn(situation_.vital, subnet); !vital.empty()) {
+        plan_.faults.push_back({fault::kOverlap,
+                                absl::StrCat("the containers of ", claim.host,
+                                             " are unreachable, because their subnet ",
+                                             subnet.Text(), " would hide ", vital),
+                                claim.host});
+        continue;
+      }
+      // The claim of an agent that has ended may name an address that an instance has now.
+      const bool has_probe = claim.probe && subnet.Contains(claim.probe->address) &&
+                             !endpoints_.contains(claim.probe->address);
+      plan_.peers.push_back({subnet, claim.address, std::min(claim.mtu, plan_.mtu),
+                             claim.public_key, claim.host, has_probe ? claim.probe : std::nullopt});
     }
+  }
+
+  void PlaceProbe() {
+    for (uint32_t last = 254; last >= 2 && !plan_.probe; --last) {
+      if (!plan_.containers.contains(plan_.subnet.At(last))) plan_.probe = plan_.subnet.At(last);
+    }
+  }
+
+  void Unserved(const Service& service, const std::string& why) {
+    plan_.faults.push_back({.kind = fault::kPort, .detail = why, .job = service.job->name});
   }
 
   void Collect() {
     std::map<std::string, std::vector<Instance>> by_job;
     std::map<std::string, std::set<Ipv4>> members;
-    for (const auto& [address, endpoint] : ValidEndpoints(view_)) {
+    for (const auto& [address, endpoint] : endpoints_) {
+      // Its traffic would go to a machine of the other network.
+      if (!VitalIn(situation_.vital, {{address.bits / 256 * 256}, kHostLength}).empty()) continue;
       const bool is_local = plan_.subnet.Contains(address);
       by_job[endpoint->job].push_back(
           {address, endpoint, situation_.ready.contains(endpoint->id), is_local});
@@ -156,20 +182,20 @@ class Planner {
     for (const Domain& domain : service.job->domains) {
       const std::string what = absl::StrCat("domain ", domain.name, " of ", service.job->name);
       if (!situation_.has_proxy) {
-        plan_.warnings.push_back(what + " is not served on this host; install haproxy");
+        Unserved(service, what + " is not served on this host; install haproxy");
       } else if (Take(domain.name, service, what)) {
         if (domain.port != 0) {
-          AddSite(kHttpPort, {domain.name, {service.address, domain.port}}, what);
+          AddSite(service, kHttpPort, {domain.name, {service.address, domain.port}}, what);
         }
         if (domain.tls_port != 0) {
-          AddSite(kTlsPort, {domain.name, {service.address, domain.tls_port}}, what);
+          AddSite(service, kTlsPort, {domain.name, {service.address, domain.tls_port}}, what);
         }
       }
     }
   }
 
-  void AddSite(int64_t port, Site site, const std::string& what) {
-    if (!IsFree({Protocol::kTcp, port}, what)) return;
+  void AddSite(const Service& service, int64_t port, Site site, const std::string& what) {
+    if (!IsFree({Protocol::kTcp, port}, service, what)) return;
     proxied_.insert(site.target.first);
     (port == kHttpPort ? plan_.http_sites : plan_.tls_sites).push_back(std::move(site));
   }
@@ -186,9 +212,9 @@ class Planner {
     for (auto& [port, choice] : choices) {
       const std::string name = absl::StrCat(port.second, "/", ProtocolName(port.first));
       const std::string what = absl::StrCat("port ", name, " of ", service.job->name);
-      if (!Take(name, service, what) || !IsFree(port, what)) continue;
+      if (!Take(name, service, what) || !IsFree(port, service, what)) continue;
       if (IsProxied(port)) {
-        AddSite(port.second, {"", {service.address, choice.targets.front().second}}, what);
+        AddSite(service, port.second, {"", {service.address, choice.targets.front().second}}, what);
       } else {
         direct[port] = std::move(choice);
       }
@@ -201,11 +227,11 @@ class Planner {
            (port == HostPort(Protocol::kTcp, kTlsPort) && !plan_.tls_sites.empty());
   }
 
-  bool IsFree(const HostPort& port, const std::string& what) {
+  bool IsFree(const HostPort& port, const Service& service, const std::string& what) {
     if (!situation_.held.contains(port)) return true;
-    plan_.warnings.push_back(
-        absl::StrCat(what, " is not served on this host, because another program has port ",
-                     port.second, "; stop that program, or use the other hosts"));
+    Unserved(service,
+             absl::StrCat(what, " is not served on this host, because another program has port ",
+                          port.second, "; stop that program, or use the other hosts"));
     return false;
   }
 
@@ -213,13 +239,14 @@ class Planner {
   bool Take(const std::string& name, const Service& service, const std::string& what) {
     const std::string& owner = owners_.emplace(name, service.job->name).first->second;
     if (owner == service.job->name) return true;
-    plan_.warnings.push_back(
-        absl::StrCat(what, " is not served, because ", owner, " has it; change one of the two"));
+    Unserved(service, absl::StrCat(what, " is not served, because ", owner,
+                                   " has it; change one of the two"));
     return false;
   }
 
   const View& view_;
   const Situation& situation_;
+  const std::map<Ipv4, const Endpoint*> endpoints_;
   Plan plan_;
   std::map<int64_t, Service> services_;  // by number
   std::set<std::string> local_networks_;
@@ -243,6 +270,12 @@ std::set<HostPort> WantedPorts(const View& view) {
     }
   }
   return ports;
+}
+
+std::vector<Subnet> UsedSubnets(const Plan& plan) {
+  std::vector<Subnet> used = {VirtualAddresses(plan.settings.range), plan.subnet};
+  for (const Peer& peer : plan.peers) used.push_back(peer.subnet);
+  return used;
 }
 
 Plan MakePlan(const View& view, const Situation& situation) {

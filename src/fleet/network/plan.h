@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/fleet/model/network_report.h"
 #include "src/fleet/network/view.h"
 
 namespace stele::fleet::network {
@@ -26,6 +27,8 @@ struct Peer {
   Ipv4 address;
   int64_t mtu = 0;  // the lower one of the two hosts
   std::string public_key = {};
+  std::string host = {};
+  std::optional<ProbeName> probe = {};
 
   bool operator==(const Peer&) const = default;
 };
@@ -61,7 +64,8 @@ struct Plan {
   std::vector<Spread> entrances = {};
   std::vector<Site> http_sites = {};  // the first that matches counts
   std::vector<Site> tls_sites = {};
-  Words warnings = {};
+  std::vector<NetworkFault> faults = {};
+  std::optional<Ipv4> probe = {};  // an address in the subnet that no instance has
 };
 
 struct Situation {
@@ -70,10 +74,14 @@ struct Situation {
   std::set<std::string> ready = {};  // instances
   std::set<HostPort> held = {};      // by other programs on the host
   bool has_proxy = true;
+  VitalAddresses vital = {};
 };
 
 // The ports on which every host is to answer.
 std::set<HostPort> WantedPorts(const View& view);
+
+// The parts of the range that the host routes. It treats the rest like any outside address.
+std::vector<Subnet> UsedSubnets(const Plan& plan);
 
 // The view must have settings.
 Plan MakePlan(const View& view, const Situation& situation);

@@ -5,10 +5,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 
 namespace stele::fleet::network {
 namespace {
+
+Words UsedSubnetTexts(const Plan& plan) {
+  Words texts;
+  for (const Subnet& subnet : UsedSubnets(plan)) texts.push_back(subnet.Text());
+  return texts;
+}
 
 // The chains are the same in every plan, and all sets are part of their rules. So flushing the
 // table leaves nothing behind, and no packet passes between an old chain and a new one.
@@ -20,6 +25,8 @@ class Table {
                {"$ours", absl::StrCat("\"", kDevicePrefix, "*\"")},
                {"$port", absl::StrCat(TunnelPort(plan.settings.mode))},
                {"$range", plan.settings.range.Text()},
+               {"$used", SetOf(UsedSubnetTexts(plan))},
+               {"$outside", absl::StrCat("\"", kOutsideProbe, "\"")},
                {"$virtual", VirtualAddresses(plan.settings.range).Text()},
                {"$subnet", plan.subnet.Text()},
                {"$gateway", GatewayOf(plan.subnet).Text()}} {}
@@ -76,7 +83,17 @@ std::set<Ipv4> PeerAddresses(const Plan& plan) {
   return addresses;
 }
 
-// Before connection tracking. Addresses in the range can be trusted after this.
+// The probes are a network of their own.
+std::set<Ipv4> ProbeAddresses(const Plan& plan) {
+  std::set<Ipv4> addresses;
+  if (plan.probe) addresses.insert(*plan.probe);
+  for (const Peer& peer : plan.peers) {
+    if (peer.probe) addresses.insert(peer.probe->address);
+  }
+  return addresses;
+}
+
+// Before connection tracking.
 void AddSourceChecks(Table& table) {
   table.Chain("arrive", "filter hook prerouting priority raw");
   table.Rule("iifname $ours meta nfproto ipv6 drop");
@@ -84,7 +101,8 @@ void AddSourceChecks(Table& table) {
   table.Rule("iifname $bridge ip saddr != $subnet drop");
   table.Rule("iifname $tunnel ip saddr != $range drop");
   table.Rule("iifname $tunnel ip saddr $subnet drop");
-  table.Rule("iifname != $ours iifname != \"lo\" ip saddr $range drop");
+  // A VPN whose routes take precedence still reaches the host, though not the containers.
+  table.Rule("iifname != $ours iifname != \"lo\" ip saddr $used fib saddr . iif oif missing drop");
 }
 
 void AddInput(const Plan& plan, Table& table) {
@@ -101,7 +119,7 @@ void AddRefusal(Table& table) {
   table.Rule("meta l4proto tcp reject with tcp reset");
   table.Rule("reject");
   table.Chain("untranslated", "filter hook output priority filter - 1");
-  table.Rule("ip daddr $virtual goto refuse");
+  table.Rule("oifname $ours ip daddr $virtual goto refuse");
 }
 
 // Also sees what goes from one port of the bridge to another.
@@ -110,18 +128,21 @@ void AddForward(const Plan& plan, Table& table) {
   // After NAT, a container's packet would pass for this host's.
   table.Rule("udp dport $port ip daddr $set drop", PeerAddresses(plan));
   table.Rule("iifname != $ours oifname != $ours accept");
+  table.Rule("iifname != $ours iifname != $outside ip saddr $used drop");
   table.Rule("oifname $tunnel tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu");
   table.Rule("ct state established,related accept");
   table.Rule("ct state invalid drop");
   for (const std::set<Ipv4>& members : plan.networks) {
     table.Rule("ip saddr $set ip daddr $set accept", members);
   }
+  table.Rule("ip saddr $set ip daddr $set accept", ProbeAddresses(plan));
   table.Rule("iifname $tunnel oifname $bridge ip saddr & 0.0.0.255 == 0.0.0.1 accept");
   table.Rule("iifname $tunnel drop");
   table.Rule("iifname $bridge ip daddr $set goto refuse", plan.empty_services);
   std::set<Ipv4> open = plan.containers;
   std::erase_if(open, [&plan](Ipv4 address) { return plan.internal.contains(address); });
   table.Rule("iifname != $bridge goto published");
+  table.Rule("oifname != $ours ip daddr $used drop");
   table.Rule("ip saddr $set oifname != $ours accept", open);
   table.Rule("ip saddr $set goto published", open);
   table.Rule("drop");
@@ -132,10 +153,16 @@ void AddDestinationNat(const Plan& plan, Table& table) {
   for (const Spread& spread : plan.services) {
     table.Rule(absl::StrCat("ip daddr ", spread.address.Text(), " ", SpreadRule(spread)));
   }
+  if (plan.probe) {
+    table.Rule(absl::StrCat("ip daddr ", ProbeService(plan.settings.range).Text(), " dnat ip to ",
+                            plan.probe->Text()));
+  }
   table.Chain("entrances");
   for (const Spread& spread : plan.entrances) table.Rule(SpreadRule(spread));
   // Before the engine's rules.
   table.Chain("prerouting", "nat hook prerouting priority -101");
+  table.Rule(absl::StrCat("iifname $outside meta l4proto { tcp, udp } th dport ",
+                          kPublishedProbePort, " dnat ip to ip daddr : ", kProbePort));
   table.Rule("iifname $bridge ip daddr $virtual goto services");
   table.Rule("meta nfproto ipv4 fib daddr type local goto entrances");
   table.Chain("output", "nat hook output priority -101");
@@ -149,6 +176,7 @@ void AddSourceNat(const Plan& plan, Table& table) {
   table.Rule("oifname != $ours accept");
   Words loops;
   for (const Ipv4 each : plan.containers) loops.push_back(each.Text() + " . " + each.Text());
+  if (plan.probe) loops.push_back(plan.probe->Text() + " . " + plan.probe->Text());
   if (!loops.empty()) {
     table.Rule("ip saddr . ip daddr " + Table::SetOf(loops) + " snat ip to $gateway");
   }
@@ -187,7 +215,7 @@ std::string Ruleset(const Plan& plan) {
     table.Chain("forward", "filter hook forward priority filter - 1");
     table.Rule("iifname $ours drop");
     table.Rule("oifname $ours drop");
-    return "add table inet stele\ndelete table inet stele\n" + table.Text();
+    return kDeleteTable + table.Text();
   }
   AddSourceChecks(table);
   table.Rule("udp dport $port fib daddr type local notrack");
@@ -205,29 +233,8 @@ std::string Ruleset(const Plan& plan) {
   return table.Text();
 }
 
-std::vector<Words> MissingIptablesRules(const std::string& listing) {
-  const std::set<std::string> lines = absl::StrSplit(listing, '\n');
-  std::vector<Words> calls;
-  const auto require = [&](const char* place, const std::string& rule) {
-    if (!lines.contains("-A " + rule)) {
-      calls.push_back(absl::StrSplit(absl::StrCat(place, " ", rule), ' '));
-    }
-  };
-  // At the end, so that the administrator's own rules still count.
-  const std::string ours = absl::StrCat(kDevicePrefix, "+");
-  require("-A", "FORWARD -i " + ours + " -j ACCEPT");
-  require("-A", "FORWARD -o " + ours + " -j ACCEPT");
-  if (!lines.contains("-N DOCKER-USER")) return calls;
-  // Docker drops everything between two of its bridges, also what came through an entrance.
-  for (const char* bridge : {"docker0", "br-+"}) {
-    constexpr char kAccept[] = " -m conntrack --ctstate DNAT -j ACCEPT";
-    require("-I", absl::StrCat("DOCKER-USER -i ", bridge, " -o ", kBridge, kAccept));
-    require("-I", absl::StrCat("DOCKER-USER -i ", kBridge, " -o ", bridge, kAccept));
-  }
-  return calls;
-}
-
-std::vector<Words> StaleFlows(const Plan& before, const Plan& after, Ipv4 host_address) {
+std::vector<Words> StaleFlows(const Plan& before, const Plan& after,
+                              const std::set<Ipv4>& host_addresses, bool had_gap) {
   // Each call reads the whole table. The other flows end when their client pauses.
   constexpr size_t kMaxCalls = 64;
   std::vector<Words> calls;
@@ -235,12 +242,21 @@ std::vector<Words> StaleFlows(const Plan& before, const Plan& after, Ipv4 host_a
   for (const Ipv4 address : UdpTargets(before)) {
     if (!targets.contains(address)) calls.push_back({"--dst-nat", "--reply-src", address.Text()});
   }
-  const std::set<int64_t> ports = UdpEntrances(before);
-  for (const int64_t port : UdpEntrances(after)) {
-    if (ports.contains(port)) continue;
-    calls.push_back({"--reply-src", host_address.Text(), "--orig-port-dst", absl::StrCat(port)});
-  }
   calls.resize(std::min(calls.size(), kMaxCalls));
+  std::set<int64_t> ports = UdpEntrances(after);
+  if (!had_gap) {
+    for (const int64_t port : UdpEntrances(before)) ports.erase(port);
+  }
+  for (const Ipv4 address : host_addresses) {
+    // The next packet restores a flow to one of the host's own servers.
+    if (ports.size() > 1 && ports.size() * host_addresses.size() > kMaxCalls) {
+      calls.push_back({"--reply-src", address.Text()});
+      continue;
+    }
+    for (const int64_t port : ports) {
+      calls.push_back({"--reply-src", address.Text(), "--orig-port-dst", absl::StrCat(port)});
+    }
+  }
   return calls;
 }
 

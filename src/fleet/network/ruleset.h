@@ -11,11 +11,12 @@ namespace stele::fleet::network {
 // For `nft -f`, which replaces all rules of the table `inet stele` in one transaction.
 std::string Ruleset(const Plan& plan);
 
-// A packet must pass iptables as well, where Docker and others drop what they do not know. Returns
-// the arguments of each call that is needed after `iptables -S` has printed `listing`.
-std::vector<Words> MissingIptablesRules(const std::string& listing);
+// For `nft -f`. It also succeeds if there is no table.
+inline constexpr char kDeleteTable[] = "add table inet stele\ndelete table inet stele\n";
 
-// The arguments of `conntrack --delete` for the UDP flows that would keep to the old plan.
-std::vector<Words> StaleFlows(const Plan& before, const Plan& after, Ipv4 host_address);
+// The arguments of `conntrack --delete` for the UDP flows that would keep to the old plan. With
+// `had_gap`, packets may have arrived while the old plan was not in force.
+std::vector<Words> StaleFlows(const Plan& before, const Plan& after,
+                              const std::set<Ipv4>& host_addresses, bool had_gap);
 
 }  // namespace stele::fleet::network

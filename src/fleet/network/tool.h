@@ -21,4 +21,10 @@ inline absl::StatusOr<std::string> RunTool(const char* package, const text::Word
       absl::StrCat(words[0], " failed: ", output.status().message().substr(0, 300)));
 }
 
+// For `ip` and `bridge`.
+inline absl::Status RunBatch(const char* program, const std::string& commands) {
+  if (commands.empty()) return absl::OkStatus();
+  return RunTool("iproute2", {program, "-force", "-batch", "-"}, commands).status();
+}
+
 }  // namespace stele::fleet::network

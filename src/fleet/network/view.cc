@@ -24,6 +24,8 @@ struct ClaimRecord {
   std::string address;
   int64_t mtu = 0;
   std::string public_key;
+  std::string probe_address;
+  std::string probe_id;
 };
 
 template <typename Visitor>
@@ -38,6 +40,8 @@ void Fields(Visitor& field, ClaimRecord& record) {
   field("address", record.address);
   field("mtu", record.mtu);
   field("public_key", record.public_key);
+  field("probe_address", record.probe_address);
+  field("probe_id", record.probe_id);
 }
 
 // 32 bytes in Base64, as strictly as `wg` reads them.
@@ -71,7 +75,10 @@ absl::StatusOr<Claim> DecodeClaim(const std::string& text) {
   if (!record->public_key.empty() && !IsWireguardKey(record->public_key)) {
     return absl::InvalidArgumentError("the public key must be 32 bytes in Base64");
   }
-  return Claim{record->host, *address, record->mtu, record->public_key};
+  Claim claim = {record->host, *address, record->mtu, record->public_key};
+  if (const auto probe = Ipv4::Parse(record->probe_address))
+    claim.probe = {*probe, record->probe_id};
+  return claim;
 }
 
 template <typename Record>
@@ -88,6 +95,7 @@ absl::Status Replace(std::map<std::string, Record>& records, const Entry& entry,
 }
 
 absl::Status ApplyEntry(const Entry& entry, View& view) {
+  if (entry.key == kNetworkTestKey) view.test_request = entry.mod_revision;
   if (entry.key.starts_with(kNetworkJobsPrefix)) {
     return Replace(view.jobs, entry, kNetworkJobsPrefix, DecodeNetworkJob);
   }
@@ -148,7 +156,9 @@ std::string Encode(const Settings& settings) {
 }
 
 std::string Encode(const Claim& claim) {
-  return EncodeRecord(ClaimRecord{claim.host, claim.address.Text(), claim.mtu, claim.public_key});
+  return EncodeRecord(ClaimRecord{claim.host, claim.address.Text(), claim.mtu, claim.public_key,
+                                  claim.probe ? claim.probe->address.Text() : "",
+                                  claim.probe ? claim.probe->id : ""});
 }
 
 std::map<Ipv4, const Endpoint*> ValidEndpoints(const View& view) {

@@ -27,12 +27,21 @@ struct Settings {
   bool operator==(const Settings&) const = default;
 };
 
+// The probe among a host's containers.
+struct ProbeName {
+  Ipv4 address;
+  std::string id;
+
+  bool operator==(const ProbeName&) const = default;
+};
+
 // A host's hold on a subnet, and what the others need to reach it.
 struct Claim {
   std::string host;  // empty: the record is malformed
   Ipv4 address;
   int64_t mtu = 0;  // of its containers
   std::string public_key = {};
+  std::optional<ProbeName> probe = {};
 
   bool operator==(const Claim&) const = default;
 };
@@ -50,6 +59,7 @@ struct View {
   std::map<Ipv4, StoredClaim> claims = {};  // by the subnet's first address
   std::map<std::string, NetworkJob> jobs = {};
   std::map<std::string, Endpoint> endpoints = {};
+  int64_t test_request = 0;  // the revision of kNetworkTestKey
 
   // Returns a message for each malformed record.
   Words Apply(const Changes& changes);

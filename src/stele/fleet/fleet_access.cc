@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <mutex>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
+#include "src/fleet/health/network_findings.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
@@ -29,6 +31,16 @@ struct Awaited {
   std::string printed = {};
   absl::Duration changed_at = absl::ZeroDuration();
 };
+
+// A health check that needs the network can keep a command waiting for minutes.
+void MentionNetworkProblems(const FleetState& state, std::set<std::string>& mentioned) {
+  constexpr size_t kMaxMentioned = 3;
+  for (const Finding& finding : NetworkFindings(state)) {
+    if (!finding.is_problem || finding.kind == fault::kPort || mentioned.size() == kMaxMentioned)
+      continue;
+    if (mentioned.insert(finding.text).second) cli::Warn(finding.text + "; see `stele status`");
+  }
+}
 
 }  // namespace
 
@@ -121,6 +133,7 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
   std::vector<Awaited> open;
   for (const Judge& judge : judges) open.push_back({&judge});
   Words failures;
+  std::set<std::string> mentioned;
   const auto is_over = [&](Awaited& awaited, std::map<std::string, JobOverview>& overviews) {
     const Verdict verdict = (*awaited.judge)(overviews);
     const std::string text = Printable(verdict.text);
@@ -154,6 +167,7 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
     if (state.revision == 0) continue;
     std::map<std::string, JobOverview> overviews = OverviewOf(state, absl::Now());
     std::erase_if(open, [&](Awaited& awaited) { return is_over(awaited, overviews); });
+    if (!open.empty()) MentionNetworkProblems(state, mentioned);
   }
   return failures.empty() ? absl::OkStatus()
                           : cli::Failure(cli::kExitError, absl::StrJoin(failures, "\n"));

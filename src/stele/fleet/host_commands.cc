@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "src/command/exit_status.h"
 #include "src/command/listing.h"
+#include "src/fleet/health/network_findings.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
@@ -12,6 +13,7 @@
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 #include "src/stele/fleet/listing_json.h"
+#include "src/stele/fleet/reachability.h"
 
 namespace stele::fleet {
 namespace {
@@ -22,6 +24,7 @@ struct HostOverview {
   const Drain* drain = nullptr;
   int64_t instances = 0;
   Resources used = {};
+  Findings network = {};
 };
 
 std::map<std::string, HostOverview> HostsOf(const FleetState& state) {
@@ -34,7 +37,31 @@ std::map<std::string, HostOverview> HostsOf(const FleetState& state) {
   for (const auto& [name, instance] : state.instances) {
     if (instance.assignment && !instance.assignment->finished) ++hosts[name.second].instances;
   }
+  for (const Finding& finding : NetworkFindings(state)) {
+    for (const std::string& name : finding.hosts) {
+      if (hosts.contains(name)) hosts[name].network.push_back(finding);
+    }
+  }
   return hosts;
+}
+
+std::string NetworkNote(const HostOverview& overview) {
+  const std::string& problem = overview.host.network_problem;
+  if (!problem.empty()) return "no container network: " + problem;
+  if (overview.network.empty()) return "";
+  const size_t more = overview.network.size() - 1;
+  return overview.network.front().text + (more == 0 ? "" : absl::StrCat(" (and ", more, " more)"));
+}
+
+Json NetworkFindingsJson(const HostOverview& overview) {
+  Json list = Json::array();
+  for (const Finding& each : overview.network) {
+    list.push_back({{"kind", each.kind},
+                    {"is_problem", each.is_problem},
+                    {"text", each.text},
+                    {"fix", each.fix}});
+  }
+  return list;
 }
 
 std::string HostState(const HostOverview& overview) {
@@ -52,10 +79,8 @@ absl::Status RunHosts(cli::Session& session, const Words& arguments) {
       {"HOST", "STATE", "ADDRESS", "INSTANCES", "MEMORY", "CPUS", "LABELS", "MESSAGE"}};
   for (const auto& [name, overview] : HostsOf(*state)) {
     const Host& host = overview.host;
-    Words notes = {
-        name == state->scheduler ? "scheduler" : "", host.problem,
-        host.network_problem.empty() ? "" : "no container network: " + host.network_problem,
-        overview.drain != nullptr ? overview.drain->reason : ""};
+    Words notes = {name == state->scheduler ? "scheduler" : "", host.problem, NetworkNote(overview),
+                   overview.drain != nullptr ? overview.drain->reason : ""};
     std::erase(notes, "");
     const std::string labels = absl::StrJoin(host.labels, ",", absl::PairFormatter("="));
     rows.push_back(
@@ -65,7 +90,11 @@ absl::Status RunHosts(cli::Session& session, const Words& arguments) {
          CpusText(overview.used.cpu_millis) + "/" + CpusText(host.capacity.cpu_millis),
          labels.empty() ? "-" : labels, absl::StrJoin(notes, "; ")});
   }
-  return cli::PrintListing(session, rows, {{"hosts", HostsJson(*state)}});
+  absl::Status printed = cli::PrintListing(session, rows, {{"hosts", HostsJson(*state)}});
+  Findings problems = NetworkFindings(*state);
+  std::erase_if(problems, [](const Finding& each) { return !each.is_problem; });
+  if (printed.ok() && session.format() != cli::Format::kJson) PrintFindings("Problem", problems);
+  return printed;
 }
 
 // No drain: removes the record.
@@ -123,6 +152,8 @@ Json HostsJson(const FleetState& state) {
                     {"labels", host.labels},
                     {"subnet", host.subnet},
                     {"network_problem", host.network_problem},
+                    {"network_tested", host.network.is_tested},
+                    {"network_findings", NetworkFindingsJson(overview)},
                     {"problem", host.problem}});
   }
   return list;

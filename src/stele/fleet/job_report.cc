@@ -10,6 +10,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/stele/fleet/logs_command.h"
+#include "src/stele/fleet/reachability.h"
 
 namespace stele::fleet {
 namespace {
@@ -85,10 +86,18 @@ Judge RolloutJudge(const Job& written) {
 absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
                        const std::vector<Judge>& judges, const std::vector<JobChange>& changes) {
   absl::Status awaited = Await(session, flags, judges);
-  if (awaited.ok()) return awaited;
+  Words on_network;
+  for (const JobChange& change : changes) {
+    if (!change.after.current.spec.container.networks.empty())
+      on_network.push_back(change.after.name);
+  }
+  if (awaited.ok() && (flags.detach || on_network.empty())) return awaited;
   const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (awaited.ok())
+    return state.ok() ? CheckReachable(session, *state, on_network) : state.status();
   if (!state.ok()) return awaited;
   for (const JobChange& change : changes) PrintFailedOutput(session, *state, change.after);
+  WarnOfNetwork(*state, on_network);
   return awaited;
 }
 

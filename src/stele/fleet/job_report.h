@@ -18,7 +18,8 @@ void PrintChange(const cli::Session& session, const JobChange& change, bool dry_
 
 Judge RolloutJudge(const Job& written);
 
-// Like Await. After a failure it prints the last output of the instances that failed.
+// Like Await, and then has the network tested. After a failure it prints the last output of the
+// instances that failed.
 absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
                        const std::vector<Judge>& judges, const std::vector<JobChange>& changes);
 

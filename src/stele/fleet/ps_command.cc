@@ -3,6 +3,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/command/listing.h"
+#include "src/fleet/health/assessment.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/stele/fleet/commands.h"
@@ -132,7 +133,8 @@ absl::Status RunPs(cli::Session& session, const Words& names) {
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
   const absl::Time now = absl::Now();
-  const std::map<std::string, JobOverview> overviews = OverviewOf(*state, now);
+  std::map<std::string, JobOverview> overviews = OverviewOf(*state, now);
+  MarkUnreachable(*state, overviews);
   for (const std::string& name : names) {
     if (!overviews.contains(name)) return NoSuchJob(name);
   }
@@ -157,7 +159,9 @@ absl::Status RunPs(cli::Session& session, const Words& names) {
 
 Json JobsJson(const FleetState& state, absl::Time now) {
   Json list = Json::array();
-  for (const auto& [name, overview] : OverviewOf(state, now)) {
+  std::map<std::string, JobOverview> overviews = OverviewOf(state, now);
+  MarkUnreachable(state, overviews);
+  for (const auto& [name, overview] : overviews) {
     list.push_back(JobJson(name, overview, now));
   }
   return list;

@@ -4,13 +4,14 @@
 #include <vector>
 
 #include "src/command/command.h"
+#include "src/stele/status/fleet_section.h"
 #include "src/stele/status/survey.h"
 
 namespace stele::status {
 
-std::vector<cli::Command> StatusCommands();  // status
-std::vector<cli::Command> TopCommands();     // top
-std::vector<cli::Command> ListCommands();    // watchers, locks
+std::vector<cli::Command> StatusCommands(ReadFleet read_fleet);  // status
+std::vector<cli::Command> TopCommands();                         // top
+std::vector<cli::Command> ListCommands();                        // watchers, locks
 
 // With the session's endpoints and credentials. The session must outlive it.
 Surveyor SurveyorOf(const cli::Session& session);

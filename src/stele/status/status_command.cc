@@ -11,21 +11,52 @@ namespace {
 
 class StatusCommand {
  public:
-  void Register(cli::FlagSet& /*flags*/) {}
+  explicit StatusCommand(ReadFleet read_fleet) : read_fleet_(read_fleet) {}
 
-  static absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
-                          const cli::Arguments& arguments) {
+  void Register(cli::FlagSet& flags) {
+    flags.Add("fleet", &counts_fleet_,
+              "Exit with 3 if only the fleet has a problem, or cannot be read");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
+                   const cli::Arguments& arguments) const {
     if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "status takes no arguments");
     }
-    const Survey survey = SurveyorOf(session).Run();
+    Surveyor surveyor = SurveyorOf(session);
+    const Survey survey = surveyor.Run();
     const Verdict verdict = Judge(survey, absl::Now());
-    cli::Session::Write(session.format() == cli::Format::kJson
-                            ? text::JsonText(StatusJson(survey, verdict)) + "\n"
-                            : StatusText(survey, verdict));
-    if (verdict.health == Health::kHealthy) return absl::OkStatus();
-    return cli::Failure(static_cast<cli::ExitCode>(verdict.health), "");
+    std::optional<FleetSection> fleet;
+    if (survey.has_quorum) fleet = read_fleet_(*surveyor.BestCaller(survey).client);
+    if (session.format() == cli::Format::kJson) {
+      nlohmann::json json = StatusJson(survey, verdict);
+      if (fleet) json["fleet"] = FleetJson(*fleet);
+      cli::Session::Write(text::JsonText(json) + "\n");
+    } else {
+      cli::Session::Write(Text(survey, verdict, fleet));
+    }
+    if (verdict.health != Health::kHealthy) {
+      return cli::Failure(static_cast<cli::ExitCode>(verdict.health), "");
+    }
+    const bool fails = counts_fleet_ && fleet && (!fleet->error.ok() || fleet->problems() > 0);
+    return fails ? cli::Failure(kExitFleetProblem, "") : absl::OkStatus();
   }
+
+ private:
+  static constexpr auto kExitFleetProblem = static_cast<cli::ExitCode>(3);
+
+  std::string Text(const Survey& survey, Verdict verdict,
+                   const std::optional<FleetSection>& fleet) const {
+    // Such a user cannot tell whether there is a fleet at all, and its scripts get no new line.
+    const bool is_hidden = fleet && absl::IsPermissionDenied(fleet->error) && !counts_fleet_ &&
+                           !cli::OutputIsTerminal();
+    if (!fleet || is_hidden) return StatusText(survey, verdict);
+    verdict.headline += FleetHeadline(*fleet);
+    return StatusText(survey, verdict) + FleetText(*fleet);
+  }
+
+  const ReadFleet read_fleet_;
+  bool counts_fleet_ = false;
 };
 
 }  // namespace
@@ -36,11 +67,14 @@ Surveyor SurveyorOf(const cli::Session& session) {
           session.flags().command_timeout, [&session] { return session.LearnedEndpoints(); }};
 }
 
-std::vector<cli::Command> StatusCommands() {
+std::vector<cli::Command> StatusCommands(ReadFleet read_fleet) {
   return {{"status", "", "Says whether the cluster is all right, and what to do if not",
            "Exits with 0 if the cluster is healthy, 1 if it is degraded and 2 if it is "
-           "unavailable.\n",
-           cli::Prepare<StatusCommand>}};
+           "unavailable.\n"
+           "Problems of the fleet are listed too, but change the exit code only with --fleet.\n",
+           [read_fleet](cli::FlagSet& flags) {
+             return cli::PrepareGiven(std::make_shared<StatusCommand>(read_fleet), flags);
+           }}};
 }
 
 }  // namespace stele::status

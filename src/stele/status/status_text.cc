@@ -100,7 +100,12 @@ std::string StatusText(const Survey& survey, const Verdict& verdict) {
     absl::StrAppend(&text, "\n", text::Columns(rows), "\n", Totals(survey));
     if (const auto backup = BackupOf(survey)) text += BackupLine(*backup);
   }
-  for (const Finding& finding : verdict.findings) {
+  return text + FindingsText(verdict.findings);
+}
+
+std::string FindingsText(const std::vector<Finding>& findings) {
+  std::string text;
+  for (const Finding& finding : findings) {
     absl::StrAppend(&text, finding.is_problem ? "\nProblem: " : "\nNote: ", finding.text,
                     "\n  Fix: ", finding.fix, "\n");
   }
@@ -113,13 +118,18 @@ nlohmann::json StatusJson(const Survey& survey, const Verdict& verdict) {
                          {"headline", verdict.headline},
                          {"can_lose", verdict.can_lose},
                          {"members", nlohmann::json::array()},
-                         {"findings", nlohmann::json::array()}};
+                         {"findings", FindingsJson(verdict.findings)}};
   for (const MemberState& member : survey.members) {
     json["members"].push_back(MemberJson(survey, member));
   }
   if (const auto backup = BackupOf(survey)) json["backup"] = BackupJson(*backup);
-  for (const Finding& finding : verdict.findings) {
-    json["findings"].push_back(
+  return json;
+}
+
+nlohmann::json FindingsJson(const std::vector<Finding>& findings) {
+  nlohmann::json json = nlohmann::json::array();
+  for (const Finding& finding : findings) {
+    json.push_back(
         {{"is_problem", finding.is_problem}, {"text", finding.text}, {"fix", finding.fix}});
   }
   return json;

@@ -9,6 +9,9 @@
 
 namespace stele::status {
 
+std::string FindingsText(const std::vector<Finding>& findings);
+nlohmann::json FindingsJson(const std::vector<Finding>& findings);
+
 std::string StatusText(const Survey& survey, const Verdict& verdict);
 // IDs are in hexadecimal. A member has only the figures that it has reported.
 nlohmann::json StatusJson(const Survey& survey, const Verdict& verdict);

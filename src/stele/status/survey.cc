@@ -123,6 +123,10 @@ client::Caller Surveyor::CallerOf(const MemberState& member) const {
   return {clients_.at(member.endpoint).get(), options_};
 }
 
+client::Caller Surveyor::BestCaller(const Survey& survey) const {
+  return CallerOf(*BestInformed(survey.members));
+}
+
 std::vector<MemberState> Surveyor::AskAll(const std::vector<std::string>& endpoints) {
   std::vector<MemberState> members;
   std::vector<std::future<MemberState>> asking;

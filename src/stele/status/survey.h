@@ -68,6 +68,8 @@ class Surveyor {
   // Takes a few timeouts at most, however many members are down.
   Survey Run();
 
+  // For reads of keys. REQUIRES: the survey has a quorum
+  client::Caller BestCaller(const Survey& survey) const;
   // For more calls to a member that has answered.
   client::Caller CallerOf(const MemberState& member) const;
 

@@ -25,10 +25,6 @@ constexpr double kQuotaShareMax = 0.8;
 constexpr absl::Duration kCertificateProblem = absl::Hours(7 * 24);
 constexpr absl::Duration kCertificateNote = absl::Hours(30 * 24);
 
-std::string Counted(std::int64_t count, const std::string& noun) {
-  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
-}
-
 std::string Size(std::int64_t bytes) {
   return cli::FormatByteSize(static_cast<std::uint64_t>(bytes));
 }
@@ -242,6 +238,10 @@ Verdict JudgeWithoutMembers(const Survey& survey) {
 }
 
 }  // namespace
+
+std::string Counted(std::int64_t count, const std::string& noun) {
+  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
 
 std::uint64_t LagOf(const Survey& survey, const MemberState& member) {
   std::uint64_t committed = member.report->applied_index();

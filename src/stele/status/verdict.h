@@ -29,6 +29,9 @@ struct Verdict {
 
 Verdict Judge(const Survey& survey, absl::Time now);
 
+// "1 member", "2 members".
+std::string Counted(std::int64_t count, const std::string& noun);
+
 // "leader", "follower", "learner", "down" and so on.
 std::string RoleOf(const Survey& survey, const MemberState& member);
 // The committed entries that the member has not applied. REQUIRES: it has a report

@@ -88,6 +88,17 @@ TEST(NetworkClaim, RefusesOverlapsAndFlagsThatDisagree) {
   EXPECT_THAT(Decided(ThreeHosts(), host), HasSubstr(R"("mode":"wireguard")"));
 }
 
+TEST(NetworkClaim, NeverHidesWhatTheHostNeeds) {
+  Applicant host = HostNamed("h1", "192.0.2.1");
+  for (const std::string address : {"10.80.0.5", "10.80.21.5", "10.82.0.5"}) {
+    host.vital = {{Ip(address), "the store"}};
+    EXPECT_EQ(DecideClaim(ThreeHosts(), host).must_withdraw, address != "10.82.0.5");
+    EXPECT_THAT(*DecideClaim({}, host).transaction.writes.at(0).value, HasSubstr("10.208.0.0/13"));
+  }
+  host.policy_routes = {Net("10.0.0.0/8")};
+  EXPECT_THAT(Decided(ThreeHosts(), host), HasSubstr("would hide the host's route to 10.0.0.0/8"));
+}
+
 TEST(NetworkClaim, GivesEachSubnetOnceUntilNoneIsLeft) {
   View view = {true, true, true, Settings{Net("10.80.0.0/19")}};
   for (int i = 0; i < 16; ++i) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "src/fleet/network/device_commands.h"
+#include "src/fleet/network/host_firewall.h"
 #include "src/fleet/network/proxy_config.h"
 #include "src/fleet/network/ruleset.h"
 #include "tests/fleet/network/example.h"
@@ -53,11 +54,13 @@ TEST(NetworkCommands, IptablesGetsEachRuleOnce) {
 
 TEST(NetworkCommands, UdpFlowsEndWithTheirTarget) {
   const Plan both = PlanOfH1(WithWeb());
-  const Ipv4 host = Ip("192.0.2.1");
-  EXPECT_THAT(StaleFlows(both, both, host), IsEmpty());
-  EXPECT_THAT(StaleFlows(both, PlanOfH1(WithWeb(), {"web-1"}), host),
+  const std::set<Ipv4> host = {Ip("192.0.2.1")};
+  EXPECT_THAT(StaleFlows(both, both, {Ip("192.0.2.1"), Ip("192.0.2.9")}, true),
+              ElementsAre(::testing::Contains("192.0.2.1"), ::testing::Contains("192.0.2.9")));
+  EXPECT_THAT(StaleFlows(both, both, host, false), IsEmpty());
+  EXPECT_THAT(StaleFlows(both, PlanOfH1(WithWeb(), {"web-1"}), host, false),
               ElementsAre(::testing::Contains("10.80.22.2")));
-  EXPECT_THAT(StaleFlows(PlanOfH1(ThreeHosts()), both, host),
+  EXPECT_THAT(StaleFlows(PlanOfH1(ThreeHosts()), both, host, false),
               ElementsAre(::testing::Contains("53")));
 }
 
@@ -66,7 +69,7 @@ TEST(NetworkCommands, OnlyWhatDiffersIsChanged) {
       R"([{"ifname":"stelenet-vx","mtu":1420,"flags":["UP"],"addr_info":[{"local":"10.80.21.1"}]},
           {"ifname":"veth0","master":"stelenet0","linkinfo":{"info_slave_data":{"hairpin":true}}},
           {"ifname":"veth1","master":"stelenet0"}, {"ifname":"veth2","master":"docker0"}])",
-      R"([{"dst":"default","dev":"eth0"}, {"dst":"10.80.0.0/13","dev":"stelenet-vx"},
+      R"([{"dst":"default","dev":"eth0"}, {"dst":"10.80.0.0/20","dev":"stelenet-vx"},
           {"dst":"10.80.22.0/24","dev":"stelenet-vx","metrics":[{"mtu":1420}]},
           {"dst":"10.80.24.0/24","dev":"stelenet-vx"}])");
   EXPECT_EQ(

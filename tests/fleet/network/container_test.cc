@@ -59,5 +59,21 @@ TEST(ContainerNetwork, AJobsNameServersAreTheAgentsUpstreams) {
   std::filesystem::remove_all(directory);
 }
 
+TEST(ContainerNetwork, TheHostsSearchDomainsApplyUnlessTheJobHasItsOwn) {
+  const std::string file = absl::StrCat(::testing::TempDir(), "resolv-", getpid());
+  ASSERT_TRUE(WriteAtomically(file, "domain old\nsearch corp fleet.internal\tlab . # x\n").ok());
+  const auto domains = [&file](const Words& own) {
+    Assignment assignment;
+    assignment.container.options.dns_search = own;
+    Json body;
+    AddNetwork(assignment, {"192.0.2.1", "fleet.internal", "192.0.2.1", "", file}, body);
+    return JsonText(body["HostConfig"]["DnsSearch"]);
+  };
+  EXPECT_EQ(domains({}), R"(["fleet.internal","corp","lab"])");
+  EXPECT_EQ(domains({"own"}), R"(["fleet.internal","own"])");
+  EXPECT_EQ(domains({"."}), R"(["fleet.internal"])");
+  std::filesystem::remove(file);
+}
+
 }  // namespace
 }  // namespace stele::fleet

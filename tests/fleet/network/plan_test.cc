@@ -37,6 +37,8 @@ Words Shown(const std::vector<Site>& sites) {
   return lines;
 }
 
+auto Saying(const char* text) { return ::testing::Field(&NetworkFault::detail, HasSubstr(text)); }
+
 TEST(NetworkPlan, ChoosesTargetsByReadinessAndPlace) {
   const struct {
     std::set<std::string> ready;
@@ -113,8 +115,8 @@ TEST(NetworkPlan, GivesAPortToOneJobAndNotAgainstAnotherProgram) {
   AddJob(view, "again", "b", {{"b"}}, {"21.2"}, {{80, 80}});
   const Plan plan = PlanOfH1(view, {"again-1"}, {{Protocol::kTcp, 22}});
   EXPECT_EQ(Shown(plan.entrances), "tcp 80 > 22.2");
-  EXPECT_THAT(plan.warnings, ElementsAre(HasSubstr("another program has port 22"),
-                                         HasSubstr("because first has it")));
+  EXPECT_THAT(plan.faults,
+              ElementsAre(Saying("another program has port 22"), Saying("because first has it")));
 }
 
 TEST(NetworkPlan, RoutesDomainsAndLeavesOtherNamesToTheJobWithThePort) {
@@ -129,7 +131,7 @@ TEST(NetworkPlan, RoutesDomainsAndLeavesOtherNamesToTheJobWithThePort) {
   plan = MakePlan(view, {.subnet = Net("10.80.21.0/24"), .mtu = 1420, .has_proxy = false});
   EXPECT_THAT(plan.http_sites, IsEmpty());
   EXPECT_THAT(Shown(plan.entrances), HasSubstr("tcp 80 > 22.2:8000"));
-  EXPECT_THAT(plan.warnings, ::testing::Contains(HasSubstr("install haproxy")));
+  EXPECT_THAT(plan.faults, ::testing::Contains(Saying("install haproxy")));
 }
 
 }  // namespace

@@ -1,0 +1,25 @@
+// Something about the fleet that its operator should know.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+// The texts may quote records, so they must be made printable.
+struct Finding {
+  std::string kind;     // `job-down`, `job`, `host`, `backup`, or that of a NetworkFault
+  std::string subject;  // a job, a host or a volume
+  std::string text;
+  std::string fix;         // may be followed by lines of commands
+  bool is_problem = true;  // false: worth knowing, but the fleet can still be healthy
+  // These two are for the network.
+  Words hosts = {};  // for traffic between two, the source comes first
+  std::string job = {};
+};
+
+using Findings = std::vector<Finding>;
+
+}  // namespace stele::fleet

@@ -1,0 +1,40 @@
+#include "src/stele/fleet/status_section.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "src/command/session.h"
+#include "src/fleet/health/assessment.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/store/client_calls.h"
+
+namespace stele::fleet {
+
+status::Finding PrintableFinding(const Finding& finding) {
+  Words lines = absl::StrSplit(finding.fix, '\n');
+  for (std::string& line : lines) line = Printable(line);
+  return {finding.is_problem, Printable(finding.text), absl::StrJoin(lines, "\n    ")};
+}
+
+std::optional<status::FleetSection> ReadStatusSection(client::Client& client) {
+  status::FleetSection section;
+  const absl::StatusOr<Changes> snapshot = ReadSnapshot(client, kRoot);
+  if (!snapshot.ok()) {
+    section.error = {snapshot.status().code(), absl::IsPermissionDenied(snapshot.status())
+                                                   ? absl::StrCat("this user may not read ", kRoot)
+                                                   : cli::ShortReason(snapshot.status())};
+    return section;
+  }
+  const Assessment assessment = Assess(*snapshot, absl::Now());
+  section.hosts = std::ssize(assessment.hosts);
+  section.jobs = std::ssize(assessment.jobs);
+  for (const auto& [name, is_up] : assessment.hosts) section.hosts_up += is_up ? 1 : 0;
+  for (const Finding& each : assessment.findings)
+    section.findings.push_back(PrintableFinding(each));
+  if (section.hosts + section.jobs == 0 && section.findings.empty()) return std::nullopt;
+  return section;
+}
+
+}  // namespace stele::fleet
