@@ -66,20 +66,22 @@ download_source() {
   apt-get "${options[@]}" source "$@"
 }
 
-# apt_of_debian_13 deb|deb-src ARGUMENT...: runs apt-get with the lists of Debian 13, which it keeps
-# in the current directory. They come from the mirror that apt already uses, and apt checks them.
-apt_of_debian_13() {
-  local mirror keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+# apt_of_suites SUITES deb|deb-src ARGUMENT...: runs apt-get with the lists of these suites, which it
+# keeps in the current directory. They come from the mirror that apt already uses, and apt checks them.
+apt_of_suites() {
+  local suite mirror keyring=/usr/share/keyrings/debian-archive-keyring.gpg
   # shellcheck disable=SC2016  # fields of apt's, not commands
   mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' |
     sed -En 's/^(bookworm|trixie) //p' | sed -n 1p)
   [[ -n $mirror ]] || { echo "apt knows no mirror of Debian"; return 1; }
   mkdir -p lists/partial cache || return
-  echo "$1 [signed-by=$keyring] $mirror trixie main" >sources.list
+  for suite in $1; do echo "$2 [signed-by=$keyring] $mirror $suite main"; done >sources.list
   local apt=(apt-get "${APT_OPTIONS[@]}" -o "Dir::Etc::SourceList=$PWD/sources.list"
     -o Dir::Etc::SourceParts=/dev/null -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD/cache")
-  "${apt[@]}" update && "${apt[@]}" "${@:2}"
+  "${apt[@]}" update && "${apt[@]}" "${@:3}"
 }
+
+apt_of_debian_13() { apt_of_suites trixie "$@"; }
 
 # `step` calls this with errexit off, so every command is checked.
 unpack_into() (

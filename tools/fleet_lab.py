@@ -6,6 +6,7 @@ everything on it, as a power failure would. Needs root.
 
 `Lab(programs, engine="docker")` runs Debian's Docker in place of podman, after `tools/unpack_engine
 docker`. `Host.cli` runs the command line of either engine, and `Host.import_image` loads an image.
+With `newest=True`, the engine is that of `tools/unpack_newest_engines`.
 """
 
 import ctypes
@@ -24,6 +25,7 @@ from collections.abc import Callable, Sequence
 
 ENGINE_ROOT = pathlib.Path(__file__).resolve().parents[1] / "build/engine/root"
 DOCKER_ROOT = ENGINE_ROOT.parents[1] / "docker/root"
+NEWEST_ROOT = ENGINE_ROOT.parents[1] / "newest/root"
 NETWORK = "10.77.0"
 CALLER_ADDRESS = f"{NETWORK}.254"
 LINK = "stele-lab"
@@ -42,7 +44,7 @@ wait
 CONTAINERS_CONF = """[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
 log_driver = "k8s-file"
-[engine]
+{engine_section}
 init_path = "{engine}/usr/bin/catatonit"
 runtime = "runc"
 cgroup_manager = "cgroupfs"
@@ -50,6 +52,14 @@ events_logger = "file"
 [network]
 network_backend = "netavark"
 network_config_dir = "{directory}/networks"
+"""
+
+# Beside cgroup v1, v2 has no controller for the default limit of processes.
+NEWEST_CONF = f"""pids_limit = 0
+[engine]
+conmon_path = ["{NEWEST_ROOT}/usr/bin/conmon"]
+helper_binaries_dir = ["{NEWEST_ROOT}/usr/lib/podman"]
+runtimes = {{runc = ["{NEWEST_ROOT}/usr/bin/runc"]}}
 """
 
 REGISTRIES_CONF = f"""[[registry]]
@@ -73,6 +83,9 @@ CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
 # A host's /run and /dev/shm are its own. catatonit then waits as its first process.
 BOOT = """mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm && ip link set lo up &&
 echo booted && exec "$0" -P"""
+
+# podman 6 needs cgroup v2. On a machine with both versions, its hosts get to see only that one.
+ONLY_CGROUP_V2 = "cd /sys/fs/cgroup; [ ! -d unified ] || mount --bind unified /sys/fs/cgroup"
 
 
 def die_with_parent() -> None:
@@ -179,7 +192,7 @@ class Host:
         self.directory: pathlib.Path = lab.directory / self.name
         self.socket = self.directory / f"{lab.engine}.sock"
         self.directory.mkdir()
-        roots = [ENGINE_ROOT, DOCKER_ROOT]
+        roots = [lab.engine_root, ENGINE_ROOT, DOCKER_ROOT]
         self.environment: dict[str, str] = {
             "PATH": ":".join([*(f"{root}/usr/sbin:{root}/usr/bin" for root in roots),
                               "/usr/sbin:/usr/bin:/sbin:/bin"]),
@@ -192,7 +205,8 @@ class Host:
                                ("CONTAINERS_STORAGE_CONF", STORAGE_CONF),
                                ("CONTAINERD_CONF", CONTAINERD_CONF)]:
             path = self.directory / variable.lower()
-            path.write_text(text.format(directory=self.directory, engine=ENGINE_ROOT))
+            path.write_text(text.format(directory=self.directory, engine=ENGINE_ROOT,
+                                        engine_section=NEWEST_CONF if lab.newest else "[engine]"))
             self.environment[variable] = str(path)
         self.programs: list[Program] = []
         self.boots = 0
@@ -207,8 +221,11 @@ class Host:
         # The same MAC address after a reboot, as neighbours expect.
         self.namespaces.ip(f"link set eth0 address 02:00:00:00:00:{self.name[4:]:0>2} up")
         self.namespaces.ip(f"address add {self.address}/24 dev eth0")
+        self.lab.on_boot(self)
+        if self.lab.newest and self.lab.engine == "podman":
+            run([*self.namespaces.enter, "sh", "-c", ONLY_CGROUP_V2])
         if self.lab.engine == "docker":
-            self.start("containerd", [str(DOCKER_ROOT / "usr/bin/containerd"),
+            self.start("containerd", [str(self.lab.engine_root / "usr/bin/containerd"),
                                       f"--config={self.environment['CONTAINERD_CONF']}"])
         self.start_engine()
         if self.boots == 1:
@@ -222,10 +239,10 @@ class Host:
     def start_engine(self) -> None:
         self.socket.unlink(missing_ok=True)
         if self.lab.engine == "docker":
-            words = [str(DOCKER_ROOT / "usr/sbin/dockerd"),
+            words = [str(self.lab.engine_root / "usr/sbin/dockerd"),
                      f"--config-file={self.configure_docker()}"]
         else:
-            words = [str(ENGINE_ROOT / "usr/bin/podman"), "system", "service", "--time=0",
+            words = [str(self.lab.engine_root / "usr/bin/podman"), "system", "service", "--time=0",
                      f"unix://{self.socket}"]
         self.engine = self.start(self.lab.engine, words)
         wait_until(f"{self.lab.engine} listens; see {self.engine.log_path}", self.socket.exists)
@@ -236,7 +253,7 @@ class Host:
         path.write_text(json.dumps({
             "hosts": [f"unix://{self.socket}"], "containerd": CONTAINERD_SOCKET,
             "data-root": f"{self.directory}/images", "live-restore": True,
-            "deprecated-key-path": f"{self.directory}/key.json",
+            **({} if self.lab.newest else {"deprecated-key-path": f"{self.directory}/key.json"}),
             "cgroup-parent": f"/{self.lab.directory.name}",
             "exec-opts": ["native.cgroupdriver=cgroupfs"],
             "init-path": str(DOCKER_ROOT / "usr/bin/tini-static"),
@@ -253,13 +270,13 @@ class Host:
             f"--cgroup-parent=/{self.lab.directory.name}", "--dns-upstream=none", *self.flags])
 
     def podman(self, *words: str) -> str:
-        return run([*self.namespaces.enter, str(ENGINE_ROOT / "usr/bin/podman"), *words],
+        return run([*self.namespaces.enter, str(self.lab.engine_root / "usr/bin/podman"), *words],
                    self.environment)
 
     def cli(self, *words: str) -> str:
         if self.lab.engine == "podman":
             return self.podman(*words)
-        return run([*self.namespaces.enter, str(DOCKER_ROOT / "usr/bin/docker"),
+        return run([*self.namespaces.enter, str(self.lab.engine_root / "usr/bin/docker"),
                     f"--host=unix://{self.socket}", *words], self.environment)
 
     def import_image(self, archive: pathlib.Path, name: str, program: str) -> None:
@@ -283,9 +300,14 @@ class Host:
 class Lab:
     """Call `start`, and `close` in any case. The caller runs the store."""
 
-    def __init__(self, programs: pathlib.Path, engine: str = "podman") -> None:
+    def __init__(self, programs: pathlib.Path, engine: str = "podman",
+                 newest: bool = False) -> None:
         self.programs = programs
         self.engine = engine
+        self.newest = newest
+        usual_root = DOCKER_ROOT if engine == "docker" else ENGINE_ROOT
+        self.engine_root: pathlib.Path = NEWEST_ROOT if newest else usual_root
+        self.on_boot: Callable[[Host], None] = lambda host: None  # runs before the engine starts
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="stele-lab-"))
         self.image = self.directory / "image.tar"
         self.endpoints = ""

@@ -1,5 +1,6 @@
 stele_test(stele_fleet_network_unit_test
-  SOURCES claim_test.cc commands_test.cc container_test.cc names_test.cc plan_test.cc
+  SOURCES checks_test.cc claim_test.cc commands_test.cc container_test.cc names_test.cc
+          plan_test.cc
   LIBS stele_fleet_network stele_fleet_engine)
 
 # With real containers (docs/testing/fleet.md).
@@ -14,3 +15,11 @@ stele_add_test(stele_fleet_network_docker_test LONG SERIAL TIMEOUT 900 LABELS pr
 stele_add_test(stele_fleet_network_throughput_test LONG SERIAL TIMEOUT 600 LABELS process
                COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/throughput_test.py
                        --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+
+set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/reachability_test.py
+        --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+stele_add_test(stele_fleet_reachability_test LONG TIMEOUT 900 LABELS process COMMAND ${run})
+stele_add_test(stele_fleet_reachability_test.short TIMEOUT 600 LABELS process short
+               COMMAND ${run} -k shows_everywhere)
+stele_add_test(stele_fleet_reachability_docker_test LONG TIMEOUT 900 LABELS process
+               COMMAND ${run} --engine docker --newest -k UpgradeTest -k test_off)

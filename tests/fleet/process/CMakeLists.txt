@@ -37,5 +37,11 @@ foreach(name application projects)
   stele_add_test(stele_fleet_${name}_docker_test LONG SERIAL TIMEOUT 900 LABELS process
                  COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${programs} --engine docker)
 endforeach()
+set(application ${run} ${CMAKE_CURRENT_SOURCE_DIR}/application_test.py ${programs})
+foreach(engine docker podman)
+  stele_add_test(stele_fleet_newest_${engine}_test LONG SERIAL TIMEOUT 900 LABELS process
+                 COMMAND ${application} --engine ${engine} --newest)
+endforeach()
+stele_add_test(stele_fleet_ufw_test LONG SERIAL TIMEOUT 900 LABELS process COMMAND ${application} --ufw)
 stele_add_test(stele_fleet_upgrade_test LONG TIMEOUT 900 LABELS process
                COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${programs})

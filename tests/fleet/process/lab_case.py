@@ -16,6 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "tools"))
 
 import fleet_lab  # noqa: E402
+import host_ufw  # noqa: E402
 
 STORE = f"{fleet_lab.CALLER_ADDRESS}:2379"
 SKIPPED = 77
@@ -88,13 +89,17 @@ class LabCase(unittest.TestCase):
     programs = None
     short = False
     engine = "podman"
+    newest = False
+    ufw = False
     user = []  # the flags with which `stele` logs in
     host_flags = [[], [], []]
     store_program = None  # steled, unless a class names another
 
     @classmethod
     def setUpClass(cls):
-        cls.lab = fleet_lab.Lab(cls.programs, cls.engine)
+        cls.lab = fleet_lab.Lab(cls.programs, cls.engine, cls.newest)
+        if cls.ufw:
+            cls.lab.on_boot = host_ufw.boot_with_manual_rules
         cls.addClassCleanup(cls.lab.close)
         cls.lab.start()
         cls.lab.endpoints = STORE
@@ -191,6 +196,8 @@ def main():
     parser.add_argument("--programs", type=pathlib.Path, required=True)
     parser.add_argument("--short", action="store_true")
     parser.add_argument("--engine", choices=["podman", "docker"], default="podman")
+    parser.add_argument("--newest", action="store_true")
+    parser.add_argument("--ufw", action="store_true")
     parser.add_argument("--inside", action="store_true")
     arguments, rest = parser.parse_known_args()
     if os.geteuid() != 0 or subprocess.run(["unshare", "--net", "true"], check=False).returncode:
@@ -202,10 +209,15 @@ def main():
     if arguments.engine == "docker" and not fleet_lab.DOCKER_ROOT.exists():
         print("skipped: Docker is missing; tools/unpack_engine docker unpacks it")
         sys.exit(SKIPPED)
+    for is_needed, path in [(arguments.newest, fleet_lab.NEWEST_ROOT),
+                            (arguments.ufw, host_ufw.PACKAGE)]:
+        if is_needed and not path.exists():
+            print(f"skipped: {path} is missing; ./dev test --long unpacks it")
+            sys.exit(SKIPPED)
     if not arguments.inside:
         os.execvp("unshare", ["unshare", "--net", sys.executable, "-B", *sys.argv, "--inside"])
     fleet_lab.run("ip link set lo up".split())
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     LabCase.programs, LabCase.short = arguments.programs.resolve(), arguments.short
-    LabCase.engine = arguments.engine
+    LabCase.engine, LabCase.newest, LabCase.ufw = arguments.engine, arguments.newest, arguments.ufw
     unittest.main(argv=[sys.argv[0], "-v", *rest])

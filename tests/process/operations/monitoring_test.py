@@ -76,6 +76,10 @@ class RulesTest(unittest.TestCase):
             self.assertIn(f"name: {alert}, with its cause", tests)
             self.assertIn(f"name: {alert}, without", tests)
 
+    def test_the_alerts_of_the_fleet(self):
+        code, output = self.promtool("test", "rules", f"{RULES.parent}/stele-fleet-alerts-test.yml")
+        self.assertEqual(code, 0, output)
+
     def test_a_rule_that_never_fires_is_found(self):
         with tempfile.TemporaryDirectory(prefix="stele-rules-") as directory:
             for path in (RULES, RULE_TESTS):

@@ -1,2 +1,3 @@
 stele_test(stele_status_test WHOLE SOURCES verdict_test.cc LIBS stele_status)
 stele_python_test(stele_status_commands_test status_commands_test.py TIMEOUT 240)
+stele_python_test(stele_fleet_status_test fleet_status_test.py TIMEOUT 240)
