@@ -96,8 +96,8 @@ TEST(NetworkPlan, HasOnlyWhatConcernsTheHost) {
   EXPECT_THAT(plan.internal, ElementsAre(Ip("10.80.21.2")));
   EXPECT_EQ(Shown(plan.services), "> 22.2; > 21.2");
   EXPECT_THAT(plan.empty_services, ElementsAre(Ip("10.80.0.3")));
-  EXPECT_THAT(plan.peers, ElementsAre(Peer{Net("10.80.22.0/24"), Ip("192.0.2.2"), 1300},
-                                      Peer{Net("10.80.23.0/24"), Ip("192.0.2.3"), 1420}));
+  EXPECT_THAT(plan.peers, ElementsAre(Peer{Net("10.80.22.0/24"), Ip("192.0.2.2"), 1300, "", "h2"},
+                                      Peer{Net("10.80.23.0/24"), Ip("192.0.2.3"), 1420, "", "h3"}));
 }
 
 TEST(NetworkPlan, IgnoresAnInstanceOutsideItsHostsSubnet) {
