@@ -44,7 +44,7 @@ wait
 CONTAINERS_CONF = """[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
 log_driver = "k8s-file"
-{engine_section}
+[engine]
 init_path = "{engine}/usr/bin/catatonit"
 runtime = "runc"
 cgroup_manager = "cgroupfs"
@@ -55,12 +55,12 @@ network_config_dir = "{directory}/networks"
 """
 
 # Beside cgroup v1, v2 has no controller for the default limit of processes.
-NEWEST_CONF = f"""pids_limit = 0
+NEWEST_CONF = CONTAINERS_CONF.replace("[engine]\n", f"""pids_limit = 0
 [engine]
 conmon_path = ["{NEWEST_ROOT}/usr/bin/conmon"]
 helper_binaries_dir = ["{NEWEST_ROOT}/usr/lib/podman"]
-runtimes = {{runc = ["{NEWEST_ROOT}/usr/bin/runc"]}}
-"""
+runtimes.runc = ["{NEWEST_ROOT}/usr/bin/runc"]
+""")
 
 REGISTRIES_CONF = f"""[[registry]]
 location = "{CALLER_ADDRESS}:5000"
@@ -200,13 +200,12 @@ class Host:
                 f"{root}/usr/lib/{sysconfig.get_config_var('MULTIARCH')}" for root in roots),
             **{name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")},
             "HOME": str(self.directory)}
-        for variable, text in [("CONTAINERS_CONF", CONTAINERS_CONF),
+        for variable, text in [("CONTAINERS_CONF", NEWEST_CONF if lab.newest else CONTAINERS_CONF),
                                ("CONTAINERS_REGISTRIES_CONF", REGISTRIES_CONF),
                                ("CONTAINERS_STORAGE_CONF", STORAGE_CONF),
                                ("CONTAINERD_CONF", CONTAINERD_CONF)]:
             path = self.directory / variable.lower()
-            path.write_text(text.format(directory=self.directory, engine=ENGINE_ROOT,
-                                        engine_section=NEWEST_CONF if lab.newest else "[engine]"))
+            path.write_text(text.format(directory=self.directory, engine=ENGINE_ROOT))
             self.environment[variable] = str(path)
         self.programs: list[Program] = []
         self.boots = 0

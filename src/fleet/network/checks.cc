@@ -80,7 +80,11 @@ std::optional<NetworkFault> PeerFault(const Checks& checks) {
   const auto failed = std::ranges::find(checks, false, &Check::has_passed);
   if (failed == checks.end()) return std::nullopt;
   NetworkFault found = failed->fault;
-  if (std::ranges::none_of(checks, &Check::has_passed)) {
+  // A peer that has yet to learn of this host's probe admits only the one outside.
+  const auto shows_tunnel = [](const Check& each) {
+    return each.has_passed && each.fault.kind != fault::kIngress;
+  };
+  if (std::ranges::none_of(checks, shows_tunnel)) {
     found.kind = fault::kTunnel;
     found.detail.clear();
   } else if (found.kind == fault::kMtu) {

@@ -29,9 +29,10 @@ Words Joined(const std::vector<Words>& calls) {
 }
 
 TEST(NetworkChecks, NameTheCauseOfLostPackets) {
-  const std::map<std::string, bool (*)(const Check&)> cases = {
+  const std::multimap<std::string, bool (*)(const Check&)> cases = {
       {" ", [](const Check&) { return true; }},
       {"tunnel ", [](const Check&) { return false; }},
+      {"tunnel ", [](const Check& each) { return each.origin == Origin::kOutside; }},
       {"filtered tcp", [](const Check& each) { return each.protocol == Protocol::kUdp; }},
       {"filtered udp", [](const Check& each) { return each.protocol == Protocol::kTcp; }},
       {"ingress tcp", [](const Check& each) { return each.origin == Origin::kInside; }},

@@ -142,6 +142,12 @@ class NetworkTest(NetworkCase):
                                                headers={"Host": "shop.example"})[1])
         self.assertEqual(self.blog_db.reachable(self.web1.url, self.web2.url), [])
 
+    def assert_probes_pass(self):
+        written = json.loads(self.stele("put", "/stele/fleet/network/test", "now", "-wjson").stdout)
+        self.wait("all agents have tested and found nothing", lambda: all(
+            report.get("request") == written["header"]["revision"] and "faults" not in report
+            for report in (record.get("network", {}) for record in self.host_records())))
+
     def assert_large_packets_arrive(self):
         for client, server in [(self.web1, self.db), (self.db, self.web1)]:
             self.assertEqual(len(client.fetch(server.url + "large")), 3_000_000)
@@ -232,6 +238,8 @@ class NetworkTest(NetworkCase):
         self.wait("the program answers", lambda: lab_case.get(f"{host.address}:8080")[1] == "other")
         self.wait("the agent warns",
                   lambda: "another program has port 8080" in host.agent.log_path.read_text())
+        self.wait("the status says so", lambda: "on host3, port 8080/tcp of shop-web is not served"
+                  in self.stele("status").stdout)
         other.end()
         self.wait("the job answers", lambda: lab_case.serves(f"{host.address}:8080"))
 
@@ -461,6 +469,7 @@ class NetworkTest(NetworkCase):
                           lambda: len(host.reachable(self.front.url, self.db.url)) == 2)
             self.assert_traffic_flows()
             self.assert_large_packets_arrive()
+            self.assert_probes_pass()
             if mode == "wireguard":
                 self.assertIn("latest handshake", Place(self.hosts[0]).run("wg", "show"))
                 self.hosts[0].agent.end(signal.SIGTERM)
