@@ -30,8 +30,9 @@ std::string Gauge(const char* name, const char* help, const Samples& samples) {
 std::string MetricsText(const Assessment& assessment) {
   Samples problems;
   for (const Finding& each : assessment.findings) {
-    if (each.is_problem)
+    if (each.is_problem) {
       ++problems[absl::StrCat(Label("kind", each.kind), ",", Label("name", each.subject))];
+    }
   }
   Samples hosts;
   for (const auto& [name, is_up] : assessment.hosts) hosts[Label("name", name)] = is_up ? 1 : 0;

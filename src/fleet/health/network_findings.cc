@@ -171,8 +171,9 @@ Findings NetworkFindings(const FleetState& state) {
       }
     }
   }
-  for (const auto& [what, hosts] : ports)
+  for (const auto& [what, hosts] : ports) {
     findings.push_back(AboutPort(what.first, what.second, hosts));
+  }
   if (!untested.empty()) {
     findings.push_back({fault::kUntested, untested.front(),
                         "the network is not tested on " + absl::StrJoin(untested, ", "),
@@ -215,8 +216,9 @@ Impact ImpactOf(const Finding& finding, const Reach& reach) {
     const auto fails = [&finding](const std::string& host) { return IsAmong(host, finding.hosts); };
     return std::ranges::all_of(reach.ingress, fails) ? Impact::kBroken : Impact::kWarning;
   }
-  if (finding.kind == fault::kProxyPort)
+  if (finding.kind == fault::kProxyPort) {
     return reach.has_domains ? Impact::kWarning : Impact::kNone;
+  }
   if (!CutsPath(finding, reach)) return Impact::kNone;
   // The probes tell whether a route that overlaps does the containers any harm.
   const bool is_route = finding.kind == fault::kOverlap && finding.hosts.size() == 1;

@@ -2,6 +2,8 @@
 
 #include <filesystem>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
 #include "src/fleet/network/host_firewall.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/ruleset.h"
@@ -49,6 +51,40 @@ absl::Status OpenIptables(const std::string& listing) {
   return status;
 }
 
+std::string NetavarkChain(const char* name) {
+  return RunTool("nftables", {"nft", "--handle", "list", "chain", "inet", "netavark", name})
+      .value_or("");
+}
+
+// podman 6 drops everything between two of its bridges, also what came through a published port.
+absl::Status OpenNetavark(const std::string& chains) {
+  constexpr char kIsolation[] = "NETAVARK-ISOLATION-1";
+  if (!absl::StrContains(chains, R"("netavark")") ||
+      absl::StrContains(NetavarkChain("FORWARD"), kDevicePrefix) ||
+      !absl::StrContains(NetavarkChain(kIsolation), "iifname")) {
+    return absl::OkStatus();
+  }
+  std::string rules;
+  for (const char* side : {"iifname ", "oifname "}) {
+    absl::StrAppend(&rules, "insert rule inet netavark FORWARD ", side, kBridge,
+                    " ct status dnat accept\n");
+  }
+  return RunTool("nftables", {"nft", "-f", "-"}, rules).status();
+}
+
+std::string NetavarkRemovals() {
+  const Words lines = absl::StrSplit(NetavarkChain("FORWARD"), '\n');
+  std::string commands;
+  for (const std::string& line : lines) {
+    if (!absl::StrContains(line, absl::StrCat(kBridge, "\" ct status dnat accept # handle"))) {
+      continue;
+    }
+    absl::StrAppend(&commands, "delete rule inet netavark FORWARD",
+                    line.substr(line.rfind('#') + 1), "\n");
+  }
+  return commands;
+}
+
 }  // namespace
 
 absl::Status Firewall::Check() {
@@ -65,8 +101,10 @@ absl::Status Firewall::Apply(const Plan& plan, bool thorough) {
   if (plan.is_active && (thorough || is_disturbed)) {
     const std::string listing = IptablesListing();
     status.Update(OpenIptables(listing));
-    others_ =
-        FirewallsIn(listing, RunTool("nftables", {"nft", "--json", "list", "chains"}).value_or(""));
+    const std::string chains =
+        RunTool("nftables", {"nft", "--json", "list", "chains"}).value_or("");
+    status.Update(OpenNetavark(chains));
+    others_ = FirewallsIn(listing, chains);
   }
   if (rules == applied_ && !IsDisturbed()) return status;
   applied_.clear();
@@ -83,9 +121,11 @@ absl::Status Firewall::Apply(const Plan& plan, bool thorough) {
 }
 
 absl::Status Firewall::Remove() {
-  absl::Status status = RunTool("nftables", {"nft", "-f", "-"}, kDeleteTable).status();
-  for (const Words& call : IptablesRemovals(IptablesListing()))
+  absl::Status status =
+      RunTool("nftables", {"nft", "-f", "-"}, kDeleteTable + NetavarkRemovals()).status();
+  for (const Words& call : IptablesRemovals(IptablesListing())) {
     status.Update(Iptables(call).status());
+  }
   Iptables(RawExemption("-D")).IgnoreError();  // most hosts do not have it
   return status;
 }

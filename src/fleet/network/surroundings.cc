@@ -21,8 +21,9 @@ std::set<Ipv4> ResolveEndpoints(const Words& endpoints) {
     if (!resolved.ok()) continue;
     for (const server::SocketAddress& each : *resolved) {
       const std::string name = each.ToString();
-      if (const auto parsed = Ipv4::Parse(name.substr(0, name.rfind(':'))))
+      if (const auto parsed = Ipv4::Parse(name.substr(0, name.rfind(':')))) {
         addresses.insert(*parsed);
+      }
     }
   }
   return addresses;

@@ -76,8 +76,9 @@ absl::StatusOr<Claim> DecodeClaim(const std::string& text) {
     return absl::InvalidArgumentError("the public key must be 32 bytes in Base64");
   }
   Claim claim = {record->host, *address, record->mtu, record->public_key};
-  if (const auto probe = Ipv4::Parse(record->probe_address))
+  if (const auto probe = Ipv4::Parse(record->probe_address)) {
     claim.probe = {*probe, record->probe_id};
+  }
   return claim;
 }
 

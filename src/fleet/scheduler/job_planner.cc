@@ -85,8 +85,9 @@ class JobPlanner {
     const Host& host = *placed.load->host;
     // Agents of release 0.3.0, which read format 2, leave the network in place.
     if (!assignment.address.empty() && host.network_problem == kNetworkIsOff &&
-        host.reads_format > 2)
+        host.reads_format > 2) {
       return true;
+    }
     if (demand_.needs_address && !host.subnet.empty() && !IsAddressOf(host, assignment.address)) {
       return true;
     }

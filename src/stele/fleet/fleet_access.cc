@@ -36,8 +36,9 @@ struct Awaited {
 void MentionNetworkProblems(const FleetState& state, std::set<std::string>& mentioned) {
   constexpr size_t kMaxMentioned = 3;
   for (const Finding& finding : NetworkFindings(state)) {
-    if (!finding.is_problem || finding.kind == fault::kPort || mentioned.size() == kMaxMentioned)
+    if (!finding.is_problem || finding.kind == fault::kPort || mentioned.size() == kMaxMentioned) {
       continue;
+    }
     if (mentioned.insert(finding.text).second) cli::Warn(finding.text + "; see `stele status`");
   }
 }

@@ -88,13 +88,15 @@ absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
   absl::Status awaited = Await(session, flags, judges);
   Words on_network;
   for (const JobChange& change : changes) {
-    if (!change.after.current.spec.container.networks.empty())
+    if (!change.after.current.spec.container.networks.empty()) {
       on_network.push_back(change.after.name);
+    }
   }
   if (awaited.ok() && (flags.detach || on_network.empty())) return awaited;
   const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (awaited.ok())
+  if (awaited.ok()) {
     return state.ok() ? CheckReachable(session, *state, on_network) : state.status();
+  }
   if (!state.ok()) return awaited;
   for (const JobChange& change : changes) PrintFailedOutput(session, *state, change.after);
   WarnOfNetwork(*state, on_network);

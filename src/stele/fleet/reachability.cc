@@ -40,12 +40,14 @@ std::set<std::string> HostsToHear(const FleetState& state, const Words& jobs, in
   for (const std::string& job : jobs) {
     const Reach reach = ReachOf(state, job);
     for (const auto& [name, stored] : state.hosts) {
-      if (!stored.host || !(reach.partners.contains(name) || reach.ingress.contains(name)))
+      if (!stored.host || !(reach.partners.contains(name) || reach.ingress.contains(name))) {
         continue;
+      }
       const Host& host = *stored.host;
       const bool can_test = host.network.tests && !host.subnet.empty() && host.problem.empty();
-      if (can_test && (!host.network.is_tested || host.network.request < request))
+      if (can_test && (!host.network.is_tested || host.network.request < request)) {
         names.insert(name);
+      }
     }
   }
   return names;

@@ -31,8 +31,9 @@ std::optional<status::FleetSection> ReadStatusSection(client::Client& client) {
   section.hosts = std::ssize(assessment.hosts);
   section.jobs = std::ssize(assessment.jobs);
   for (const auto& [name, is_up] : assessment.hosts) section.hosts_up += is_up ? 1 : 0;
-  for (const Finding& each : assessment.findings)
+  for (const Finding& each : assessment.findings) {
     section.findings.push_back(PrintableFinding(each));
+  }
   if (section.hosts + section.jobs == 0 && section.findings.empty()) return std::nullopt;
   return section;
 }

@@ -41,8 +41,9 @@ TEST(NetworkChecks, NameTheCauseOfLostPackets) {
   for (const auto& [expected, passes] : cases) {
     Checks checks = PeerChecks(plan, plan.peers[0]);
     for (Check& check : checks) check.has_passed = passes(check);
-    for (const Check& check : SmallerPackets(checks))
+    for (const Check& check : SmallerPackets(checks)) {
       checks.emplace_back(check).has_passed = passes(check);
+    }
     const NetworkFault found = PeerFault(checks).value_or(NetworkFault());
     EXPECT_EQ(found.kind + " " + found.detail, expected);
   }

@@ -159,7 +159,7 @@ class SurroundingsTest(ProjectCase):
         self.wait_for_problem("--network=off")
         self.stele("fleet", "stop", "db")
         self.wait("it is removed", lambda: "is removed" in self.two.agent.log_path.read_text())
-        self.assertNotIn("stele", shell(self.two, "ip link; nft list tables; iptables -S") +
+        self.assertNotIn("stele", shell(self.two, "ip link; nft list ruleset; iptables -S") +
                          self.two.cli("network", "ls"))
         self.restart(self.two)
         self.wait_for_subnets()
