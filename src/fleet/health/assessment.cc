@@ -148,7 +148,7 @@ Assessment Assess(const Changes& snapshot, absl::Time now) {
   }
   AssessBackups(state, now, assessment);
   for (Finding& finding : NetworkFindings(state)) assessment.findings.push_back(std::move(finding));
-  std::ranges::stable_partition(assessment.findings, &Finding::is_problem);
+  std::ranges::stable_sort(assessment.findings, std::greater(), &Finding::is_problem);
   return assessment;
 }
 

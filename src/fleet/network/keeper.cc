@@ -44,8 +44,9 @@ std::string WhyImpossible(const KeeperOptions& options) {
   }
   if (!address) return "the agent's --address is not an IPv4 address";
   if (geteuid() != 0) return "the agent does not run as root";
-  if (options.dns_server.empty())
+  if (options.dns_server.empty()) {
     return "containers cannot use the agent's DNS server; see --dns-listen";
+  }
   return "";
 }
 
