@@ -1,6 +1,8 @@
 #include "src/fleet/daemon/name_service.h"
 
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <optional>
 #include <utility>
 
@@ -9,6 +11,7 @@
 #include "src/fleet/discovery/dns_standby.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/mirror.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace {
@@ -26,6 +29,23 @@ absl::StatusOr<dns::Listeners> OpenDnsSockets(const ListenAddress& listen,
   std::optional<dns::Listeners> inherited = dns::TakeFromStandby(directory, address->ToString());
   if (inherited) return *std::move(inherited);
   return dns::Listen(*address);
+}
+
+// Containers outlive a change of the host's address. Their files are mounted, so each is rewritten
+// in place.
+void PointResolversAt(const std::string& address, const std::string& directory) {
+  const std::string line = absl::StrCat("nameserver ", address, "\n");
+  const std::string former = ContentOf(directory + "/server");
+  if (former == line) return;
+  std::error_code ignored;
+  for (const auto& file : std::filesystem::directory_iterator(directory, ignored)) {
+    if (!Ipv4::Parse(file.path().filename()) || !file.is_regular_file(ignored)) continue;
+    const std::string text = ContentOf(file.path());
+    // A container may have chosen another server itself.
+    if (former.empty() || !text.starts_with(former)) continue;
+    std::ofstream(file.path()) << line << text.substr(former.size());
+  }
+  WriteAtomically(directory + "/server", line).IgnoreError();
 }
 
 }  // namespace
@@ -66,6 +86,7 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
     return nullptr;
   }
   if (serves_containers) {
+    PointResolversAt(address, options.resolver_directory);
     defaults.dns_server = address;
     defaults.host_resolv_conf = "/etc/resolv.conf";
     defaults.dns_domain = settings.agent.domain;

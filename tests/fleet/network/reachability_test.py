@@ -166,6 +166,22 @@ class SurroundingsTest(ProjectCase):
         self.assert_works()
 
 
+class NewAddressTest(ProjectCase):
+    def test_containers_follow_their_host_to_a_new_address(self):
+        before = self.containers()
+        for host in self.hosts:
+            host.agent.end()
+            former, host.address = host.address, host.address + "0"
+            shell(host, f"ip address delete {former}/24 dev eth0;"
+                        f"ip address add {host.address}/24 dev eth0")
+        self.wait("the leases have expired", lambda: not any(self.host_records()))
+        for host in self.hosts:
+            host.start_agent()
+        self.wait_for_hosts()
+        self.assert_works()
+        self.assertEqual(self.containers(), before)
+
+
 class UfwTest(ProjectCase):
     def test_ufw_is_enabled_and_reloaded_later(self):
         if not host_ufw.PACKAGE.exists():
