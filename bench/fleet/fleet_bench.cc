@@ -97,9 +97,11 @@ class BenchHost final : public Store, public Engine, public Machine {
     containers_.erase(instance);
     Answer(done, absl::OkStatus());
   }
-  void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) override {
-    Answer(done, Words());
+  void ListVolumes(std::function<void(absl::StatusOr<LocalVolumes>)> done) override {
+    Answer(done, LocalVolumes());
   }
+  void LabelVolume(const Volume& /*record*/, Done done) override { Answer(done, absl::OkStatus()); }
+  void SaveMark(const SavedMark& /*mark*/, Done done) override { Answer(done, absl::OkStatus()); }
   void RemoveVolume(const std::string& /*name*/, Done done) override {
     Answer(done, absl::OkStatus());
   }
@@ -114,6 +116,9 @@ class BenchHost final : public Store, public Engine, public Machine {
   void RemoveDeadline(const std::string& /*instance*/) override {}
   void SaveAssignments(const std::vector<Assignment>& /*assignments*/) override {}
   std::vector<Assignment> LoadAssignments() override { return {}; }
+  SavedMark LoadMark() override { return {}; }
+  void SetInterrupted(const std::string& /*instance*/, bool /*is_interrupted*/) override {}
+  bool WasInterrupted(const std::string& /*instance*/) override { return false; }
   void Info(const std::string& /*message*/) override {}
   // A lost lease or a failed transaction would spoil the measurement.
   void Warn(const std::string& message) override { Die(message); }

@@ -74,6 +74,14 @@ bool Connection::AwaitRetry(ssize_t result, bool is_write) const {
   return false;
 }
 
+bool Connection::BeginsWithTls() const {
+  constexpr char kHandshakeRecord = 22;
+  char first = 0;
+  while (recv(socket_.get(), &first, 1, MSG_PEEK) < 0 && AwaitRetry(-1, /*is_write=*/false)) {
+  }
+  return first == kHandshakeRecord;
+}
+
 bool Connection::StartTls(ServerTls& tls) {
   BlockSigpipeInThisThread();
   ssl_ = tls.NewSession();

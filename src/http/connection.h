@@ -36,6 +36,8 @@ class Connection {
   // Makes all reads and writes fail, also one that is under way.
   void Abort() const;
 
+  // Waits for the first byte, and leaves it unread.
+  bool BeginsWithTls() const;
   bool StartTls(ServerTls& tls);
   // The number of bytes, 0 at the end of the input, or -1.
   ssize_t Read(char* data, std::size_t size);

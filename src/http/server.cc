@@ -104,7 +104,9 @@ class ThreadedServer final : public Server {
 
   void Serve(std::list<Connection>::iterator connection) {
     connection->WaitForClient(options_.limits.request_time);
-    if (tls_ == nullptr || connection->StartTls(*tls_)) ServeRequest(*connection, options_);
+    const bool is_plain =
+        tls_ == nullptr || (options_.also_serves_plain && !connection->BeginsWithTls());
+    if (is_plain || connection->StartTls(*tls_)) ServeRequest(*connection, options_);
     connection->Finish();
     const absl::MutexLock lock(&mutex_);
     connections_.erase(connection);

@@ -51,6 +51,7 @@ struct ServerOptions {
   Limits limits = {};
   TlsPaths tls = {};
   std::map<std::string, std::string> headers = {};  // of every response
+  bool also_serves_plain = false;                   // on the same port as TLS
   // Is told of renewed TLS files that cannot be used.
   std::function<void(const std::string&)> warn = [](const std::string&) {};
 };

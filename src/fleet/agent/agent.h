@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "src/fleet/agent/engine.h"
@@ -43,15 +44,35 @@ class Agent {
   // Whether the host is registered and in contact with the store, and its engine answers.
   bool IsHealthy() const;
 
+  // The records under the host's prefix; null unless the agent follows them.
+  const FleetState* FollowedView() const;
+  // See Continuity.
+  bool Knows(const Mark& mark) const { return continuity_.Knows(mark); }
+  // Why the volume's data must not be taken for the current one; empty if it may.
+  std::string DoubtAbout(const std::string& volume) const;
+
+  // Stops the containers that write to the volumes, until ResumeWriters or the end of the process.
+  void PauseWriters(const Words& volumes) { paused_.insert(volumes.begin(), volumes.end()); }
+  void ResumeWriters(const Words& volumes);
+  bool HasWriters(const Words& volumes) const;
+  // Whether the volumes have no writers, and get none, even after a crash, until the store says so.
+  bool HasSurrendered(const Words& volumes) const;
+
  private:
+  std::optional<instance::Barrier> BarrierOf(const Assignment& assignment) const;
+
   const AgentOptions options_;
   Machine& machine_;
   FleetState view_;  // the host's own prefix
   Presence presence_;
   Reporter reporter_;
   Supervisor supervisor_;
+  Continuity continuity_;
   VolumeKeeper volumes_;
   SchedulerLoop scheduler_;
+  std::multiset<std::string> paused_;
+  bool is_name_taken_ = false;   // by the agent of another host
+  bool is_clearing_up_ = false;  // after a dispute
   std::unique_ptr<Subscription> subscription_;
 };
 

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/fleet/model/host.h"
+#include "src/fleet/model/volume_label.h"
 
 namespace stele::fleet {
 
@@ -59,8 +60,12 @@ class Engine {
                       Done done) = 0;
   // Runs the health check once.
   virtual void Check(const ContainerSpec& spec, const Container& container, Done done) = 0;
-  // The names of the volumes that agents have made.
-  virtual void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) = 0;
+  // All volumes of the host. Run labels those that it creates.
+  virtual void ListVolumes(std::function<void(absl::StatusOr<LocalVolumes>)> done) = 0;
+  // Durably. If the record is pending, its content first takes the place of the volume's.
+  virtual void LabelVolume(const Volume& record, Done done) = 0;
+  // Durably, which may take too long for the agent's thread. Machine::LoadMark reads it.
+  virtual void SaveMark(const SavedMark& mark, Done done) = 0;
   // Succeeds if there is no such volume, and fails if a container has it.
   virtual void RemoveVolume(const std::string& name, Done done) = 0;
 };

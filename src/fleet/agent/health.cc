@@ -12,8 +12,9 @@ constexpr absl::Duration kMaxStartInterval = absl::Seconds(2);
 
 }  // namespace
 
-Health::Health(const ContainerSpec& spec, Uptime started_at)
+Health::Health(const ContainerSpec& spec, Uptime started_at, bool has_data)
     : is_explicit_(!spec.health.command.empty() || !spec.health.http_path.empty()),
+      is_spared_(has_data),
       interval_(is_explicit_ ? spec.health.interval : kPortInterval),
       retries_(is_explicit_ ? spec.health.retries : kPortRetries),
       start_interval_(kFirstCheckPause),
@@ -21,6 +22,7 @@ Health::Health(const ContainerSpec& spec, Uptime started_at)
                                                  : spec.ready_timeout)),
       check_at_(started_at),
       ready_since_(started_at) {
+  if (has_data) start_deadline_ = std::max(start_deadline_, started_at + spec.ready_timeout);
   const bool has_port = std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0;
   if (spec.health.disabled || !(is_explicit_ || has_port)) {
     check_at_ = kNever;
@@ -34,6 +36,7 @@ void Health::EndCheck(const absl::Status& result, Uptime now) {
     if (verdict_ != Verdict::kReady) ready_since_ = now;
     verdict_ = Verdict::kReady;
     failed_checks_ = 0;
+    is_spared_ = false;
     message_.clear();
     return;
   }
@@ -46,7 +49,7 @@ void Health::EndCheck(const absl::Status& result, Uptime now) {
   if (absl::IsUnavailable(result)) return;
   if (is_starting) verdict_ = Verdict::kStarting;
   if (is_starting ? now >= start_deadline_ : ++failed_checks_ >= retries_) {
-    verdict_ = is_explicit_ ? Verdict::kFailing : Verdict::kClosed;
+    verdict_ = is_explicit_ && !is_spared_ ? Verdict::kFailing : Verdict::kClosed;
   }
   if (verdict_ != Verdict::kReady) message_ = std::string(result.message());
 }

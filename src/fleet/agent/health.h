@@ -15,11 +15,13 @@ class Health {
     kUnknown,  // no check has ended yet
     kStarting,
     kReady,
-    kClosed,   // without a health check: the port does not accept connections, though it should
+    kClosed,   // it should be ready and is not, but is left running
     kFailing,  // the health check has failed for good, so the container is to be restarted
   };
 
-  Health(const ContainerSpec& spec, Uptime started_at);
+  // A container with data may be setting it up or recovering it, so it is never kFailing before it
+  // has been ready.
+  Health(const ContainerSpec& spec, Uptime started_at, bool has_data = false);
 
   // kNever while a check is under way, and for a container that needs none.
   Uptime check_at() const { return check_at_; }
@@ -32,6 +34,7 @@ class Health {
 
  private:
   bool is_explicit_;
+  bool is_spared_;
   absl::Duration interval_;
   int64_t retries_;
   absl::Duration start_interval_;  // grows until the first success

@@ -8,7 +8,9 @@ namespace stele::fleet {
 
 InstanceRunner::InstanceRunner(Engine& engine, Machine& machine, const Allowances& allows,
                                std::string id)
-    : engine_(engine), machine_(machine), allows_(allows), id_(std::move(id)) {}
+    : engine_(engine), machine_(machine), allows_(allows), id_(std::move(id)) {
+  life_.is_interrupted = is_interruption_noted_ = machine.WasInterrupted(id_);
+}
 
 void InstanceRunner::Observe(const Container* listed, int64_t ended_calls_then) {
   if (!IsBusy() && ended_calls_then == ended_calls_) {
@@ -29,6 +31,12 @@ void InstanceRunner::Step(Tick& tick, instance::Facts facts) {
   instance::Decision decision = instance::Decide(std::move(life_), facts, tick);
   Become(std::move(decision.life));
   if (life_.phase == instance::Phase::kRetired && deadline_ != -kNever) RemoveDeadline();
+  const bool is_interrupted =
+      life_.container &&
+      (life_.is_interrupted || (is_interruption_noted_ && life_.call == instance::Action::kRun));
+  if (std::exchange(is_interruption_noted_, is_interrupted) != is_interrupted) {
+    machine_.SetInterrupted(id_, is_interrupted);
+  }
   Perform(decision.action, decision.grace);
 }
 

@@ -58,6 +58,7 @@ class InstanceRunner : public std::enable_shared_from_this<InstanceRunner> {
   std::optional<Assignment> assignment_;
   instance::Life life_;
   int64_t ended_calls_ = 0;
+  bool is_interruption_noted_ = false;
   Uptime deadline_ = -absl::InfiniteDuration();  // the last one written
 };
 

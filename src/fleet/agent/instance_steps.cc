@@ -48,6 +48,7 @@ void Show(Life& life, State state, std::string message = "") {
   life.status.state = state;
   life.status.message = std::move(message);
   life.status.stable = false;
+  life.status.needs_operator = false;
 }
 
 // The cause of a failure stays visible until the instance has recovered.
@@ -111,11 +112,14 @@ class Decider {
       return Retire(has_ended);
     }
     if (life_.call != Action::kNone || life_.knowledge == Knowledge::kUnknown) return Action::kNone;
-    if (life_.IsRunning()) return Monitor();
+    if (life_.IsRunning()) {
+      const bool must_stop = life_.is_interrupted || (facts_.barrier && facts_.barrier->interrupts);
+      return must_stop ? Interrupt() : Monitor();
+    }
     life_.health.reset();
     if (life_.phase != Phase::kFinished) life_.phase = Phase::kLaunching;
     if (life_.container && life_.container->state == Container::State::kExited &&
-        !std::exchange(life_.is_exit_judged, true)) {
+        !std::exchange(life_.is_exit_judged, true) && !life_.is_interrupted) {
       JudgeExit();
     }
     if (assignment_->finished && life_.phase != Phase::kFinished) {
@@ -158,6 +162,15 @@ class Decider {
     return Action::kRemove;
   }
 
+  // A stop that has begun is completed even if the barrier is gone, as the program has its signal.
+  Action Interrupt() {
+    life_.is_interrupted = true;
+    life_.health.reset();
+    Show(life_, State::kWaiting, facts_.barrier ? facts_.barrier->reason : "restarting");
+    grace_ = assignment_->container.stop_grace.value_or(kDefaultGrace);
+    return tick_.Reached(life_.retry_at) ? Action::kStop : Action::kNone;
+  }
+
   Action Monitor() {
     life_.phase = Phase::kRunning;
     life_.is_exit_judged = false;
@@ -165,7 +178,8 @@ class Decider {
     status.has_run = true;
     status.cannot_start = false;
     if (!life_.health) {
-      life_.health.emplace(CheckedSpec(assignment_->container, *life_.container), tick_.uptime);
+      life_.health.emplace(CheckedSpec(assignment_->container, *life_.container), tick_.uptime,
+                           !assignment_->container.disposable && !LabelsFor(*assignment_).empty());
     }
     Health& health = *life_.health;
     switch (health.verdict()) {
@@ -184,6 +198,7 @@ class Decider {
       case Health::Verdict::kClosed:
         status.failures = std::max<int64_t>(status.failures, 1);
         Show(life_, State::kUnhealthy, health.message());
+        status.needs_operator = !life_.was_served;
         break;
       case Health::Verdict::kFailing:
         life_.kill_reason = absl::StrCat("health check failed: ", health.message());
@@ -232,6 +247,11 @@ class Decider {
       return Action::kPull;
     }
     if (!life_.container && !HasItsVolumes()) return Action::kNone;
+    if (facts_.barrier) {
+      Wait(facts_.barrier->reason);
+      life_.status.needs_operator = facts_.barrier->needs_operator;
+      return Action::kNone;
+    }
     if (!facts_.has_room()) return Wait("waiting for other containers on the host to stop");
     const ContainerSpec& spec = assignment_->container;
     if (spec.exclusive) {
@@ -248,6 +268,7 @@ class Decider {
     if (life_.container && life_.container->state == Container::State::kExited) {
       ++life_.status.restarts;
     }
+    life_.is_interrupted = false;
     ++life_.starts;
     life_.is_exit_judged = false;
     life_.container = {.instance = assignment_->id,
@@ -345,6 +366,7 @@ Life AfterStop(Life life, const absl::Status& status, Uptime now) {
   life.call = Action::kNone;
   life.retry_at = now + kEngineRetry;
   if (status.ok()) life.container->state = Container::State::kExited;
+  if (status.ok() && life.is_interrupted) life.retry_at = now;
   return life;
 }
 

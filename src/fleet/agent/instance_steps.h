@@ -50,8 +50,16 @@ struct Life {
   Uptime retry_at = absl::ZeroDuration();
   Uptime phase_since = kNever;  // for kUnlisting and kDraining
   Words warnings = {};          // for the caller to log and clear
+  bool is_interrupted = false;  // by a barrier, so its exit says nothing about the program
 
   bool IsRunning() const { return container && container->state == Container::State::kRunning; }
+};
+
+// Why an instance must not start with its volumes now.
+struct Barrier {
+  std::string reason;
+  bool needs_operator = false;
+  bool interrupts = false;  // a running container is stopped, and started again afterwards
 };
 
 struct Facts {
@@ -63,6 +71,7 @@ struct Facts {
   std::string deadline_problem = {};
   // Whether the host's other containers leave room for this one.
   std::function<bool()> has_room = [] { return true; };
+  std::optional<Barrier> barrier = {};
 };
 
 struct Decision {

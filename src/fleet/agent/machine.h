@@ -43,6 +43,12 @@ class Machine {
   // For an agent that starts while the store is away.
   virtual void SaveAssignments(const std::vector<Assignment>& assignments) = 0;
   virtual std::vector<Assignment> LoadAssignments() = 0;
+  virtual SavedMark LoadMark() = 0;
+
+  // Notes that the agent has stopped a container for a transfer, so that the next agent does not
+  // take its exit for the end of the program.
+  virtual void SetInterrupted(const std::string& instance, bool is_interrupted) = 0;
+  virtual bool WasInterrupted(const std::string& instance) = 0;
 
   virtual void Info(const std::string& message) = 0;
   virtual void Warn(const std::string& message) = 0;

@@ -53,14 +53,20 @@ void Supervisor::OnEngineEvent() {
   list_again_at_ = machine_.Now().uptime + kEventLead;
 }
 
-void Supervisor::Step(Tick& tick, Uptime permit) {
+void Supervisor::Step(Tick& tick, Uptime permit, const BarrierFinder& barrier_of) {
   if (has_listed_ && (has_heard_store_ || tick.Reached(use_saved_at_))) {
     for (const auto& [id, runner] : runners_) {
       const std::optional<Assignment>& assignment = runner->assignment();
       if (!assignment && (!has_heard_store_ || malformed_.contains(id))) continue;
+      std::optional<instance::Barrier> barrier;
+      if (assignment) barrier = barrier_of(*assignment);
+      if (assignment && !barrier && runner->occupant() == nullptr) {
+        barrier = OtherWriterOf(*assignment);
+      }
       runner->Step(tick, {.may_be_in_discovery = reporter_.MayBeInDiscovery(id),
                           .permit = permit,
-                          .has_room = [&] { return HasRoomFor(*assignment); }});
+                          .has_room = [&] { return HasRoomFor(*assignment); },
+                          .barrier = std::move(barrier)});
       const std::optional<InstanceStatus> status = runner->status();
       if (assignment && status) reporter_.Set(*assignment, *status);
       if (!assignment) reporter_.Forget(id);
@@ -117,6 +123,36 @@ void Supervisor::TakeListing(const std::vector<Container>& containers,
     const auto then = ended_calls.find(id);
     runner->Observe(listed[id], then == ended_calls.end() ? 0 : then->second);
   }
+}
+
+bool Supervisor::HasLeftovers() const {
+  return !has_listed_ || std::ranges::any_of(runners_, [this](const auto& each) {
+    return !each.second->assignment() && each.second->occupant() != nullptr &&
+           !malformed_.contains(each.first);
+  });
+}
+
+bool Supervisor::Runs(const std::function<bool(const Assignment&)>& matches) const {
+  return std::ranges::any_of(runners_, [&matches](const auto& each) {
+    const InstanceRunner& runner = *each.second;
+    return runner.assignment() && runner.occupant() != nullptr && matches(*runner.assignment());
+  });
+}
+
+std::optional<instance::Barrier> Supervisor::OtherWriterOf(const Assignment& assignment) const {
+  if (LabelsFor(assignment).empty()) return std::nullopt;
+  // Nothing tells which volumes they have.
+  if (HasLeftovers()) return instance::Barrier{"waiting for former containers on the host to stop"};
+  for (const auto& [id, runner] : runners_) {
+    if (!runner->assignment() || runner->occupant() == nullptr) continue;
+    const Assignment& other = *runner->assignment();
+    const std::string volume = ContestedVolume(assignment, other);
+    if (volume.empty()) continue;
+    return instance::Barrier{absl::StrCat("waiting until ", other.job, " stops writing to ", volume,
+                                          ", because no Compose file has the two share it"),
+                             !other.stop};
+  }
+  return std::nullopt;
 }
 
 bool Supervisor::HasRoomFor(const Assignment& assignment) const {

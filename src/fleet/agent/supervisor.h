@@ -25,8 +25,15 @@ class Supervisor {
   // Call it when a container may have changed by itself.
   void OnEngineEvent();
 
+  using BarrierFinder = std::function<std::optional<instance::Barrier>(const Assignment&)>;
   // Exclusive instances may run until `permit`.
-  void Step(Tick& tick, Uptime permit);
+  void Step(Tick& tick, Uptime permit, const BarrierFinder& barrier_of);
+
+  const std::vector<Assignment>& assignments() const { return saved_; }
+  // Whether a container may be running whose assignment is gone.
+  bool HasLeftovers() const;
+  // Whether a container may be running whose assignment matches.
+  bool Runs(const std::function<bool(const Assignment&)>& matches) const;
 
   bool has_listed() const { return has_listed_; }
   // Why containers cannot be started here; empty if they can.
@@ -37,6 +44,7 @@ class Supervisor {
   void ListIfDue(Tick& tick);
   void TakeListing(const std::vector<Container>& containers,
                    const std::map<std::string, int64_t>& ended_calls);
+  std::optional<instance::Barrier> OtherWriterOf(const Assignment& assignment) const;
   bool HasRoomFor(const Assignment& assignment) const;
 
   Engine& engine_;

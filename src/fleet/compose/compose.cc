@@ -12,6 +12,7 @@
 #include "src/fleet/compose/loader.h"
 #include "src/fleet/compose/mount_keys.h"
 #include "src/fleet/compose/service_keys.h"
+#include "src/fleet/compose/shared_paths.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet {
@@ -66,7 +67,10 @@ class JobCollector {
       result.jobs.push_back(ReadService(service, project_, report_));
     }
     ReadDependencies(services_, result.jobs);
+    NestRelativePaths(project_, result);
     ShareMounts(result.jobs);
+    ReadRelativePaths(project_, result);
+
     for (size_t i = 0; i < services_.size(); ++i) CheckService(services_[i], result.jobs[i]);
     for (const std::string& profile : active_profiles_) {
       if (profile == "*" || known_profiles_.contains(profile)) continue;
@@ -142,6 +146,14 @@ absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options) {
   if (absl::Status status = report.status(); !status.ok()) return status;
   file.warnings = report.warnings();
   return file;
+}
+
+Words FilesInEnvironment(const ComposeOptions& options) {
+  compose::Report ignored;  // reading the project reports the same problems
+  StringMap variables = compose::LoadVariables(options.environment, "", options.env_file, ignored);
+  const std::string separator = variables["COMPOSE_PATH_SEPARATOR"];
+  return absl::StrSplit(variables["COMPOSE_FILE"], separator.empty() ? ":" : separator,
+                        absl::SkipEmpty());
 }
 
 absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options) {

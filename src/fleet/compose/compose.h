@@ -25,12 +25,18 @@ struct ComposeFile {
   Words warnings;
   std::string project = {};
   std::set<std::string> services = {};  // also those whose profile is not active
+  // The relative paths that cannot be sent with a job, by the volume that they are imported into.
+  StringMap imports = {};
+  // The service and the target of each mount that shows a path below another one.
+  std::set<std::pair<std::string, std::string>> nested = {};
 };
 
 // The message of a failure has one line for each error. Errors and warnings start with
 // `FILE:LINE: ` and are safe to print.
 absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options);
 
+// The files that COMPOSE_FILE names, in the environment or in the env file.
+Words FilesInEnvironment(const ComposeOptions& options);
 absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options);
 
 }  // namespace stele::fleet

@@ -71,7 +71,7 @@ std::vector<File> ReadDefinition(const Setting& definition) {
     const fs::path path = keys["file"].PathTo(*file);
     std::error_code error;
     if (!fs::exists(path, error)) keys["file"].Error(Quoted(path.string()) + " does not exist");
-    return ReadFilesAt(path, keys["file"]);
+    return keys["file"].Checked(ReadFilesAt(path)).value_or(FileSet()).files;
   }
   if (content) return {{"", absl::Base64Escape(*content)}};
   if (!keys["environment"].present() && !keys["external"].present()) {
@@ -111,34 +111,44 @@ void ReadReference(const Setting& item, const Definitions& definitions, bool is_
 
 }  // namespace
 
-std::vector<File> ReadFilesAt(const fs::path& path, const Setting& where) {
-  std::vector<File> files;
+absl::StatusOr<FileSet> ReadFilesAt(const fs::path& path, const Words& skipped) {
+  FileSet set;
   size_t left = kMaxFileBytes;
+  const auto problem = [](const fs::path& file, absl::string_view text) {
+    return absl::InvalidArgumentError(absl::StrCat(Quoted(file.string()), " ", text));
+  };
   const auto add = [&](const fs::path& file, const std::string& name) {
-    const absl::Status added = AddFile(file, name, left, files);
-    if (!added.ok()) where.Error(absl::StrCat(Quoted(file.string()), " ", added.message()));
-    return added.ok();
+    if (struct stat about = {}; stat(file.c_str(), &about) == 0 && S_ISDIR(about.st_mode)) {
+      set.directories.push_back({name, "", about.st_mode & 07777U, about.st_uid, about.st_gid});
+      return absl::OkStatus();
+    }
+    if (IsAmong(file, skipped)) {
+      set.files.push_back({name, ""});
+      return absl::OkStatus();
+    }
+    const absl::Status added = AddFile(file, name, left, set.files);
+    return added.ok() ? added : problem(file, added.message());
   };
   std::error_code error;
-  if (!fs::exists(path, error) && !error) return {};
-  if (!fs::is_directory(path, error)) return add(path, "") ? files : std::vector<File>();
+  if (!fs::exists(path, error) && !error) return set;
+  if (absl::Status added = add(path, ""); !added.ok()) return added;
+  if (set.directories.empty()) return set;
   size_t entries = 0;
   for (fs::recursive_directory_iterator next(path, fs::directory_options::follow_directory_symlink,
                                              error);
        !error && next != fs::recursive_directory_iterator(); next.increment(error)) {
     if (++entries > kMaxEntries) {
-      where.Error(absl::StrCat(Quoted(path.string()),
-                               " has more than the 300 files that are sent with a job; ",
-                               kOtherWays));
-      return {};
+      return problem(
+          path, absl::StrCat("has more than the 300 files that are sent with a job; ", kOtherWays));
     }
-    std::error_code ignored;
-    if (next->is_directory(ignored)) continue;
-    if (!add(next->path(), next->path().lexically_relative(path))) return {};
+    if (IsAmong(next->path(), skipped)) next.disable_recursion_pending();
+    absl::Status added = add(next->path(), next->path().lexically_relative(path));
+    if (!added.ok()) return added;
   }
-  if (error) where.Error(absl::StrCat(Quoted(path.string()), " cannot be read: ", error.message()));
-  std::ranges::sort(files, {}, &File::path);
-  return files;
+  if (error) return problem(path, "cannot be read: " + error.message());
+  std::ranges::sort(set.files, {}, &File::path);
+  std::ranges::sort(set.directories, {}, &File::path);
+  return set;
 }
 
 void ReadSecretsAndConfigs(Section& service, const Project& project, ContainerSpec& spec) {

@@ -12,7 +12,8 @@ namespace stele::fleet::compose {
 inline constexpr char kUnsealed[] = "unsealed";
 
 // A file, or all files below a directory. Nothing if there is no such path.
-std::vector<File> ReadFilesAt(const std::filesystem::path& path, const Setting& where);
+// The paths in `skipped` come out empty. The result has no target.
+absl::StatusOr<FileSet> ReadFilesAt(const std::filesystem::path& path, const Words& skipped = {});
 
 // Reads a service's `secrets` and `configs`.
 void ReadSecretsAndConfigs(Section& service, const Project& project, ContainerSpec& spec);

@@ -7,10 +7,13 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/fleet/compose/data_review.h"
 #include "src/fleet/compose/file_keys.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
+#include "src/fleet/model/volume_label.h"
 
 namespace stele::fleet {
 namespace {
@@ -30,14 +33,18 @@ std::string PortName(const Port& port) { return absl::StrCat(port.host, "/", por
 
 class Installer {
  public:
-  Installer(const ComposeFile& file, const FleetState& state)
-      : file_(file), state_(state), result_{file.jobs} {}
+  Installer(const ComposeFile& file, const FleetState& state, bool prunes)
+      : file_(file), state_(state), prunes_(prunes), result_{file.jobs} {}
 
   absl::StatusOr<Installation> Run() && {
     NameJobs();
     for (JobRequest& job : result_.jobs) {
       for (Mount& mount : job.spec.container.mounts) NameMount(job.name, mount);
       DropForbiddenLogging(job);
+    }
+    ReviewData(file_, state_, result_);
+    if (!prunes_ && !result_.needs_prune.empty()) {
+      return absl::FailedPreconditionError(result_.needs_prune);
     }
     if (absl::Status status = SharePorts(); !status.ok()) return status;
     if (absl::Status status = CheckDomains(); !status.ok()) return status;
@@ -102,6 +109,17 @@ class Installer {
     }
   }
 
+  // A job can have such a name if it was applied before the hosts had reported to a new store.
+  bool IsOfOtherProject(const std::string& name) const {
+    bool is_foreign = false;
+    for (const auto& [key, stored] : state_.volumes) {
+      if (key.first != name) continue;
+      if (!IsForeign(stored.volume, file_.project)) return false;
+      is_foreign = true;
+    }
+    return is_foreign;
+  }
+
   // The name that the volume already has, or else the first that it may take.
   std::string VolumeName(const Mount& mount) {
     const bool has_own_name = mount.volume != ProjectVolumeName(file_.project, mount.source);
@@ -113,7 +131,10 @@ class Installer {
       if (before == nullptr) continue;
       for (const Mount& old : ContainerOf(*before).mounts) {
         std::string name = VolumeNameOf(job, old);
-        if (IsNamedVolume(old) && old.source == mount.source && is_kept(name)) return name;
+        if (IsNamedVolume(old) && old.source == mount.source && is_kept(name) &&
+            !IsOfOtherProject(name)) {
+          return name;
+        }
       }
     }
     StringMap projects;  // by the name of a volume
@@ -167,8 +188,9 @@ class Installer {
     options.log_options.clear();
   }
 
-  bool IsInFile(const std::string& job) const {
-    return std::ranges::count(result_.jobs, job, &JobRequest::name) > 0;
+  bool IsReplaced(const std::string& job) const {
+    return std::ranges::count(result_.jobs, job, &JobRequest::name) > 0 ||
+           (prunes_ && IsAmong(job, result_.orphans));
   }
 
   // Every host answers on a port for one job at most. Jobs that have it in common each publish it
@@ -177,7 +199,7 @@ class Installer {
     StringMap entrances;  // the job of each
     std::map<std::string, int> publishers;
     for (const auto& [name, stored] : state_.jobs) {
-      if (!stored.job || IsInFile(name)) continue;
+      if (!stored.job || IsReplaced(name)) continue;
       const ContainerSpec& spec = ContainerOf(*stored.job);
       for (const Port& port : spec.ports) {
         if (!spec.networks.empty() && IsEntrance(port)) entrances[PortName(port)] = name;
@@ -217,7 +239,7 @@ class Installer {
   absl::Status CheckDomains() const {
     StringMap holders;
     for (const auto& [name, stored] : state_.jobs) {
-      if (!stored.job || IsInFile(name)) continue;
+      if (!stored.job || IsReplaced(name)) continue;
       for (const Domain& domain : stored.job->current.spec.domains) holders[domain.name] = name;
     }
     for (const JobRequest& job : result_.jobs) {
@@ -262,6 +284,7 @@ class Installer {
 
   const ComposeFile& file_;
   const FleetState& state_;
+  const bool prunes_;
   Installation result_;
   StringMap names_;    // of jobs, by service
   StringMap volumes_;  // by their names in the file
@@ -269,8 +292,9 @@ class Installer {
 
 }  // namespace
 
-absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& state) {
-  return Installer(file, state).Run();
+absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& state,
+                                     bool prunes) {
+  return Installer(file, state, prunes).Run();
 }
 
 absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const FleetState& state,

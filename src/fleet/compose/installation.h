@@ -15,11 +15,15 @@ struct Installation {
   std::vector<JobRequest> jobs;  // in the order of the file
   Words orphans = {};            // the project's jobs whose service is no longer in the file
   Words warnings = {};
+  Words new_volumes = {};        // no host is known to have them
+  std::string needs_prune = {};  // why the jobs cannot run beside the orphans
 };
 
 // A job has the name of its service, and its volumes are `stele.JOB.NAME`, as long as no other
 // project has those names. Otherwise they have the project's name in them. Either stays once given.
-absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& state);
+// If it `prunes`, the ports and domains of the orphans count as free.
+absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& state,
+                                     bool prunes = false);
 
 // The jobs without a project and a network, in format 1. `cause` says why, and what to do about it.
 absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const FleetState& state,

@@ -122,15 +122,8 @@ void ResolvePath(const Setting& item, const Project& project, Mount& mount, Cont
   mount.volume = StandInName(
       project.name, WithoutTrailingSlash(
                         std::filesystem::path(mount.source).lexically_relative(project.directory)));
-  spec.files.push_back({mount.target, ReadFilesAt(mount.source, item)});
-  std::error_code error;
-  if (mount.read_only && !std::filesystem::exists(mount.source, error)) {
-    item.Warn(Quoted(mount.source) + " does not exist, and starts as an empty directory");
-  } else if (!mount.read_only && !spec.files.back().files.empty()) {
-    item.Warn(
-        Quoted(mount.source) +
-        " is writable, so its copy holds the service to one host; add :ro if it is only read");
-  }
+  spec.files.push_back({mount.target});  // see ReadRelativePaths
+  project.relative_paths.insert_or_assign({spec.service, mount.target}, item);
 }
 
 struct MountUsers {

@@ -19,6 +19,8 @@ struct Project {
   Definitions networks = {};
   Definitions secrets = {};
   Definitions configs = {};
+  // Where each relative mount was read, by service and target. The readers of services fill it.
+  mutable std::map<std::pair<std::string, std::string>, Setting> relative_paths = {};
 };
 
 }  // namespace stele::fleet::compose

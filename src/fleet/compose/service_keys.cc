@@ -153,6 +153,23 @@ Words ReadJobNames(const Setting& setting) {
   return names;
 }
 
+BackupPolicy ReadBackup(const Setting& setting) {
+  BackupPolicy policy;
+  Section keys(setting);
+  keys["schedule"].Read(policy.schedule);
+  keys["keep"].Read(policy.keep);
+  keys["dump"].Read(policy.dump);
+  if (!policy.dump.empty() && !keys["dump"].is_list()) {
+    policy.dump.insert(policy.dump.begin(), {"/bin/sh", "-c"});
+  }
+  policy.stop = policy.dump.empty();
+  keys["stop"].Read(policy.stop);
+  if (policy.stop && !policy.dump.empty()) {
+    keys["stop"].Error("conflicts with dump, which runs in the container; keep one of the two");
+  }
+  return policy;
+}
+
 void ReadExtension(const Setting& setting, JobRequest& job) {
   ContainerSpec& spec = job.spec.container;
   Section keys(setting);
@@ -166,6 +183,7 @@ void ReadExtension(const Setting& setting, JobRequest& job) {
   if (!job.spec.schedule.empty() && spec.restart.condition == RestartPolicy::Condition::kAlways) {
     spec.restart.condition = RestartPolicy::Condition::kNever;
   }
+  if (keys["backup"].present()) job.spec.backup = ReadBackup(keys["backup"]);
   keys["ready_timeout"].Read(spec.ready_timeout);
   keys["health_http"].Read(spec.health.http_path);
   if (!spec.health.http_path.empty() && (spec.health.disabled || !spec.health.command.empty())) {

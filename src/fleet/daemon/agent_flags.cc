@@ -141,6 +141,7 @@ void AgentFlags::Register(cli::FlagSet& flags) {
   flags.Add("allow-mount", &allows.mounts,
             "Let jobs mount exactly this host path: PATH, PATH:ro or any; may be repeated");
   containers.Register(flags);
+  backups.Register(flags);
   updates.Register(flags);
 }
 
@@ -155,6 +156,8 @@ absl::StatusOr<AgentSettings> AgentFlags::Resolve() const {
   status.Update(ReadNetworkFlags(*this, settings.network));
   status.Update(containers.Resolve(settings.agent.host));
   status.Update(updates.Check());
+  status.Update(backups.Check());
+  settings.agent.host.makes_backups = !backups.url.empty();
   if (!status.ok()) return status;
   if (ttl < kMinTtl || ttl > absl::Hours(24)) return BadFlag("ttl", "it must be from 5s to 24h");
   settings.agent.ttl_seconds = absl::ToInt64Seconds(ttl);

@@ -10,6 +10,7 @@
 #include "src/fleet/agent/agent.h"
 #include "src/fleet/engine/settings.h"
 #include "src/fleet/network/wishes.h"
+#include "src/fleet/transfer/backup_settings.h"
 #include "src/fleet/update/settings.h"
 
 namespace stele::fleet {
@@ -64,6 +65,7 @@ struct AgentFlags {
   int64_t network_mtu = 0;
   Allowances allows;
   EngineSettings containers;
+  BackupSettings backups;
   update::Settings updates;
 
   void Register(cli::FlagSet& flags);

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "src/fleet/daemon/log.h"
+#include "src/fleet/daemon/volume_api.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
@@ -25,22 +26,32 @@ std::string SecretOf(const httplib::Request& request) {
 
 }  // namespace
 
-HttpApi::HttpApi(client::Client& client, const Catalog& catalog, const DockerEngine& docker)
-    : client_(client), catalog_(catalog), docker_(docker), exec_(client, docker) {}
+HttpApi::HttpApi(const Site& site, const Catalog& catalog)
+    : site_(site),
+      client_(site.client),
+      catalog_(catalog),
+      docker_(site.docker),
+      exec_(client_, docker_) {}
 
 absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
-                                    const std::string& cert_file, const std::string& key_file) {
+                                    const std::string& cert_file, const std::string& key_file,
+                                    bool also_serves_plain) {
   const auto on_head = [this](const httplib::Request& request, httplib::Response& response) {
-    const bool is_exec = request.method == "POST" && !SecretOf(request).empty() &&
-                         (request.path == "/v1/exec" || request.path == "/v1/exec/input");
-    if (!is_exec) Serve(request, response);
-    return !is_exec;
+    const bool has_body =
+        request.method == "POST" && !SecretOf(request).empty() &&
+        IsAmong(request.path, {"/v1/exec", "/v1/exec/input", "/v1/transfer/input"});
+    if (!has_body) Serve(request, response);
+    return !has_body;
   };
   const auto on_body = [this](const httplib::Request& request,
                               const absl::StatusOr<std::string>& body,
                               httplib::Response& response) {
     if (!body.ok()) return Answer(response, 400, std::string(body.status().message()));
     if (request.path == "/v1/exec") return exec_.Start(SecretOf(request), *body, response);
+    if (request.path == "/v1/transfer/input") {
+      return ServeUpload(site_, SecretOf(request), request.get_param_value("offset"), *body,
+                         response);
+    }
     exec_.TakeInput(SecretOf(request), request, *body, response);
   };
   auto server =
@@ -49,6 +60,7 @@ absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
                            .limits = {.body_bytes = kMaxExecBody, .connections = kMaxConnections},
                            .tls = {cert_file, key_file},
                            .headers = {{"X-Content-Type-Options", "nosniff"}},
+                           .also_serves_plain = also_serves_plain,
                            .warn = LogWarning});
   if (absl::IsUnavailable(server.status())) {
     return absl::UnavailableError(
@@ -73,6 +85,10 @@ void HttpApi::Serve(const httplib::Request& request, httplib::Response& response
     ServeTargets(request, response);
   } else if (request.path == "/v1/logs") {
     ServeLogs(request, response);
+  } else if (request.path == "/v1/transfer") {
+    ServeTransfer(site_, SecretOf(request), response);
+  } else if (request.path == "/v1/image") {
+    ServeImageDigest(site_, SecretOf(request), request.get_param_value("job"), response);
   } else {
     Answer(response, 404, "the paths are /health, /metrics, /v1/targets and /v1/logs");
   }

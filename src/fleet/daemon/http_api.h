@@ -11,6 +11,7 @@
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/store/client_calls.h"
+#include "src/fleet/transfer/site.h"
 #include "src/http/server.h"
 
 namespace stele::fleet {
@@ -18,11 +19,11 @@ namespace stele::fleet {
 class HttpApi {
  public:
   // The arguments must outlive it.
-  HttpApi(client::Client& client, const Catalog& catalog, const DockerEngine& docker);
+  HttpApi(const Site& site, const Catalog& catalog);
 
   // Returns the port. Serves TLS if it gets a certificate.
   absl::StatusOr<int> Listen(const std::string& address, int port, const std::string& cert_file,
-                             const std::string& key_file);
+                             const std::string& key_file, bool also_serves_plain);
 
   void set_healthy(bool healthy) { is_healthy_ = healthy; }
 
@@ -31,6 +32,7 @@ class HttpApi {
   void ServeTargets(const httplib::Request& request, httplib::Response& response) const;
   void ServeLogs(const httplib::Request& request, httplib::Response& response);
 
+  const Site& site_;
   client::Client& client_;
   const Catalog& catalog_;
   const DockerEngine& docker_;

@@ -11,8 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/daemon/log.h"
+#include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/fence/protocol.h"
+#include "src/fleet/model/data.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/volume_records.h"
 #include "src/fleet/system/files.h"
 
 namespace stele::fleet {
@@ -96,6 +99,21 @@ std::vector<Assignment> LocalMachine::LoadAssignments() {
     if (assignment.ok()) assignments.push_back(*std::move(assignment));
   }
   return assignments;
+}
+
+SavedMark LocalMachine::LoadMark() {
+  return DecodeSavedMark(ContentOf(directory_ / kMarkFile)).value_or(SavedMark());
+}
+
+void LocalMachine::SetInterrupted(const std::string& instance, bool is_interrupted) {
+  const fs::path path = directory_ / "interrupted" / Sha256Hex(instance);
+  if (!is_interrupted) return void(unlink(path.c_str()));
+  const absl::Status written = WriteAtomically(path, "");
+  if (!written.ok()) LogWarning(std::string(written.message()));
+}
+
+bool LocalMachine::WasInterrupted(const std::string& instance) {
+  return access((directory_ / "interrupted" / Sha256Hex(instance)).c_str(), F_OK) == 0;
 }
 
 void LocalMachine::Info(const std::string& message) { LogInfo(message); }

@@ -25,6 +25,9 @@ class LocalMachine final : public Machine {
   void RemoveDeadline(const std::string& instance) override;
   void SaveAssignments(const std::vector<Assignment>& assignments) override;
   std::vector<Assignment> LoadAssignments() override;
+  SavedMark LoadMark() override;
+  void SetInterrupted(const std::string& instance, bool is_interrupted) override;
+  bool WasInterrupted(const std::string& instance) override;
   void Info(const std::string& message) override;
   void Warn(const std::string& message) override;
 

@@ -15,18 +15,21 @@
 #include "src/command/interrupt.h"
 #include "src/command/session.h"
 #include "src/fleet/agent/agent.h"
+#include "src/fleet/agent/guarded_feed.h"
 #include "src/fleet/daemon/agent_flags.h"
 #include "src/fleet/daemon/enrolment.h"
 #include "src/fleet/daemon/http_api.h"
 #include "src/fleet/daemon/local_machine.h"
 #include "src/fleet/daemon/log.h"
 #include "src/fleet/daemon/name_service.h"
+#include "src/fleet/daemon/own_certificate.h"
 #include "src/fleet/daemon/threaded_engine.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/keeper.h"
 #include "src/fleet/network/removal.h"
 #include "src/fleet/runtime/client_store.h"
+#include "src/fleet/transfer/chores.h"
 #include "src/fleet/update/updater.h"
 
 namespace stele::fleet {
@@ -43,10 +46,21 @@ constexpr char kUsage[] =
 absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi& api) {
   if (!settings.http) return absl::OkStatus();
   const ListenAddress& listen = *settings.http;
-  auto port = api.Listen(listen.address, listen.port, flags.http_cert, flags.http_key);
+  // Prometheus, load balancers and `stele` of release 0.3.0 know only the plain URL.
+  const bool serves_plain = flags.http_cert.empty();
+  http::TlsPaths tls = {flags.http_cert, flags.http_key};
+  if (serves_plain) {
+    const std::string stem = settings.state_directory + "/tls/agent";
+    const absl::StatusOr<std::string> id = PrepareOwnCertificate(stem);
+    // Clients must then fail, and not fall back to plain HTTP.
+    settings.agent.host.certificate_id = id.value_or("none");
+    if (id.ok()) tls = {stem + ".crt", stem + ".key"};
+    if (!id.ok()) LogWarning(absl::StrCat("cannot serve TLS: ", id.status().message()));
+  }
+  auto port = api.Listen(listen.address, listen.port, tls.certificate, tls.key, serves_plain);
   if (absl::IsUnavailable(port.status()) && listen.is_default) {
     LogWarning(absl::StrCat(port.status().message(), "; taking a free port"));
-    port = api.Listen(listen.address, 0, flags.http_cert, flags.http_key);
+    port = api.Listen(listen.address, 0, tls.certificate, tls.key, serves_plain);
   }
   if (!port.ok()) return port.status();
   Host& host = settings.agent.host;
@@ -99,7 +113,7 @@ void WaitForRules(const network::Keeper& keeper) {
 
 // Returns only if the agent cannot start.
 absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Client& client,
-                   const reboot::ConnectMember& connect) {
+                   const cli::GlobalFlags& global, const reboot::ConnectMember& connect) {
   const Host& host = settings.agent.host;
   auto machine = LocalMachine::Open(settings.state_directory, host.name);
   if (!machine.ok()) return machine.status();
@@ -115,20 +129,33 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   const auto dns = StartDns(settings, catalog, defaults.network);
   if (!dns.ok()) return dns.status();
   const DockerEngine docker(settings.engine_socket, defaults);
-  HttpApi api(client, catalog, docker);
+  EventLoop loop;
+  std::optional<Agent> agent;
+  const Site site = {.host = host.name,
+                     .state_directory = settings.state_directory,
+                     .backups = flags.backups,
+                     .connection = global,
+                     .client = client,
+                     .docker = docker,
+                     .loop = loop,
+                     .agent = agent,
+                     .info = LogInfo,
+                     .warn = LogWarning};
+  HttpApi api(site, catalog);
   if (absl::Status listening = StartHttp(flags, settings, api); !listening.ok()) return listening;
 
   LogInfo(absl::StrCat("stele-agent ", STELE_VERSION, " on ", host.name, " (", host.address,
                        "), with the engine at ", settings.engine_socket));
-  EventLoop loop;
+
   Workers store_calls(16);
   ClientStore store(client, loop, store_calls, absl::Seconds(settings.agent.ttl_seconds) / 5,
                     LogWarning);
-  const auto services = store.Follow(ServicePrefix(settings.agent.domain),
-                                     [&](const Changes& news) { mirror.OnServices(news); });
-  const auto network_records =
-      store.Follow(kNetworkPrefix, [&](const Changes& news) { mirror.OnNetwork(news); });
-  std::optional<Agent> agent;
+  const auto knows = [&agent](const Mark& mark) { return agent->Knows(mark); };
+  GuardedFeed services(store, ServicePrefix(settings.agent.domain), host.name, knows,
+                       [&](const Changes& news) { mirror.OnServices(news); });
+  GuardedFeed network_records(store, kNetworkPrefix, host.name, knows,
+                              [&](const Changes& news) { mirror.OnNetwork(news); });
+
   ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
   agent.emplace(settings.agent, store, engine, **machine);
   const std::unique_ptr<network::Keeper> keeper = StartNetwork(
@@ -148,7 +175,12 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
     loop.Stop();
     return true;
   });
+  for (const auto chore : {KeepBackingUp, KeepVolumesTidy}) {
+    std::thread(chore, std::cref(site)).detach();
+  }
   loop.Run([&] {
+    services.Step();
+    network_records.Step();
     const Uptime mirror_due = mirror.Step(publish);
     const Uptime next = std::min(agent->Step(), mirror_due);
     if (keeper) keeper->set_registered(agent->IsHealthy());
@@ -213,7 +245,7 @@ int Main(const Words& words) {
     return endpoints;
   };
   const auto connect = [&session](const std::string& url) { return session.ClientOf(url); };
-  return Complain(Serve(own, *std::move(settings), **client, connect), EXIT_FAILURE);
+  return Complain(Serve(own, *std::move(settings), **client, global, connect), EXIT_FAILURE);
 }
 
 }  // namespace

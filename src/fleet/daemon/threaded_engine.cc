@@ -67,14 +67,24 @@ void ThreadedEngine::Remove(const std::string& instance, absl::Duration grace, b
       loop_, [=, this] { return docker_.Remove(instance, grace, keeps_output); }, std::move(done));
 }
 
-void ThreadedEngine::ListVolumes(std::function<void(absl::StatusOr<Words>)> done) {
+void ThreadedEngine::ListVolumes(std::function<void(absl::StatusOr<LocalVolumes>)> done) {
   others_.Call(
-      loop_, [this] { return docker_.ListVolumes(); }, std::move(done));
+      loop_, [this] { return docker_.volumes().List(); }, std::move(done));
+}
+
+void ThreadedEngine::LabelVolume(const Volume& record, Done done) {
+  others_.Call(
+      loop_, [this, record] { return docker_.volumes().Label(record); }, std::move(done));
+}
+
+void ThreadedEngine::SaveMark(const SavedMark& mark, Done done) {
+  others_.Call(
+      loop_, [this, mark] { return docker_.SaveMark(mark); }, std::move(done));
 }
 
 void ThreadedEngine::RemoveVolume(const std::string& name, Done done) {
   others_.Call(
-      loop_, [this, name] { return docker_.RemoveVolume(name); }, std::move(done));
+      loop_, [this, name] { return docker_.volumes().Remove(name); }, std::move(done));
 }
 
 void ThreadedEngine::Check(const ContainerSpec& spec, const Container& container, Done done) {

@@ -25,7 +25,9 @@ class ThreadedEngine final : public Engine {
   void Stop(const std::string& instance, absl::Duration grace, Done done) override;
   void Remove(const std::string& instance, absl::Duration grace, bool keeps_output,
               Done done) override;
-  void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) override;
+  void ListVolumes(std::function<void(absl::StatusOr<LocalVolumes>)> done) override;
+  void LabelVolume(const Volume& record, Done done) override;
+  void SaveMark(const SavedMark& mark, Done done) override;
   void RemoveVolume(const std::string& name, Done done) override;
   void Check(const ContainerSpec& spec, const Container& container, Done done) override;
 

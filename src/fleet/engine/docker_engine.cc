@@ -1,5 +1,7 @@
 #include "src/fleet/engine/docker_engine.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <ctime>
 #include <utility>
@@ -10,6 +12,8 @@
 #include "absl/time/clock.h"
 #include "src/fleet/engine/container_options.h"
 #include "src/fleet/engine/default_bridge.h"
+#include "src/fleet/model/volume_records.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace {
@@ -24,17 +28,14 @@ absl::Time BootedAt() {
   return absl::Now() - absl::DurationFromTimespec(uptime);
 }
 
-bool IsOwnVolume(const std::string& name) {
-  return name.starts_with("stele.") || name.starts_with("stele-");
-}
-
 }  // namespace
 
 DockerEngine::DockerEngine(std::string socket, ContainerDefaults defaults)
     : api_(std::move(socket)),
       defaults_(std::move(defaults)),
       images_(api_, defaults_.settings, defaults_.state_directory),
-      files_(defaults_.state_directory, defaults_.settings.secret_key_file) {}
+      files_(defaults_.state_directory, defaults_.settings.secret_key_file),
+      volumes_(api_, files_, defaults_.state_directory, defaults_.host) {}
 
 // With the host's name, so that agents which share an engine cannot touch each other's containers.
 std::string DockerEngine::NameOf(const std::string& instance) const {
@@ -137,6 +138,28 @@ absl::Status DockerEngine::Create(const Assignment& assignment, const StringMap&
       .status();
 }
 
+// When podman first uses a volume, it resets the owner and the mode of its top directory.
+absl::Status DockerEngine::KeepOwners(const Assignment& assignment) const {
+  std::map<std::string, struct stat> tops;
+  for (const Volume& volume : LabelsFor(assignment)) {
+    const std::string place = volumes_.TransferredPlaceOf(volume.name);
+    if (struct stat about = {}; stat(place.c_str(), &about) == 0) tops[place] = about;
+  }
+  if (tops.empty()) return absl::OkStatus();
+  api_.Call({.method = "POST", .url = "/libpod" + PathOf(assignment.id) + "/init"}).IgnoreError();
+  for (const auto& [place, about] : tops) {
+    if (chown(place.c_str(), about.st_uid, about.st_gid) != 0 ||
+        chmod(place.c_str(), about.st_mode) != 0) {
+      return SystemError("cannot set the owner of " + place);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status DockerEngine::SaveMark(const SavedMark& mark) const {
+  return WriteDurably(std::filesystem::path(defaults_.state_directory) / kMarkFile, Encode(mark));
+}
+
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
   ForgetOverdueCommand(assignment.id);
   if (absl::Status whole = CheckFilledVolumes(assignment); !whole.ok()) return whole;
@@ -144,11 +167,14 @@ absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const 
   const absl::StatusOr<StringMap> paths = files_.Prepare(assignment);
   if (!paths.ok()) return Explained(paths.status(), "cannot prepare its files");
   const HttpCall start = {.method = "POST", .url = PathOf(assignment.id) + "/start"};
+  if (absl::Status own = volumes_.Claim(assignment); !own.ok()) return own;
   absl::Status started = api_.Call(start).status();
   if (absl::IsNotFound(started)) {
     const absl::Status created = Create(assignment, *paths);
     if (!created.ok()) return Explained(created, "cannot create the container");
-    started = api_.Call(start).status();
+    started = volumes_.Claim(assignment);
+    if (started.ok()) started = KeepOwners(assignment);
+    if (started.ok()) started = api_.Call(start).status();
   }
   if (!started.ok()) {
     // The next attempt gets a new container, with other ports.
@@ -201,36 +227,6 @@ absl::Status DockerEngine::Remove(const std::string& instance, absl::Duration gr
           .status());
   if (removed.ok()) files_.Remove(instance);
   return Explained(removed, "cannot remove the container");
-}
-
-absl::StatusOr<Words> DockerEngine::ListVolumes() const {
-  const absl::StatusOr<Json> listed = api_.Call({.url = "/volumes"});
-  if (!listed.ok()) return listed.status();
-  Words names = files_.StandIns();
-  if (!listed->is_object()) return names;
-  for (const Json& volume : MemberAt(*listed, "/Volumes")) {
-    const std::string name = TextAt(volume, "/Name");
-    if (IsOwnVolume(name) && name.find('/') == std::string::npos) names.push_back(name);
-  }
-  return names;
-}
-
-absl::Status DockerEngine::RemoveVolume(const std::string& name) const {
-  if (std::ranges::count(files_.StandIns(), name) == 0) {
-    return UnlessAbsent(
-        api_.Call({.method = "DELETE", .url = "/volumes/" + UrlEscaped(name)}).status());
-  }
-  // The engine does not know that the directory is a volume.
-  const absl::StatusOr<Json> containers = api_.Call({.url = "/containers/json?all=1"});
-  if (!containers.ok()) return containers.status();
-  for (const Json& container : *containers) {
-    for (const Json& mount : MemberAt(container, "/Mounts")) {
-      if (TextAt(mount, "/Source").ends_with("/" + name)) {
-        return absl::UnknownError("a container has it");
-      }
-    }
-  }
-  return files_.RemoveStandIn(name);
 }
 
 std::optional<std::string> DockerEngine::SavedOutput(const std::string& instance,

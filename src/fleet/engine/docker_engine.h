@@ -15,8 +15,12 @@
 #include "src/fleet/engine/http_call.h"
 #include "src/fleet/engine/image_store.h"
 #include "src/fleet/engine/instance_files.h"
+#include "src/fleet/engine/volume_disk.h"
 
 namespace stele::fleet {
+
+// In the state directory.
+inline constexpr char kMarkFile[] = "mark";
 
 class DockerEngine {
  public:
@@ -27,6 +31,7 @@ class DockerEngine {
 
   const DockerApi& api() const { return api_; }
   const ImageStore& images() const { return images_; }
+  const VolumeDisk& volumes() const { return volumes_; }
   // Of the container in the API.
   std::string PathOf(const std::string& instance) const;
 
@@ -34,8 +39,7 @@ class DockerEngine {
   absl::StatusOr<Container> Run(const Assignment& assignment) const;
   absl::Status Stop(const std::string& instance, absl::Duration grace) const;
   absl::Status Remove(const std::string& instance, absl::Duration grace, bool keeps_output) const;
-  absl::StatusOr<Words> ListVolumes() const;
-  absl::Status RemoveVolume(const std::string& name) const;
+  absl::Status SaveMark(const SavedMark& mark) const;
   // Runs a command in the container. OK if it exits with 0. The API cannot end a command, so this
   // fails without starting another while one that has timed out is still running.
   absl::Status Exec(const std::string& instance, const Words& command,
@@ -57,6 +61,7 @@ class DockerEngine {
   absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
   absl::Status Create(const Assignment& assignment, const StringMap& paths) const;
   absl::Status CheckFilledVolumes(const Assignment& assignment) const;
+  absl::Status KeepOwners(const Assignment& assignment) const;
   absl::Status PrepareVolumes(const Assignment& assignment) const;
   absl::StatusOr<Preparation> Survey(const Assignment& assignment) const;
   std::string NameOf(const std::string& instance) const;
@@ -65,6 +70,7 @@ class DockerEngine {
   const ContainerDefaults defaults_;
   const ImageStore images_;
   const InstanceFiles files_;
+  const VolumeDisk volumes_;
   mutable std::mutex mutex_;
   // The API paths of commands that have timed out, by instance. Guarded by mutex_.
   mutable std::map<std::string, std::string> overdue_commands_;

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/file_replacement.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace {
@@ -18,10 +19,7 @@ constexpr int kOpenDirectory = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 constexpr mode_t kDirectoryMode = 0755;
 constexpr off_t kMaxReadBytes = 1 << 20;
 
-absl::Status CannotWrite(const std::string& path) {
-  const std::string reason = std::generic_category().message(errno);
-  return absl::UnknownError(absl::StrCat("cannot write ", path, ": ", reason));
-}
+absl::Status CannotWrite(const std::string& path) { return SystemError("cannot write " + path); }
 
 // An agent that is not root cannot give files away, and keeps them.
 bool SetOwnerAndMode(int descriptor, const File& like, mode_t mode) {
@@ -111,6 +109,41 @@ absl::Status FileTree::Write(const std::string& path, const std::string& content
 absl::Status FileTree::MakeDirectory(const std::string& path) const {
   const File root;
   return Enter(path, &root) ? absl::OkStatus() : CannotWrite(path);
+}
+
+absl::Status FileTree::Rename(const std::string& from, const std::string& to) const {
+  const File root;
+  const std::filesystem::path source = from;
+  const std::filesystem::path target = to;
+  const Descriptor old_parent = Enter(source.parent_path(), nullptr);
+  const Descriptor new_parent = Enter(target.parent_path(), &root);
+  return renameat(old_parent.get(), source.filename().c_str(), new_parent.get(),
+                  target.filename().c_str()) == 0
+             ? absl::OkStatus()
+             : CannotWrite(to);
+}
+
+std::optional<File> FileTree::AccessOf(const std::string& path) const {
+  const std::filesystem::path whole = path;
+  struct stat about = {};
+  if (fstatat(Enter(whole.parent_path(), nullptr).get(), whole.filename().c_str(), &about,
+              AT_SYMLINK_NOFOLLOW) != 0 ||
+      !(S_ISDIR(about.st_mode) || S_ISREG(about.st_mode))) {
+    return std::nullopt;
+  }
+  return File{"", "", about.st_mode & 07777U, about.st_uid, about.st_gid};
+}
+
+absl::Status FileTree::SetDirectoryAccess(const std::string& path, const File& like) const {
+  const Descriptor directory = Enter(path, &like);
+  const bool is_set =
+      directory && SetOwnerAndMode(directory.get(), like, static_cast<mode_t>(like.mode));
+  return is_set ? absl::OkStatus() : CannotWrite(path);
+}
+
+void FileTree::RemoveDirectory(const std::string& path) const {
+  const std::filesystem::path whole = path;
+  unlinkat(Enter(whole.parent_path(), nullptr).get(), whole.filename().c_str(), AT_REMOVEDIR);
 }
 
 }  // namespace stele::fleet

@@ -26,6 +26,13 @@ class FileTree {
   // These create the parents. `like` gives the mode and the owner.
   absl::Status Write(const std::string& path, const std::string& content, const File& like) const;
   absl::Status MakeDirectory(const std::string& path) const;
+  absl::Status Rename(const std::string& from, const std::string& to) const;
+
+  // The mode and the owner of a directory or a regular file.
+  std::optional<File> AccessOf(const std::string& path) const;
+  absl::Status SetDirectoryAccess(const std::string& path, const File& like) const;
+  // Does nothing unless it is an empty directory.
+  void RemoveDirectory(const std::string& path) const;
 
  private:
   explicit FileTree(Descriptor top) : top_(std::make_shared<const Descriptor>(std::move(top))) {}

@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "src/fleet/engine/file_tree.h"
+#include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/secret_key.h"
@@ -19,17 +20,12 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kSentSuffix[] = "~sent";
 constexpr size_t kKeptOutputs = 50;
 
 File PrivateFile() { return {.path = {}, .data = {}, .mode = 0600}; }
 
 bool HasSecret(const FileSet& set) {
   return std::ranges::any_of(set.files, [](const File& file) { return !file.key_id.empty(); });
-}
-
-std::string Below(const std::string& top, const File& file) {
-  return file.path.empty() ? top : absl::StrCat(top, "/", file.path);
 }
 
 }  // namespace
@@ -76,40 +72,28 @@ absl::Status InstanceFiles::WriteSet(const FileSet& set, const Assignment& assig
   if (set.files.empty()) status = tree->MakeDirectory(draft);
   for (const File& file : set.files) {
     const absl::StatusOr<std::string> content = ContentOf(file, assignment);
-    status.Update(content.ok() ? tree->Write(Below(draft, file), *content, file)
+    status.Update(content.ok() ? tree->Write(Below(draft, file.path), *content, file)
                                : content.status());
+  }
+  for (const File& directory : set.directories) {
+    status.Update(tree->SetDirectoryAccess(Below(draft, directory.path), directory));
   }
   if (status.ok()) fs::rename(path.parent_path() / draft, path, error);
   return status.ok() && error ? absl::UnknownError(error.message()) : status;
 }
 
-// A file that the container has changed or deleted is left so: it may be a database.
 absl::Status InstanceFiles::Seed(const FileSet* set, const Assignment& assignment,
                                  const std::string& name) const {
   const std::scoped_lock lock(mutex_);
   const absl::StatusOr<FileTree> tree = FileTree::Open(state_ / "data");
   if (!tree.ok()) return tree.status();
-  if (set == nullptr || set->files.empty()) {
-    return tree->Has(name) ? absl::OkStatus() : tree->MakeDirectory(name);
-  }
-  StringMap sent;
-  FromJson(Json::parse(tree->Read(name + kSentSuffix).value_or("{}"), nullptr, false), sent);
-  const StringMap before = sent;
-  for (const File& file : set->files) {
-    const absl::StatusOr<std::string> content = ContentOf(file, assignment);
+  FileSet plain = set == nullptr ? FileSet() : *set;
+  for (File& file : plain.files) {
+    absl::StatusOr<std::string> content = ContentOf(file, assignment);
     if (!content.ok()) return content.status();
-    const std::string path = Below(name, file);
-    const std::optional<std::string> present = tree->Read(path);
-    const bool is_untouched = sent.contains(file.path)
-                                  ? present && Sha256Hex(*present) == sent[file.path]
-                                  : !tree->Has(path);
-    if (is_untouched && present != *content) {
-      if (absl::Status written = tree->Write(path, *content, file); !written.ok()) return written;
-    }
-    if (is_untouched || present == *content) sent[file.path] = Sha256Hex(*content);
+    file.data = *std::move(content);
   }
-  if (sent == before) return absl::OkStatus();
-  return tree->Write(name + kSentSuffix, JsonText(ToJson(sent)), PrivateFile());
+  return SeedVolume(*tree, name, plain);
 }
 
 absl::StatusOr<StringMap> InstanceFiles::Prepare(const Assignment& assignment) const {
@@ -159,6 +143,7 @@ absl::Status InstanceFiles::RemoveStandIn(const std::string& name) const {
   if (std::ranges::count(StandIns(), name) == 0) return absl::OkStatus();
   std::error_code error;
   fs::remove(state_ / "data" / (name + kSentSuffix), error);
+  if (!error) fs::remove_all(state_ / "data" / (name + kRemovedSuffix), error);
   if (!error) fs::remove_all(state_ / "data" / name, error);
   return error ? absl::UnknownError(error.message()) : absl::OkStatus();
 }

@@ -2,7 +2,7 @@
 //
 //   STATE/files/INSTANCE/N   the Nth set of files that was sent with the job
 //   STATE/data/NAME          a volume that stands in for a relative path; may be the only copy
-//   STATE/data/NAME~sent     the hash of each file that was last copied into it
+//   STATE/data/NAME~...      see seeding.h and volume_disk.h
 //   STATE/output/INSTANCE    the last output of an instance that failed
 //   MEMORY/INSTANCE/N        like files, for secrets; MEMORY is on a tmpfs
 #pragma once

@@ -49,7 +49,7 @@ bool IsHopeless(const InstanceOverview& instance) {
   const InstanceStatus& status = instance.status;
   if (instance.assignment->stop || status.failures == 0 || status.stable) return false;
   return status.failures >= kHopelessFailures || status.state == State::kExited ||
-         status.state == State::kWaiting ||
+         status.state == State::kWaiting || status.needs_operator ||
          (status.state == State::kUnhealthy && status.restarts == 0 &&
           instance.assignment->container.health == HealthCheck());
 }
@@ -147,6 +147,9 @@ Verdict JudgeRollout(const Job& written, const JobOverview& overview, absl::Time
       return {Kind::kFailed,
               absl::StrCat(id, " on ", instance.assignment->host, ": ", instance.status.message,
                            ". The job stays; see `stele fleet logs ", name, "`")};
+    }
+    if (instance.status.needs_operator && !instance.assignment->stop) {
+      return {Kind::kBlocked, absl::StrCat(text, "; ", id, ": ", instance.status.message)};
     }
     if (instance.status.failures > 0) news = absl::StrCat("; ", id, ": ", instance.status.message);
     if (news.empty() && instance.status.message == kPullingMessage) news = "; getting the image";

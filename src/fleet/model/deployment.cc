@@ -17,11 +17,19 @@ void StartRollout(Job& job, JobSpec spec) {
   // A version that keeps the containers also keeps their image.
   StringMap images =
       spec.container == job.current.spec.container ? job.current.images : StringMap();
-  job.current = {job.last_version, std::move(spec), false, std::move(images)};
+  job.current = {job.last_version, std::move(spec), false, std::move(images), job.current.sharers};
   job.rollout = Job::Rollout::kInProgress;
   job.reason.clear();
   job.failed_instance.clear();
   job.failed_host.clear();
+}
+
+// Release 0.3.0 sent no directories, and they alone are no reason to replace its instances.
+void LeaveOutNewDirectories(const JobVersion& before, ContainerSpec& spec) {
+  if (before.sharers) return;
+  ContainerSpec plain = spec;
+  for (FileSet& set : plain.files) set.directories.clear();
+  if (plain == before.spec.container) spec = std::move(plain);
 }
 
 }  // namespace
@@ -32,7 +40,11 @@ Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::
   spec.container.generation = job.current.spec.container.generation;
   if (spec.schedule != job.current.spec.schedule) job.next_run = absl::InfiniteFuture();
   if (spec.schedule.empty()) job.run_at = absl::InfinitePast();
+  LeaveOutNewDirectories(job.current, spec.container);
+  const bool has_new_container = !existing || spec.container != job.current.spec.container;
   if (spec != job.current.spec) StartRollout(job, std::move(spec));
+  if (request.sharers && (has_new_container || job.current.sharers))
+    job.current.sharers = request.sharers;
   if (job.rollout == Job::Rollout::kPaused) job = Restart(std::move(job));
   if (request.count && *request.count != job.count) {
     job.count = *request.count;

@@ -33,7 +33,14 @@ std::string Encode(const ExecRequest& request);
 absl::StatusOr<ExecRequest> DecodeExecRequest(std::string_view text);
 
 // The first two are the engine's own.
-enum class FrameKind : char { kOutput = 1, kErrors = 2, kFailure = 3, kExitCode = 4, kStarted = 5 };
+enum class FrameKind : char {
+  kOutput = 1,
+  kErrors = 2,
+  kFailure = 3,
+  kExitCode = 4,
+  kStarted = 5,
+  kProgress = 6
+};
 
 std::string Frame(FrameKind kind, std::string_view data);
 // Takes the first frame from `bytes`, if it is whole.

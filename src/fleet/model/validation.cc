@@ -214,6 +214,12 @@ void CheckFiles(const ContainerSpec& spec, Rules& rules) {
                       targets.insert(set.target).second,
                   "the target of a file, ", Quoted(set.target),
                   ", must be an absolute path that is given once");
+    for (const File& directory : set.directories) {
+      const std::filesystem::path path = "/" + directory.path;
+      rules.Text("directory", directory.path);
+      rules.Require(path.lexically_normal().string() == path.string() && directory.mode <= 07777,
+                    "directory ", Quoted(directory.path), " must be a path below its target");
+    }
     for (const File& file : set.files) {
       const std::filesystem::path path = "/" + file.path;
       rules.Require(IsUtf8(file.path) && file.path.find('\0') == std::string::npos &&
@@ -306,6 +312,11 @@ void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
     rules.Add(NextRun(spec.schedule, absl::UnixEpoch()).status());
     rules.Require(spec.container.restart.condition != RestartPolicy::Condition::kAlways,
                   "a job with a schedule must end, so its restart policy cannot be always");
+  }
+  if (spec.backup) {
+    rules.Add(NextRun(spec.backup->schedule, absl::UnixEpoch()).status());
+    rules.Text("dump", spec.backup->dump);
+    rules.Require(!spec.container.disposable, "a disposable job has no data to back up");
   }
   const Placement& placement = spec.placement;
   constexpr char kAttributeRule[] = " must be host, os, arch or label.KEY";

@@ -1,5 +1,6 @@
 #include "src/fleet/model/volume_records.h"
 
+#include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 
 namespace stele::fleet {
@@ -45,6 +46,10 @@ absl::StatusOr<SavedMark> DecodeSavedMark(std::string_view text) {
 std::string Encode(const Transfer& transfer) { return EncodeRecord(transfer); }
 absl::StatusOr<Transfer> DecodeTransfer(std::string_view text) {
   return DecodeRecord<Transfer>(text);
+}
+
+std::string ContentId(const std::string& transfer_key, const std::string& volume) {
+  return Sha256Hex(transfer_key + volume).substr(0, 16);
 }
 
 }  // namespace stele::fleet

@@ -17,4 +17,7 @@ absl::StatusOr<Mark> DecodeMark(std::string_view text);
 absl::StatusOr<SavedMark> DecodeSavedMark(std::string_view text);
 absl::StatusOr<Transfer> DecodeTransfer(std::string_view text);
 
+// Volume::content for the data that a transfer brings for a volume.
+std::string ContentId(const std::string& transfer_key, const std::string& volume);
+
 }  // namespace stele::fleet

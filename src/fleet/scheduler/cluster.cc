@@ -166,6 +166,7 @@ MaybeRefusal Obstacle(const HostLoad& load, const Demand& demand) {
   using Kind = Refusal::Kind;
   if (MaybeRefusal mismatch = Mismatch(load, demand)) return mismatch;
   const Host& host = *load.host;
+  if (!host.dispute.empty()) return Refusal{Kind::kDispute};
   if (!host.problem.empty()) return Refusal{Kind::kEngineDown};
   if (!HasKeyFor(host, demand.spec.container)) return Refusal{Kind::kSecretKey};
   if (demand.needs_address) {

@@ -5,11 +5,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/fleet/model/volume_label.h"
 
 namespace stele::fleet {
 namespace {
-
-bool IsInForce(const Volume& copy) { return !copy.released && !copy.remove; }
 
 bool HasUser(const Volume& copy, const std::string& user) {
   return std::ranges::count(copy.users, user) > 0;
@@ -17,6 +16,42 @@ bool HasUser(const Volume& copy, const std::string& user) {
 
 std::string LabelOf(const Volume& volume) {
   return volume.path.empty() ? "volume " + volume.name : "path " + volume.path;
+}
+
+Hold Undecided(const Hold& among) {
+  return {{},
+          among.volume,
+          absl::StrCat(among.volume, " is on ", absl::StrJoin(among.hosts, " and "),
+                       "; choose one with `stele fleet volumes use`")};
+}
+
+// The latest of the copies of one slot. Copies with different histories cannot be compared.
+Hold LatestOf(const std::vector<const Volume*>& copies) {
+  const auto rank = [](const Volume* copy) { return std::pair(copy->filled, copy->generation); };
+  const Volume* latest = std::ranges::max(copies, {}, rank);
+  Hold hold = {{}, LabelOf(*latest)};
+  for (const Volume* copy : copies) {
+    if (rank(copy) == rank(latest) || (copy->filled && copy->origin != latest->origin)) {
+      hold.hosts.insert(copy->host);
+    }
+  }
+  return hold.hosts.size() > 1 && latest->filled ? Undecided(hold) : hold;
+}
+
+// A copy that was moved away proves that there is a later one, even if the store has no record.
+std::optional<Hold> AwaitSuccessor(const Volume& copy, const std::map<std::string, Volume>& all) {
+  const auto is_later = [&copy](const auto& each) {
+    return each.second.generation > copy.generation;
+  };
+  if (copy.moved_to.empty() || copy.remove || std::ranges::any_of(all, is_later)) {
+    return std::nullopt;
+  }
+  return Hold{{},
+              LabelOf(copy),
+              absl::StrCat(LabelOf(copy), " was moved to ", copy.moved_to,
+                           ", which has not reported it; if it is gone, `stele fleet volumes` can "
+                           "`restore` it, or `use` or `rm` the older copy on ",
+                           copy.host)};
 }
 
 // Keeps the hosts that both allow.
@@ -47,10 +82,28 @@ DataMap::DataMap(const FleetState& state) : state_(state) {
     if (stored.volume.target.empty()) continue;
     for (const std::string& user : stored.volume.users) image_copies_[user].insert(name);
   }
+  for (auto& [name, copies] : copies_) ReleaseSuperseded(copies);
   for (const auto& [name, stored] : state.jobs) {
+    if (stored.job) owners_.insert(OwnerOf(name, stored.job->current.spec.container));
     if (!stored.job || stored.job->global) continue;
     for (const DataUse& use : DataOf(name, stored.job->current.spec.container)) {
       if (use.shared) sharers_[use.volume.name].push_back(&*stored.job);
+    }
+  }
+}
+
+// A store from before a move has the old copy in force, and then learns of the new one.
+void DataMap::ReleaseSuperseded(Copies& copies) {
+  for (auto& [host, copy] : copies) {
+    for (const auto& [other, later] : copies) {
+      if (!IsInForce(copy) || later.generation <= copy.generation || later.origin.empty() ||
+          later.origin != copy.origin || !IsInForce(later)) {
+        continue;
+      }
+      copy.released = true;
+      copy.pending = false;
+      copy.moved_to = other;
+      changed_.emplace(copy.name, host);
     }
   }
 }
@@ -86,6 +139,14 @@ bool DataMap::MayUse(const JobData& data, const std::string& name) const {
           }));
 }
 
+bool DataMap::WasLeftTo(const JobData& data, int64_t slot, const Volume& copy) const {
+  const std::string suffix = absl::StrCat("/", slot);
+  return std::ranges::any_of(copy.users, [&](const std::string& user) {
+    return user.starts_with(data.container.project + ".") && user.ends_with(suffix) &&
+           !owners_.contains(user.substr(0, user.rfind('/')));
+  });
+}
+
 std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int64_t slot) const {
   const std::string user = data.User(slot);
   Hold own = {{}, LabelOf(use.volume)};
@@ -94,19 +155,29 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int
   }
   Hold used = own;
   Hold unused = own;  // found by an agent, or chosen by a command
-  for (const auto& [host, copy] : CopiesOf(use.volume.name)) {
+  std::vector<const Volume*> mine;
+  std::vector<const Volume*> inherited;
+  const bool is_held = !data.job.global && !data.container.disposable;
+  const Copies& copies = CopiesOf(use.volume.name);
+  for (const auto& [host, copy] : copies) {
+    if (IsForeign(copy, data.container.project)) {
+      own.problem = absl::StrCat(own.volume, " on ", host, " belongs to project ", copy.project,
+                                 "; apply the file again to get this project's own");
+      continue;
+    }
+    const bool is_mine = HasUser(copy, user) || WasLeftTo(data, slot, copy);
+    std::optional<Hold> awaited = AwaitSuccessor(copy, copies);
+    if (awaited && is_held && (is_mine || use.shared)) return awaited;
     if (!IsInForce(copy)) continue;
-    (HasUser(copy, user) ? own : copy.users.empty() ? unused : used).hosts.insert(host);
+    if (is_mine) (HasUser(copy, user) ? mine : inherited).push_back(&copy);
+    (copy.users.empty() ? unused : used).hosts.insert(host);
   }
-  if (data.job.global || data.container.disposable) return std::nullopt;
-  if (!own.hosts.empty()) return own;
+  if (!is_held) return std::nullopt;
+  if (!mine.empty() || !inherited.empty()) return LatestOf(mine.empty() ? inherited : mine);
   if (use.shared && !used.hosts.empty()) return used;
+  if (!own.problem.empty()) return own;
   if (unused.hosts.empty()) return std::nullopt;
-  if (std::ssize(unused.hosts) <= (use.shared ? 1 : data.job.count)) return unused;
-  return Hold{{},
-              own.volume,
-              absl::StrCat(own.volume, " is on ", absl::StrJoin(unused.hosts, " and "),
-                           "; choose one with `stele fleet volumes use`")};
+  return std::ssize(unused.hosts) <= (use.shared ? 1 : data.job.count) ? unused : Undecided(unused);
 }
 
 std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
@@ -116,6 +187,7 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
   if (data.job.global || data.container.disposable) return hold;
   for (const Volume* copy : ImageCopiesOf(data.User(slot))) {
     if (IsInForce(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
+    Narrow(hold, AwaitSuccessor(*copy, CopiesOf(copy->name)));
   }
   if (hold) return hold;
   // It has no data yet, and must make it where the jobs that will share it have theirs.
@@ -157,6 +229,17 @@ std::string DataMap::RemovalOn(const std::string& host, const JobData& data) con
   return "";
 }
 
+std::string DataMap::OlderCopyOn(const std::string& host, const JobData& data, int64_t slot) const {
+  Words names;
+  for (const DataUse& use : data.uses) names.push_back(use.volume.name);
+  for (const auto& [target, name] : ImageVolumesOf(data, slot, host)) names.push_back(name);
+  for (const std::string& name : names) {
+    const Copies& copies = CopiesOf(name);
+    if (copies.contains(host) && !copies.at(host).moved_to.empty()) return name;
+  }
+  return "";
+}
+
 StringMap DataMap::ImageVolumesOf(const JobData& data, int64_t slot,
                                   const std::string& host) const {
   StringMap volumes;
@@ -179,6 +262,14 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
   Volume& copy = place->second;
   const Volume before = copy;
   if (copy.remove || (copy.released && !revives)) return;
+  if (!copy.moved_to.empty() || IsForeign(copy, data.container.project)) return;
+  if ((is_new || copy.released) && !data.container.disposable) {
+    // It takes the place of the copies that an operator has released.
+    for (const auto& [other, left] : copies) {
+      if (left.released) copy.generation = std::max(copy.generation, left.generation + 1);
+    }
+    copy.content.clear();
+  }
   copy.host = host;
   copy.released = data.container.disposable;
   copy.filled = (copy.filled && !before.released) || wanted.filled;
@@ -192,6 +283,8 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
   if (data.job.global) return;
   // The slot must never return to a copy that it has left.
   for (auto& [other, left] : copies) {
+    // Only an operator decides against labelled data that may be the latest.
+    if (!left.origin.empty() && !data.container.disposable) continue;
     if (other == host || !IsInForce(left) || std::erase(left.users, user) == 0) continue;
     left.released = left.users.empty();
     changed_.emplace(wanted.name, other);
@@ -242,6 +335,30 @@ Words DataMap::FilledVolumesOf(const Assignment& assignment) const {
     return copy == CopiesOf(name).end() || !copy->second.filled || !IsInForce(copy->second);
   });
   return names;
+}
+
+void DataMap::AssignBackups() {
+  std::vector<const Job*> jobs;
+  for (const auto& [name, stored] : state_.jobs) {
+    if (stored.job && stored.job->current.spec.backup) jobs.push_back(&*stored.job);
+  }
+  for (auto& [name, copies] : copies_) {
+    for (auto& entry : copies) {
+      Volume& copy = entry.second;
+      const auto found = std::ranges::find_if(jobs, [&copy](const Job* job) {
+        return IsInForce(copy) && copy.path.empty() &&
+               Mounts(job->name, job->current.spec.container, copy);
+      });
+      const std::string job = found == jobs.end() ? "" : (*found)->name;
+      const auto policy = found == jobs.end() ? std::nullopt : (*found)->current.spec.backup;
+      if (copy.backup == policy && copy.backup_job == job) continue;
+      copy.backup = policy;
+      copy.backup_job = job;
+      copy.backup_due = absl::InfiniteFuture();  // its agent sets it
+      copy.backup_problem.clear();
+      changed_.emplace(name, copy.host);
+    }
+  }
 }
 
 std::vector<Volume> DataMap::Changes() const {

@@ -42,6 +42,8 @@ class DataMap {
   std::vector<const Job*> SharersOf(const JobData& data) const;
   // The name of one of the job's volumes that the host is deleting; empty if there is none.
   std::string RemovalOn(const std::string& host, const JobData& data) const;
+  // The same for a copy that was left behind by a move.
+  std::string OlderCopyOn(const std::string& host, const JobData& data, int64_t slot) const;
   // By target.
   StringMap ImageVolumesOf(const JobData& data, int64_t slot, const std::string& host) const;
   // Those of the assignment's volumes that its host must still have.
@@ -54,13 +56,18 @@ class DataMap {
   // that was released stays so.
   void Notice(const JobData& data, const Assignment& assignment, const InstanceStatus& status);
 
+  // Gives each copy the backup policy of a job that has it.
+  void AssignBackups();
   std::vector<Volume> Changes() const;
 
  private:
   using Copies = std::map<std::string, Volume>;  // by host
 
   std::optional<Hold> HoldOf(const JobData& data, const DataUse& use, int64_t slot) const;
+  void ReleaseSuperseded(Copies& copies);
   bool MayUse(const JobData& data, const std::string& name) const;
+  // Whether the same slot of a service that is gone had the copy, as before a rename.
+  bool WasLeftTo(const JobData& data, int64_t slot, const Volume& copy) const;
   const Copies& CopiesOf(const std::string& name) const;
   std::vector<const Volume*> ImageCopiesOf(const std::string& user) const;
   void Put(const JobData& data, const Volume& wanted, int64_t slot, const std::string& host,
@@ -70,6 +77,7 @@ class DataMap {
   std::map<std::string, Copies> copies_;                      // by name
   std::map<std::string, std::set<VolumeName>> image_copies_;  // by user
   std::map<std::string, std::vector<const Job*>> sharers_;    // by name
+  std::set<std::string> owners_;                              // of all jobs
   std::set<VolumeName> changed_;
 };
 

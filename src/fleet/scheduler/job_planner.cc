@@ -182,6 +182,10 @@ class JobPlanner {
       slot.RemoveGone(planning_, /*also_lost=*/false);
       return Note(planning_.plan.unplaced, "it has a malformed assignment; delete that key");
     }
+    if (AwaitsRemovedService()) {
+      progress_.is_settled = false;
+      return slot.RemoveGone(planning_, /*also_lost=*/false);
+    }
     const Wish wish = {number, slot.home, slot.tried};
     HostLoad* load = slot.MustWait(spec_, StopsFirstIn(number)) ? nullptr : placer_.Choose(wish);
     if (load == nullptr) {
@@ -195,6 +199,20 @@ class JobPlanner {
     Action action = Start(wish, *load, nullptr);
     slot.MoveGoneTo(action);
     planning_.plan.actions.push_back(std::move(action));
+  }
+
+  // It may be this job under its former name. Agents keep the two apart on one host, but network
+  // storage is on all hosts.
+  bool AwaitsRemovedService() const {
+    if (spec_.container.project.empty() || !KeepsData(spec_.container)) return false;
+    return std::ranges::any_of(planning_.cluster.instances(), [this](const auto& each) {
+      return !planning_.state.jobs.contains(each.first) &&
+             std::ranges::any_of(each.second, [this](const Placed& placed) {
+               const ContainerSpec& theirs = placed.assignment->container;
+               return placed.load != nullptr && placed.load->host->problem.empty() &&
+                      theirs.project == spec_.container.project && KeepsData(theirs);
+             });
+    });
   }
 
   bool MayBeMalformed(int64_t slot) const {
@@ -261,8 +279,11 @@ class JobPlanner {
             ? planning_.data.ImageVolumesOf(data_, assignment.slot, assignment.host)
             : assignment.image_volumes;
     const Words filled = planning_.data.FilledVolumesOf(assignment);
-    const bool has_new_volumes =
-        volumes != assignment.image_volumes || filled != assignment.filled_volumes;
+    const bool is_current = assignment.container == job_.current.spec.container;
+    const std::optional<Words>& sharers = is_current ? job_.current.sharers : assignment.sharers;
+    const bool has_new_volumes = volumes != assignment.image_volumes ||
+                                 filled != assignment.filled_volumes ||
+                                 sharers != assignment.sharers;
     // So that it is not moved for balance to a host where that has just failed.
     const bool learns = placed.IsStable() && slot.tried.size() > assignment.tried.size();
     const char* news = finished != assignment.finished ? " has finished"
@@ -276,6 +297,7 @@ class JobPlanner {
     changed.finished = finished;
     changed.image_volumes = volumes;
     changed.filled_volumes = filled;
+    changed.sharers = sharers;
     if (learns) changed.tried = slot.tried;
     planning_.plan.actions.push_back({assignment.id + news, changed});
   }

@@ -21,6 +21,9 @@ MaybeRefusal Placer::RefusalOf(const HostLoad& load, const Wish& wish, bool is_h
   if (std::string volume = planning_.data.RemovalOn(host, data_); !volume.empty()) {
     return Refusal{Refusal::Kind::kRemovingVolume, std::move(volume)};
   }
+  if (std::string older = planning_.data.OlderCopyOn(host, data_, wish.slot); !older.empty()) {
+    return Refusal{Refusal::Kind::kOlderCopy, std::move(older)};
+  }
   if (is_held) return std::nullopt;
   if (std::ranges::count(wish.tried, host) > 0) return Refusal{Refusal::Kind::kCannotStart};
   // The first of the jobs that share a volume chooses for all.

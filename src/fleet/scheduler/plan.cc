@@ -11,6 +11,7 @@
 #include "src/fleet/scheduler/planning.h"
 #include "src/fleet/scheduler/rebalance.h"
 #include "src/fleet/scheduler/rollout.h"
+#include "src/fleet/scheduler/succession.h"
 
 namespace stele::fleet {
 namespace {
@@ -95,13 +96,7 @@ Transaction TransactionOf(const Action& action, const FleetState& state) {
       transaction.writes.push_back({EndpointKey(assignment.id), Encode(EndpointOf(assignment))});
     }
   }
-  if (action.volume) {
-    const std::string key = VolumeKey(action.volume->host, action.volume->name);
-    const auto stored = state.volumes.find({action.volume->name, action.volume->host});
-    transaction.guards.push_back({key, Guard::Field::kModRevision,
-                                  stored == state.volumes.end() ? 0 : stored->second.mod_revision});
-    transaction.writes.push_back({key, Encode(*action.volume)});
-  }
+  if (action.volume) transaction.Append(RecordChange(state, *action.volume));
   if (action.job) {
     const std::string key = JobKey(action.job->name);
     transaction.guards.push_back(
@@ -136,6 +131,7 @@ JobProgress PlanOrAwait(Planning& planning, const Job& job, std::vector<Placed>&
 // The records of volumes and networks come before the assignments that need them.
 void PrependRecords(Planning& planning) {
   std::vector<Action> records = PlanNetwork(planning.state);
+  planning.data.AssignBackups();
   for (Volume& volume : planning.data.Changes()) {
     records.push_back({.description = volume.name + " is on " + volume.host, .volume = volume});
   }

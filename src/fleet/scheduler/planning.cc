@@ -64,7 +64,8 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .image = ImageOf(target, *load.host),
       .image_volumes = planning.data.ImageVolumesOf(data, slot, load.host->name),
       .tried = tried,
-      .run_at = job.run_at};
+      .run_at = job.run_at,
+      .sharers = target.sharers};
   assignment.filled_volumes = planning.data.FilledVolumesOf(assignment);
   Placed placed = {&assignment, nullptr, &load};
   Occupy(&load, assignment, 1);

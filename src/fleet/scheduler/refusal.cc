@@ -41,6 +41,10 @@ std::string Describe(const MaybeRefusal& refusal) {
       return "unfit for a job that shares a volume, " + detail;
     case Kind::kRemovingVolume:
       return "volume " + detail + " is being removed";
+    case Kind::kOlderCopy:
+      return "it has an older copy of " + detail + "; see `stele fleet volumes`";
+    case Kind::kDispute:
+      return "it disagrees with the store; see `stele fleet hosts`";
     case Kind::kCannotStart:
       return "it could not start the container";
   }

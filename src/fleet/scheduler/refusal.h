@@ -26,6 +26,8 @@ struct Refusal {
     kSharer,          // the job that must be on the same host, and its refusal
     kRemovingVolume,  // the volume
     kCannotStart,
+    kOlderCopy,  // the volume
+    kDispute,
   };
 
   Kind kind;

@@ -1,11 +1,14 @@
 #include "src/fleet/system/files.h"
 
+#include <fcntl.h>
+
 #include <cerrno>
 #include <fstream>
 #include <sstream>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
 
 namespace stele::fleet {
@@ -36,6 +39,17 @@ absl::Status WriteAtomically(const std::filesystem::path& path, const std::strin
 
 absl::Status WriteDurably(const std::filesystem::path& path, const std::string& content) {
   return WriteWithDirectory(path, content, {});
+}
+
+absl::Status SyncFileSystem(const std::filesystem::path& path) {
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  return file && syncfs(file.get()) == 0 ? absl::OkStatus()
+                                         : SystemError("cannot sync " + path.string());
+}
+
+absl::Status SystemError(const std::string& what) {
+  const std::string reason = std::generic_category().message(errno);
+  return absl::UnknownError(absl::StrCat(what, ": ", reason));
 }
 
 }  // namespace stele::fleet

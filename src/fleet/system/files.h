@@ -17,4 +17,10 @@ absl::Status WriteAtomically(const std::filesystem::path& path, const std::strin
 // The same with mode 0600, and durable on return.
 absl::Status WriteDurably(const std::filesystem::path& path, const std::string& content);
 
+// Makes everything durable that was written to the file system of `path`.
+absl::Status SyncFileSystem(const std::filesystem::path& path);
+
+// `what`, and the text of errno.
+absl::Status SystemError(const std::string& what);
+
 }  // namespace stele::fleet

@@ -1,12 +1,14 @@
 #include "src/fleet/system/program.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
 #include <cstdlib>
 #include <system_error>
@@ -18,6 +20,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/spawn.h"
 #include "src/client/boot_time.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace {
@@ -107,6 +110,34 @@ absl::StatusOr<std::string> RunProgramOn(const std::string& input, Words words,
     return absl::ResourceExhaustedError("no memory for the input of " + words[0]);
   }
   return RunToEnd(words, &file, timeout, {});
+}
+
+absl::StatusOr<std::string> StreamProgram(const Words& words, const OnBytes& on_output,
+                                          int tolerated_code) {
+  std::array<int, 2> ends = {};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return SystemError("cannot run " + words[0]);
+  const Descriptor output(ends[0]);
+  const Capture errors;
+  pid_t pid = 0;
+  errno = Spawn({words[0], words, {-1, Descriptor(ends[1]).get(), errors.file()}}, &pid);
+  if (errno != 0) return SystemError("cannot run " + words[0]);
+  absl::Status status;
+  for (std::string piece(64 << 10, '\0'); status.ok();) {
+    pollfd wanted = {output.get(), POLLIN, 0};
+    const ssize_t size =
+        poll(&wanted, 1, 200) > 0 ? read(output.get(), piece.data(), piece.size()) : -1;
+    if (size == 0) break;
+    status = on_output({piece.data(), static_cast<size_t>(std::max<ssize_t>(size, 0))});
+  }
+  if (!status.ok()) kill(-pid, SIGKILL);
+  int ended = 0;
+  waitpid(pid, &ended, 0);
+  if (!status.ok()) return status;
+  std::string message = errors.Tail(kMaxErrorOutput);
+  absl::RemoveExtraAsciiWhitespace(&message);
+  std::ranges::replace(message, '\n', ' ');
+  if (ended == 0 || (WIFEXITED(ended) && WEXITSTATUS(ended) == tolerated_code)) return message;
+  return absl::UnknownError(message.empty() ? "the program was killed" : message);
 }
 
 bool IsInstalled(const std::string& program) {

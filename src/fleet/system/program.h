@@ -20,6 +20,13 @@ absl::StatusOr<std::string> RunProgram(
 absl::StatusOr<std::string> RunProgramOn(const std::string& input, text::Words words,
                                          absl::Duration timeout);
 
+// For long work. `on_output` gets the standard output in pieces, and an empty piece whenever there
+// is none for a moment; its error ends the program. Returns the end of the standard error if the
+// exit code is 0 or `tolerated_code`.
+using OnBytes = std::function<absl::Status(std::string_view)>;
+absl::StatusOr<std::string> StreamProgram(const text::Words& words, const OnBytes& on_output,
+                                          int tolerated_code = 0);
+
 // Whether a directory of $PATH has it.
 bool IsInstalled(const std::string& program);
 

@@ -6,7 +6,8 @@ std::vector<cli::Command> Commands() {
   std::vector<cli::Command> commands;
   for (auto* group :
        {JobCommands, ProjectCommands, PsCommands, LogsCommands, ExecCommands, EventsCommands,
-        VolumeCommands, HostCommands, UpdateCommands, ServiceCommands, RebootLockCommands}) {
+        VolumeCommands, VolumeCopyCommands, VolumeBackupCommands, HostCommands, HostRecordCommands,
+        UpdateCommands, ServiceCommands, RebootLockCommands}) {
     for (cli::Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

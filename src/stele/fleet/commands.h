@@ -9,16 +9,19 @@ namespace stele::fleet {
 
 std::vector<cli::Command> Commands();
 
-std::vector<cli::Command> JobCommands();         // fleet run, scale, restart, rollback, stop
-std::vector<cli::Command> ProjectCommands();     // fleet apply, down
-std::vector<cli::Command> ExecCommands();        // fleet exec
-std::vector<cli::Command> EventsCommands();      // fleet events
-std::vector<cli::Command> VolumeCommands();      // fleet volumes ...
-std::vector<cli::Command> PsCommands();          // fleet ps
-std::vector<cli::Command> LogsCommands();        // fleet logs
-std::vector<cli::Command> HostCommands();        // fleet hosts, drain, undrain
-std::vector<cli::Command> UpdateCommands();      // fleet update ...
-std::vector<cli::Command> ServiceCommands();     // service ...
-std::vector<cli::Command> RebootLockCommands();  // reboot-lock ...
+std::vector<cli::Command> JobCommands();           // fleet run, scale, restart, rollback, stop
+std::vector<cli::Command> ProjectCommands();       // fleet apply, down
+std::vector<cli::Command> ExecCommands();          // fleet exec
+std::vector<cli::Command> EventsCommands();        // fleet events
+std::vector<cli::Command> VolumeCommands();        // fleet volumes ...
+std::vector<cli::Command> VolumeCopyCommands();    // fleet volumes move, export, import
+std::vector<cli::Command> VolumeBackupCommands();  // fleet volumes backup, restore ...
+std::vector<cli::Command> HostRecordCommands();    // fleet hosts accept, rm
+std::vector<cli::Command> PsCommands();            // fleet ps
+std::vector<cli::Command> LogsCommands();          // fleet logs
+std::vector<cli::Command> HostCommands();          // fleet hosts, drain, undrain
+std::vector<cli::Command> UpdateCommands();        // fleet update ...
+std::vector<cli::Command> ServiceCommands();       // service ...
+std::vector<cli::Command> RebootLockCommands();    // reboot-lock ...
 
 }  // namespace stele::fleet

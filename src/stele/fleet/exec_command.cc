@@ -14,7 +14,7 @@
 #include "src/fleet/model/exec.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
-#include "src/stele/fleet/agent_client.h"
+#include "src/fleet/transfer/agent_client.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 

@@ -60,11 +60,6 @@ absl::Status MalformedJob(const std::string& name, absl::string_view problem) {
                                              ". Correct it with `stele put`, or stop the job")));
 }
 
-std::string UrlOfAgent(const FleetState& state, const std::string& host) {
-  const auto stored = state.hosts.find(host);
-  return stored == state.hosts.end() || !stored->second.host ? "" : stored->second.host->url;
-}
-
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session) {
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return client.status();

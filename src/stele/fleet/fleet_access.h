@@ -21,9 +21,6 @@ absl::Status BadArguments(absl::string_view message);
 absl::Status NoSuchJob(const std::string& name);
 absl::Status MalformedJob(const std::string& name, absl::string_view problem);
 
-// Empty if the host is down, or its agent serves no HTTP.
-std::string UrlOfAgent(const FleetState& state, const std::string& host);
-
 // Warns of malformed records.
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session);
 
@@ -50,5 +47,20 @@ using Judge = std::function<Verdict(std::map<std::string, JobOverview>& overview
 
 // Prints each judge's text when it changes, until all are done or have failed.
 absl::Status Await(cli::Session& session, const WaitFlags& flags, const std::vector<Judge>& judges);
+
+// A command that decides on the fleet's records. `Flags` has a method Register(cli::FlagSet&).
+template <typename Flags>
+std::function<cli::Runner(cli::FlagSet&)> OnFleet(absl::Status (*run)(const Flags&, cli::Session&,
+                                                                      const FleetState&,
+                                                                      const Words&)) {
+  return [run](cli::FlagSet& set) -> cli::Runner {
+    auto flags = std::make_shared<Flags>();
+    flags->Register(set);
+    return [run, flags](cli::Session& session, const Words& arguments) {
+      const absl::StatusOr<FleetState> state = LoadFleet(session);
+      return state.ok() ? run(*flags, session, *state, arguments) : state.status();
+    };
+  };
+}
 
 }  // namespace stele::fleet

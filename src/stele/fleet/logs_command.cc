@@ -18,7 +18,7 @@
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/store/client_calls.h"
-#include "src/stele/fleet/agent_client.h"
+#include "src/fleet/transfer/agent_client.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 
@@ -52,8 +52,9 @@ std::vector<LogSource> LogSourcesOf(const FleetState& state, const std::string& 
     if (!host->second.host || (instance.assignment->job != name && key.first != name)) continue;
     const InstanceStatus& status = *instance.status;
     if (status.state == State::kStopped || status.state == State::kEnded) continue;
-    sources.push_back({instance.assignment->job, key.first, key.second, host->second.host->url,
-                       status.restarts, status.state == State::kReady});
+    sources.push_back({instance.assignment->job, key.first, key.second,
+                       UrlOfAgent(state, key.second), status.restarts,
+                       status.state == State::kReady});
   }
   return sources;
 }

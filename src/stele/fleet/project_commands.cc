@@ -14,9 +14,12 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
+#include "src/fleet/scheduler/succession.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/job_report.h"
+#include "src/stele/fleet/pushed_images.h"
+#include "src/stele/fleet/volume_import.h"
 
 namespace stele::fleet {
 namespace {
@@ -36,18 +39,19 @@ class ProjectFlags {
 
   ComposeOptions Options() const {
     ComposeOptions options = options_;
-    options.path = files_.empty() ? DefaultFile() : files_.front();
-    if (!files_.empty()) options.later_paths.assign(files_.begin() + 1, files_.end());
     for (char** variable = environ; *variable != nullptr; ++variable) {
       options.environment.insert(
           std::pair<std::string, std::string>(absl::StrSplit(*variable, absl::MaxSplits('=', 1))));
     }
+    const Words files = files_.empty() ? FilesInEnvironment(options) : files_;
+    options.path = files.empty() ? DefaultFile() : files.front();
+    if (!files.empty()) options.later_paths.assign(files.begin() + 1, files.end());
     return options;
   }
 
   // Such a file usually has settings for development.
   void WarnOfOverride() const {
-    if (!files_.empty()) return;
+    if (!files_.empty() || !FilesInEnvironment(Options()).empty()) return;
     for (const char* name : {"compose.override.yaml", "compose.override.yml",
                              "docker-compose.override.yaml", "docker-compose.override.yml"}) {
       if (access(name, F_OK) != 0) continue;
@@ -130,6 +134,9 @@ class ApplyCommand {
     while (is_written.ok() && !*is_written) is_written = Attempt(session, *file);
     if (!is_written.ok()) return is_written.status();
     for (const std::string& warning : installation_.warnings) cli::Warn(warning);
+    for (const std::string& name : installation_.new_volumes) {
+      std::fprintf(stderr, "volume %s is new\n", name.c_str());
+    }
     std::vector<Judge> judges;
     for (const JobChange& change : changes_) {
       PrintChange(session, change, deploy_.dry_run);
@@ -161,6 +168,11 @@ class ApplyCommand {
     if (stored != state.jobs.end() && !stored->second.job) {
       return MalformedJob(request.name, state.malformed.at(JobKey(request.name)));
     }
+    if (const std::string old = HostWithOldAgent(state); request.spec.backup && !old.empty()) {
+      return cli::Failure(
+          cli::kExitError,
+          absl::StrCat("the agent of ", old, " is too old for backups; upgrade all agents"));
+    }
     JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
     change.after = Deploy(change.before, request, absl::Now());
     if (const absl::Status valid = Validate(change.after); !valid.ok()) {
@@ -176,7 +188,7 @@ class ApplyCommand {
     if (!reading.ok()) return reading.status();
     const FleetState& state = reading->state;
     absl::StatusOr<Installation> installation =
-        reading->limitation.empty() ? Install(file, state)
+        reading->limitation.empty() ? Install(file, state, prunes_)
                                     : InstallPlainly(file, state, reading->limitation);
     if (!installation.ok()) {
       return cli::Failure(cli::kExitError, Printable(std::string(installation.status().message())));
@@ -186,7 +198,15 @@ class ApplyCommand {
     for (const JobRequest& request : installation_.jobs) {
       absl::StatusOr<JobChange> change = ChangeOf(request, state);
       if (!change.ok()) return change.status();
+      if (!deploy_.dry_run && HasPushedImage(session, state, change->after)) {
+        change->after = Restart(change->after);
+      }
       changes_.push_back(*std::move(change));
+    }
+    if (!std::exchange(has_imported_, true)) {
+      absl::Status imported =
+          ImportLargePaths(session, state, file.imports, changes_, deploy_.dry_run);
+      if (!imported.ok()) return imported;
     }
     if (deploy_.dry_run) return true;
     for (const Transaction& transaction : TransactionsFor(state)) {
@@ -201,6 +221,12 @@ class ApplyCommand {
     std::map<std::string, const JobChange*> unwritten;
     for (const JobChange& change : changes_) unwritten[change.after.name] = &change;
     std::vector<Transaction> chain;
+    // A renamed service gives up its volumes, ports and domains before the new one asks for them.
+    for (const std::string& orphan : prunes_ ? installation_.orphans : Words()) {
+      Transaction removal = {{}, {{JobKey(orphan), std::nullopt}}};
+      if (chain.empty() || !chain.back().HasRoomFor(removal)) chain.emplace_back();
+      chain.back().Append(std::move(removal));
+    }
     const std::function<void(const std::string&)> add = [&](const std::string& name) {
       const auto taken = unwritten.extract(name);
       if (!taken) return;
@@ -230,6 +256,7 @@ class ApplyCommand {
   ProjectFlags project_;
   DeployFlags deploy_;
   bool prunes_ = false;
+  bool has_imported_ = false;
   std::string key_file_;
   std::optional<SecretKey> key_;
   Installation installation_;

@@ -6,15 +6,19 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
+#include "src/command/go_text.h"
 #include "src/command/listing.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/model/volume_label.h"
 #include "src/fleet/scheduler/data_map.h"
+#include "src/fleet/scheduler/succession.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/volume_transfer.h"
 
 namespace stele::fleet {
 namespace {
@@ -23,24 +27,6 @@ struct VolumeFlags {
   std::string host;
   bool is_confirmed = false;
 };
-
-bool Mounts(const std::string& job, const ContainerSpec& spec, const Volume& volume) {
-  const std::string owner = OwnerOf(job, spec) + "/";
-  const auto is_owner = [&owner](const std::string& user) { return user.starts_with(owner); };
-  return (!volume.target.empty() && std::ranges::any_of(volume.users, is_owner)) ||
-         std::ranges::any_of(DataOf(job, spec),
-                             [&](const DataUse& use) { return use.volume.name == volume.name; });
-}
-
-Words JobsWith(const FleetState& state, const Volume& volume) {
-  Words jobs;
-  for (const auto& [name, stored] : state.jobs) {
-    if (stored.job && Mounts(name, stored.job->current.spec.container, volume)) {
-      jobs.push_back(name);
-    }
-  }
-  return jobs;
-}
 
 // Empty if none has it.
 std::string InstanceWith(const FleetState& state, const Volume& volume) {
@@ -58,9 +44,29 @@ std::string StateOf(const FleetState& state, const Volume& volume) {
   return InstanceWith(state, volume).empty() ? "unused" : "in-use";
 }
 
+std::string NotesOn(const FleetState& state, const Volume& volume) {
+  Words notes = {volume.problem};
+  if (volume.bytes != 0) notes.push_back(cli::FormatByteSize(static_cast<uint64_t>(volume.bytes)));
+  if (volume.pending) notes.emplace_back("getting new data");
+  if (!volume.moved_to.empty()) notes.push_back("moved to " + volume.moved_to);
+  if (IsInForce(volume)) {
+    for (const Volume& rival : RivalsOf(state, volume)) {
+      if (rival.host != volume.host) notes.push_back("another copy is on " + rival.host);
+    }
+    if (volume.backup_at != absl::InfinitePast()) {
+      notes.push_back("backed up " + cli::OutputTime(volume.backup_at));
+    } else if (volume.backup) {
+      notes.emplace_back("not backed up yet");
+    }
+  }
+  if (!volume.backup_problem.empty()) notes.push_back("backup failed: " + volume.backup_problem);
+  std::erase(notes, "");
+  return absl::StrJoin(notes, "; ");
+}
+
 absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
   if (!arguments.empty()) {
-    return BadArguments("the commands are volumes, volumes rm, volumes release and volumes use");
+    return BadArguments("volumes takes no argument; `stele fleet --help` lists its commands");
   }
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
@@ -72,13 +78,19 @@ absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
     const Words jobs = JobsWith(*state, volume);
     const std::string purpose = volume.source + volume.path + volume.target;
     rows.push_back({volume.name, volume.host, StateOf(*state, volume), or_dash(volume.project),
-                    or_dash(absl::StrJoin(jobs, ",")), or_dash(purpose), volume.problem});
+                    or_dash(absl::StrJoin(jobs, ",")), or_dash(purpose), NotesOn(*state, volume)});
     list.push_back({{"name", volume.name},
                     {"host", volume.host},
                     {"state", rows.back()[2]},
                     {"project", volume.project},
                     {"jobs", jobs},
                     {"for", purpose},
+                    {"generation", volume.generation},
+                    {"bytes", volume.bytes},
+                    {"moved_to", volume.moved_to},
+                    {"backup_at",
+                     volume.backup_at == absl::InfinitePast() ? Json() : ToJson(volume.backup_at)},
+                    {"backup_problem", volume.backup_problem},
                     {"message", volume.problem}});
   }
   return cli::PrintListing(session, rows, {{"volumes", list}});
@@ -135,8 +147,8 @@ void AddChange(const StoredVolume& before, const std::optional<Volume>& after,
 absl::Status CommitVolumes(cli::Session& session, const Transaction& transaction) {
   const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
   if (!outcome.ok() || outcome->succeeded) return outcome.status();
-  return cli::Failure(cli::kExitError,
-                      "the volume has just changed; look at it again, and repeat the command");
+  return absl::AbortedError(
+      "the volume has just changed; look at it again, and repeat the command");
 }
 
 void Say(const Volume& volume, const std::string& text) {
@@ -151,6 +163,7 @@ absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const F
   for (const StoredVolume& copy : *copies) {
     Volume released = copy.volume;
     released.released = true;
+    released.pending = false;
     AddChange(copy, released, transaction);
   }
   if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
@@ -184,6 +197,19 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
   }
   Volume used = chosen.volume;
   used.released = used.remove = false;
+  used.moved_to.clear();
+  used.generation = NextGeneration(state, name);
+  if (flags.is_confirmed) {
+    // Whatever the host has counts from now on.
+    used.content = used.origin = used.problem = "";
+    used.pending = false;
+  }
+  const bool leaves_for_good =
+      HostWithOldAgent(state).empty() && used.path.empty() &&
+      std::ranges::none_of(JobsWith(state, used), [&state](const std::string& each) {
+        const Job& job = *state.jobs.at(each).job;
+        return job.global || job.current.spec.container.disposable;
+      });
   const auto in_force = std::ranges::count_if(*copies, [&](const StoredVolume& copy) {
     return !copy.volume.released && !copy.volume.users.empty() && copy.volume.host != flags.host;
   });
@@ -199,6 +225,8 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
       if (std::ranges::count(used.users, user) == 0) used.users.push_back(user);
     }
     other.released = true;
+    other.pending = false;
+    if (leaves_for_good) other.moved_to = flags.host;
     AddChange(copy, other, transaction);
   }
   AddChange(chosen, used, transaction);
@@ -229,10 +257,7 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
   for (const std::string& name : names) {
     if (absl::Status added = AddUse(flags, state, name, transaction); !added.ok()) return added;
   }
-  Changes changes;
-  for (const Write& write : transaction.writes) changes.entries.push_back({write.key, write.value});
-  FleetState after = state;
-  after.Apply(changes);
+  const FleetState after = StateAfter(state, transaction);
   for (const std::string& name : names) {
     const std::string conflict = ConflictOver(after, after.volumes.at({name, flags.host}).volume);
     if (conflict.empty()) continue;
@@ -315,8 +340,20 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareVolumeChange(
     set.Add("host", &flags->host, "The host of the copy that is meant");
     if (yes_help != nullptr) set.Add("yes", &flags->is_confirmed, yes_help);
     return [run, flags](cli::Session& session, const Words& arguments) {
-      const absl::StatusOr<FleetState> state = LoadFleet(session);
-      return state.ok() ? run(*flags, session, *state, arguments) : state.status();
+      // Agents also write to the records.
+      for (int attempts = 5;;) {
+        const absl::StatusOr<FleetState> state = LoadFleet(session);
+        if (!state.ok()) return state.status();
+        Words names = arguments;
+        for (std::string& name : names) {
+          std::set<std::string> meant;
+          for (const Volume& copy : CopiesCalled(*state, name, "")) meant.insert(copy.name);
+          if (meant.size() == 1) name = *meant.begin();
+        }
+        absl::Status status = run(*flags, session, *state, names);
+        if (!absl::IsAborted(status)) return status;
+        if (--attempts == 0) return CommandError(std::string(status.message()));
+      }
     };
   };
 }

@@ -22,7 +22,7 @@ class InstallationTest : public ComposeTest {
  protected:
   absl::StatusOr<Installation> Try(const std::string& project, const std::string& text) {
     options_.project = project;
-    return Install(Accepted(text), state_);
+    return Install(Accepted(text), state_, /*prunes=*/true);
   }
 
   // Stores the jobs, and the records that the scheduler would write.
@@ -84,6 +84,27 @@ TEST_F(InstallationTest, ARenamedServiceKeepsItsVolume) {
       "shop", "services: {sql: {image: a, volumes: [data:/data]}, web: {image: a, profiles: [x]}}");
   EXPECT_THAT(NamesIn(renamed), ElementsAre("sql", "stele.db.data"));
   EXPECT_EQ(renamed.orphans, Words{"db"});
+}
+
+TEST_F(InstallationTest, NothingStartsEmptyBesideItsLikelyDataWithoutAWarning) {
+  const auto warnings = [this](const std::string& project, const std::string& mounts) {
+    return Try(project, absl::StrCat(kWeb, "    volumes: ", mounts)).value().warnings;
+  };
+  Apply("shop", absl::StrCat(kWeb, "    volumes: [./files:/f, v:/v]\nvolumes: {v: {name: one}}"));
+  for (auto& [name, stored] : state_.volumes) stored.volume.filled = true;
+  EXPECT_THAT(warnings("shop", "[./files:/f, v:/v]\nvolumes: {v: {name: two}}"),
+              ElementsAre(HasSubstr("stays in volume stele-.one")));
+  EXPECT_THAT(warnings("shop", "[./files:/f, ./files/sub:/s]"),
+              testing::Contains(HasSubstr("may already have files there")));
+  state_.jobs.clear();
+  EXPECT_THAT(warnings("renamed", "[./files:/f]"), ElementsAre(HasSubstr("use -p shop")));
+  state_.hosts["h1"].host = Host{.name = "h1", .address = "", .compose_volumes = {"blog_data"}};
+  EXPECT_THAT(warnings("blog", "[data:/d]"), ElementsAre(HasSubstr("volume blog_data")));
+}
+
+TEST_F(InstallationTest, ComposeFileNamesTheFiles) {
+  options_.environment["COMPOSE_FILE"] = "a.yaml:b.yaml";
+  EXPECT_THAT(FilesInEnvironment(options_), ElementsAre("a.yaml", "b.yaml"));
 }
 
 TEST_F(InstallationTest, AJobOrVolumeWithoutAProjectJoinsTheFirstThatNamesIt) {

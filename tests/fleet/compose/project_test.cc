@@ -131,8 +131,11 @@ TEST_F(ProjectTest, ARelativePathIsSentAndIsAVolumeIfAnyServiceWritesIt) {
   EXPECT_TRUE(IsAnonymous(a.mounts[2]));
   EXPECT_EQ(MissingAllowance({}, a), "");
   Save("conf/large", std::string(256 << 10, 'x'));
-  EXPECT_THAT(Errors(absl::StrCat(kWeb, "    volumes: [./conf:/conf]")),
+  EXPECT_THAT(Errors(absl::StrCat(kWeb, "    volumes: [./conf:/conf:ro]")),
               ElementsAre(HasSubstr("256 KiB")));
+  EXPECT_EQ(Accepted(absl::StrCat(kWeb, "    volumes: [./conf:/conf]"))
+                .imports.count(StandInName("p", "conf")),
+            1);
 }
 
 TEST_F(ProjectTest, ReplicasShareAVolumeUnlessTheyAreSpread) {

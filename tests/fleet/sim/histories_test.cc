@@ -10,10 +10,10 @@
 namespace stele::fleet::sim {
 namespace {
 
-void ExpectNoViolation(uint64_t first, uint64_t count) {
+void ExpectNoViolation(uint64_t first, uint64_t count, decltype(&RunHistory) run = RunHistory) {
   int64_t starts = 0;
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    const HistoryResult result = RunHistory(seed);
+    const HistoryResult result = run(seed, PlantedBug::kNone);
     EXPECT_EQ(result.violation, "") << "STELE_FLEET_SEED=" << seed;
     starts += result.starts;
   }
@@ -38,6 +38,28 @@ TEST(FleetHistories, Short) {
 }
 
 TEST(FleetHistories, Long) { ExpectNoViolation(1, 2000); }
+
+TEST(FleetDataHistories, Short) {
+  const char* seed = std::getenv("STELE_FLEET_SEED");
+  if (seed == nullptr) return ExpectNoViolation(1, 15, RunDataHistory);
+  const HistoryResult result = RunDataHistory(std::strtoull(seed, nullptr, 10));
+  std::cout << result.trace;
+  EXPECT_EQ(result.violation, "");
+}
+
+TEST(FleetDataHistories, Long) { ExpectNoViolation(1, 2000, RunDataHistory); }
+
+TEST(FleetDataHistories, PlantedBugsAreFound) {
+  for (const auto& [bug, text] : {std::pair(PlantedBug::kNoLabels, "foreign project"),
+                                  std::pair(PlantedBug::kNoLabels, "older generation"),
+                                  std::pair(PlantedBug::kNoSharers, "second writer")}) {
+    uint64_t seed = 1;
+    while (seed < 300 && RunDataHistory(seed, bug).violation.find(text) == std::string::npos) {
+      ++seed;
+    }
+    EXPECT_LT(seed, 300) << text;
+  }
+}
 
 TEST(FleetHistories, ASeedDecidesEverything) {
   EXPECT_EQ(RunHistory(7).trace, RunHistory(7).trace);

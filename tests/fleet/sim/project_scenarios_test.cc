@@ -76,6 +76,67 @@ TEST_F(ProjectScenario, AHostThatReturnsWithAnEmptyDiskStartsNoJobThatHadDataThe
   }
 }
 
+TEST_F(ProjectScenario, AnEmptyOrOlderStoreRemovesNothingUntilItIsAccepted) {
+  for (const Changes& other : {world_.store.Snapshot(""), Changes{true, 1}}) {
+    Start(Web(3));
+    Start(WithVolume("db"));
+    const int64_t starts = world_.Starts();
+    const Changes right = world_.store.Snapshot("");
+    for (const Changes* store : {&other, &right, &other}) {
+      world_.store.Restore(*store);
+      world_.StartAgent(0);
+      Run(Minutes(20));
+      EXPECT_EQ(world_.Running().size(), 4);
+      EXPECT_EQ(world_.Starts(), starts);
+      EXPECT_EQ(state().hosts.at("h0").host->dispute.empty(), store == &right);
+    }
+    world_.AcceptStore();
+    Run(Minutes(1));
+    EXPECT_EQ(world_.Running().size(), 0);
+  }
+}
+
+TEST_F(ProjectScenario, ADiskThatWasRolledBackIsNotServedUntilItIsAccepted) {
+  Start(WithVolume("db"));
+  const size_t home = HostOf("db");
+  const SavedMark earlier = world_.hosts[home].mark;
+  Run(Minutes(6));
+  world_.KillHost(home);
+  world_.hosts[home].mark = earlier;
+  world_.StartAgent(home);
+  Run(Minutes(5));
+  EXPECT_EQ(world_.Running().size(), 0);
+  EXPECT_THAT(state().hosts.at(NameOfHost(home)).host->problem, HasSubstr("disk is older"));
+  world_.AcceptStore();
+  Run(Minutes(1));
+  EXPECT_EQ(Serving("db"), 1);
+}
+
+TEST_F(ProjectScenario, AJobDoesNotFailOverToACloneOfItsHost) {
+  Start(WithVolume("db"));
+  const size_t home = HostOf("db");
+  SimHost& clone = world_.AddHost();
+  clone.volumes = world_.hosts[home].volumes;
+  clone.labels = world_.hosts[home].labels;
+  clone.labels.begin()->second.host = clone.host.name;
+  Run(Minutes(1));
+  EXPECT_EQ(Serving("db"), 1);
+  world_.KillHost(home);
+  Run(Minutes(1));
+  EXPECT_THAT(WhyUnplaced("db"), HasSubstr("choose one"));
+}
+
+TEST_F(ProjectScenario, AFailingCheckDoesNotStopAJobWithDataThatIsStillStarting) {
+  JobRequest request = WithVolume("db", "deaf");
+  request.spec.container.health = {.http_path = "/", .interval = Seconds(2)};
+  world_.Deploy(request);
+  Run(Minutes(10));
+  EXPECT_EQ(world_.Starts(), 1);
+  world_.hosts[HostOf("db")].containers.begin()->second.serves_from = world_.time.now();
+  Run(Seconds(5));
+  EXPECT_EQ(Serving("db"), 1);
+}
+
 TEST_F(ProjectScenario, AStoppedJobReturnsToItsData) {
   Start(WithVolume("db"));
   const size_t home = HostOf("db");

@@ -7,7 +7,7 @@
 
 namespace stele::fleet::sim {
 
-enum class PlantedBug { kNone, kNoFence, kNoGuards, kNoVolumeRecords };
+enum class PlantedBug { kNone, kNoFence, kNoGuards, kNoVolumeRecords, kNoLabels, kNoSharers };
 
 struct HistoryResult {
   std::string violation;  // empty if there is none
@@ -16,5 +16,7 @@ struct HistoryResult {
 };
 
 HistoryResult RunHistory(uint64_t seed, PlantedBug bug = PlantedBug::kNone);
+// Two Compose projects with a database each, among renames, moves, and restored or empty stores.
+HistoryResult RunDataHistory(uint64_t seed, PlantedBug bug = PlantedBug::kNone);
 
 }  // namespace stele::fleet::sim

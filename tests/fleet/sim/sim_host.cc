@@ -1,7 +1,9 @@
 #include "tests/fleet/sim/sim_host.h"
 
+#include "absl/strings/str_cat.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/text.h"
 
 namespace stele::fleet::sim {
 
@@ -67,6 +69,9 @@ absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
   if (spec.image == "batch") ExitLater(container, absl::Seconds(3), 0);
   on_start(*this, container);
   for (const std::string& name : VolumesOf(container.assignment)) volumes.insert(name);
+  for (const Volume& label : LabelsFor(container.assignment)) {
+    if (volumes.contains(label.name) && !labels.contains(label.name)) Label(label).IgnoreError();
+  }
   return container.seen;
 }
 
@@ -83,6 +88,21 @@ void SimHost::ExitLater(const SimContainer& container, absl::Duration delay, int
   time.After(delay, [this, id = container.assignment.id, run = container.run, code] {
     if (containers.contains(id) && containers.at(id).run == run) Exit(id, code);
   });
+}
+
+absl::Status SimHost::Label(const Volume& record) {
+  if (record.pending) {
+    for (const auto& [id, container] : containers) {
+      if (container.IsRunning() && IsAmong(record.name, VolumesOf(container.assignment))) {
+        return absl::UnavailableError("a container has it");
+      }
+    }
+    data[record.name] = data.at(record.content);
+    volumes.insert(record.name);
+  }
+  Volume& label = labels[record.name] = LabelFrom(record);
+  if (label.origin.empty()) label.origin = absl::StrCat(host.name, "-", starts);
+  return absl::OkStatus();
 }
 
 void SimHost::Exit(const std::string& instance, int64_t code) {

@@ -28,6 +28,13 @@ struct SimContainer {
 // The names of the volumes that the container mounts.
 Words VolumesOf(const Assignment& assignment);
 
+// What a volume really has, whatever its label and its record say.
+struct SimData {
+  std::string project;
+  int64_t id = 0;  // the same for all its copies
+  int64_t moves = 0;
+};
+
 struct SimHost {
   Timeline& time;
   Host host;
@@ -41,6 +48,11 @@ struct SimHost {
   std::map<std::string, SimContainer> containers = {};
   std::map<std::string, Uptime> deadlines = {};
   std::set<std::string> volumes = {};
+  std::map<std::string, Volume> labels = {};
+  std::map<std::string, SimData> data = {};  // by volume, or by the content of a transfer
+
+  SavedMark mark = {};
+  std::set<std::string> interrupted = {};
   StringMap digests = {};  // by tag, for the images that have one
   std::vector<Assignment> saved = {};
   int64_t starts = 0;
@@ -53,6 +65,7 @@ struct SimHost {
   absl::StatusOr<Image> Pull(const Assignment& assignment) const;
   void Create(const Assignment& assignment);
   absl::StatusOr<Container> Start(const std::string& instance);
+  absl::Status Label(const Volume& record);
   void Exit(const std::string& instance, int64_t code);
   bool Serves(const std::string& instance) const;
 

@@ -153,15 +153,39 @@ void SimProcess::Pull(const Assignment& assignment,
       std::move(done));
 }
 
-void SimProcess::ListVolumes(std::function<void(absl::StatusOr<Words>)> done) {
-  CallEngine<absl::StatusOr<Words>>(
-      host_.Delay(5, 50),
-      [&host = host_] { return Words(host.volumes.begin(), host.volumes.end()); }, std::move(done));
+void SimProcess::ListVolumes(std::function<void(absl::StatusOr<LocalVolumes>)> done) {
+  const auto list = [&host = host_] {
+    LocalVolumes all;
+    for (const std::string& name : host.volumes) {
+      all[name] = host.labels.contains(name) ? LocalVolume{host.labels.at(name)} : LocalVolume();
+    }
+    return all;
+  };
+  CallEngine<absl::StatusOr<LocalVolumes>>(host_.Delay(5, 50), list, std::move(done));
+}
+
+// The agent writes these files itself, so nothing of it happens after a crash.
+void SimProcess::LabelVolume(const Volume& record, Done done) {
+  Deliver(host_.Delay(1, 20), [this, record, done] { done(host_.Label(record)); });
+}
+
+void SimProcess::SaveMark(const SavedMark& mark, Done done) {
+  Deliver(host_.Delay(1, 20), [this, mark, done] {
+    if (host_.is_full) return done(absl::UnknownError("no space left on device"));
+    host_.mark = mark;
+    done(absl::OkStatus());
+  });
+}
+
+void SimProcess::SetInterrupted(const std::string& instance, bool is_interrupted) {
+  host_.interrupted.erase(instance);
+  if (is_interrupted) host_.interrupted.insert(instance);
 }
 
 void SimProcess::RemoveVolume(const std::string& name, Done done) {
   const auto remove = [&host = host_, name] {
     host.volumes.erase(name);
+    host.labels.erase(name);
     return absl::OkStatus();
   };
   CallEngine<absl::Status>(host_.Delay(5, 50), remove, std::move(done));

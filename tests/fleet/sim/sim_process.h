@@ -22,6 +22,7 @@ class SimProcess final : public Store,
 
   void Start();
   void SetPaused(bool is_paused);
+  const Agent& agent() const { return *agent_; }
 
   void Grant(int64_t ttl_seconds, std::function<void(absl::StatusOr<int64_t>)> done) override;
   void Renew(int64_t lease, std::function<void(absl::Status)> done) override;
@@ -36,7 +37,9 @@ class SimProcess final : public Store,
   void Stop(const std::string& instance, absl::Duration grace, Done done) override;
   void Remove(const std::string& instance, absl::Duration grace, bool keeps_output,
               Done done) override;
-  void ListVolumes(std::function<void(absl::StatusOr<Words>)> done) override;
+  void ListVolumes(std::function<void(absl::StatusOr<LocalVolumes>)> done) override;
+  void LabelVolume(const Volume& record, Done done) override;
+  void SaveMark(const SavedMark& mark, Done done) override;
   void RemoveVolume(const std::string& name, Done done) override;
   void Check(const ContainerSpec& spec, const Container& container, Done done) override;
 
@@ -45,6 +48,9 @@ class SimProcess final : public Store,
   void RemoveDeadline(const std::string& instance) override { host_.deadlines.erase(instance); }
   void SaveAssignments(const std::vector<Assignment>& all) override { host_.saved = all; }
   std::vector<Assignment> LoadAssignments() override { return host_.saved; }
+  SavedMark LoadMark() override { return host_.mark; }
+  void SetInterrupted(const std::string& instance, bool is_interrupted) override;
+  bool WasInterrupted(const std::string& id) override { return host_.interrupted.contains(id); }
   void Info(const std::string& message) override { time_.Trace(host_.host.name, message); }
   void Warn(const std::string& message) override { time_.Trace(host_.host.name, message); }
 

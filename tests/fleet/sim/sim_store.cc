@@ -126,4 +126,16 @@ void SimStore::Listen(std::function<bool(const Changes&)> listener) {
   listeners_.push_back(std::move(listener));
 }
 
+void SimStore::Restore(const Changes& snapshot) {
+  entries_.clear();
+  leases_.clear();
+  for (const Entry& entry : snapshot.entries) {
+    entries_[entry.key] = entry;
+    if (entry.lease != 0) Extend(entry.lease, leases_[entry.lease] = {absl::Seconds(10), {}});
+  }
+  revision_ = snapshot.revision;
+  state_.Apply(snapshot);
+  std::erase_if(listeners_, [&snapshot](const auto& listener) { return !listener(snapshot); });
+}
+
 }  // namespace stele::fleet::sim

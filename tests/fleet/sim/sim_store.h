@@ -24,6 +24,8 @@ class SimStore {
   absl::StatusOr<Outcome> Commit(const Transaction& transaction);
   Changes Snapshot(const std::string& prefix) const;
 
+  // Another store with these keys and their leases takes its place.
+  void Restore(const Changes& snapshot);
   // Until it returns false, `listener` gets every revision.
   void Listen(std::function<bool(const Changes&)> listener);
 

@@ -7,6 +7,7 @@
 #include "src/fleet/model/deployment.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/volume_records.h"
 #include "src/fleet/scheduler/plan.h"
 
 namespace stele::fleet::sim {
@@ -44,7 +45,7 @@ SimHost& World::AddHost(const StringMap& labels, const Allowances& allows) {
                               .labels = labels,
                               .capacity = {1024 * kMiB, 4000},
                               .allows = allows,
-                              .reads_format = 2,
+                              .reads_format = 3,
                               .subnet = absl::StrCat("10.99.", index, ".0/24")}});
   hosts.back().booted_at = time.now() - time.Millis(1000, 1'000'000);
   hosts.back().on_start = [this](const SimHost& host, const SimContainer& container) {
@@ -69,6 +70,15 @@ void World::KillHost(size_t host) {
 
 void World::Put(const std::string& key, const std::optional<std::string>& value) {
   if (store.is_up()) store.Commit({{}, {{key, value}}}).IgnoreError();
+}
+
+void World::AcceptStore() {
+  FleetState state = store.state();
+  for (const auto& [name, stored] : state.hosts) {
+    Mark& mark = state.marks[name].mark;
+    mark.accepted = stored.host->dispute;
+    if (!mark.accepted.empty()) Put(MarkKey(name), Encode(mark));
+  }
 }
 
 void World::Deploy(const JobRequest& request) {

@@ -24,6 +24,8 @@ class World {
   void KillHost(size_t host);
 
   void Put(const std::string& key, const std::optional<std::string>& value);
+  // `stele fleet hosts accept --all`
+  void AcceptStore();
   void Deploy(const JobRequest& request);
   // Ignores a job that does not exist, and an edit that fails.
   void Edit(const std::string& job, const std::function<absl::StatusOr<Job>(const Job&)>& edit);

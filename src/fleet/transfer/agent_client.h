@@ -10,6 +10,8 @@
 #include "src/client/session.h"
 #include "src/client/tls_files.h"
 #include "src/command/session.h"
+#include "src/fleet/model/exec.h"
+#include "src/fleet/store/fleet_state.h"
 
 namespace stele::fleet {
 
@@ -24,6 +26,10 @@ absl::StatusOr<Ticket> TakeTicket(cli::Session& session, const std::string& job,
                                   std::string (*key_of)(const std::string&, const std::string&),
                                   const std::string& value, const std::string& purpose);
 
+// Empty if the host is down, or its agent serves no HTTP. If the agent has a certificate of its own
+// making, the URL is https, and has the certificate's ID after a `#`.
+std::string UrlOfAgent(const FleetState& state, const std::string& host);
+
 class AgentClient {
  public:
   // Errors are Unavailable.
@@ -34,6 +40,10 @@ class AgentClient {
   explicit AgentClient(const std::string& url) : url_(url), http_(url) {}
 
   httplib::Client& http() { return http_; }
+  // Has the agent do what the ticket's Transfer says. The response is a series of frames that ends
+  // with kExitCode or kFailure, and `on_frame` gets the others. Its error ends the call.
+  using OnFrame = std::function<absl::Status(FrameKind, const std::string&)>;
+  absl::Status RunTransfer(const OnFrame& on_frame);
   // For a call that had no answer.
   absl::Status Failure(httplib::Error error) const;
 
@@ -45,6 +55,7 @@ class AgentClient {
   const std::string url_;
   std::shared_ptr<const client::TlsFiles> files_;
   std::string host_;
+  std::string certificate_id_;
   absl::Status verdict_;
   httplib::Client http_;
 };

@@ -1,0 +1,113 @@
+#include "src/fleet/engine/seeding.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "src/fleet/model/data.h"
+#include "src/fleet/model/json_record.h"
+
+namespace stele::fleet {
+namespace {
+
+std::string AccessText(const std::optional<File>& file) {
+  return file ? absl::StrCat(file->mode, " ", file->uid, ":", file->gid) : "";
+}
+
+class Seeder {
+ public:
+  Seeder(const FileTree& tree, std::string name, StringMap& sent)
+      : tree_(tree), name_(std::move(name)), sent_(sent) {}
+
+  absl::Status RemoveUnsent(const FileSet& set) {
+    Words directories;
+    for (const auto& [key, value] : StringMap(sent_)) {
+      if (key.starts_with("/d/") && key != "/d/") directories.push_back(key.substr(3));
+      if (key.empty() || key.starts_with('/') ||
+          std::ranges::count(set.files, key, &File::path) > 0) {
+        continue;
+      }
+      if (IsAsSent(key)) {
+        absl::Status moved = tree_.Rename(
+            Below(name_, key),
+            absl::StrCat(name_, kRemovedSuffix, "/", ShortHash(key + value), "/", key));
+        if (!moved.ok()) return moved;
+      }
+      sent_.erase(key);
+      sent_.erase("/f/" + key);
+    }
+    if (set.directories.empty()) return absl::OkStatus();  // release 0.3.0 sent none
+    std::ranges::reverse(directories);
+    for (const std::string& path : directories) {
+      if (std::ranges::count(set.directories, path, &File::path) > 0) continue;
+      tree_.RemoveDirectory(Below(name_, path));
+      sent_.erase("/d/" + path);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddDirectory(const File& directory) {
+    const std::string path = Below(name_, directory.path);
+    const std::string key = "/d/" + directory.path;
+    const std::string present = AccessText(tree_.AccessOf(path));
+    const bool is_as_made = present == AccessText(File{"", "", 0755}) && !tree_.Read(path);
+    const bool is_untouched =
+        sent_.contains(key) ? present == sent_[key] : is_as_made || !tree_.Has(path);
+    if (!is_untouched) return absl::OkStatus();
+    absl::Status status = tree_.SetDirectoryAccess(path, directory);
+    if (status.ok()) sent_[key] = AccessText(tree_.AccessOf(path));
+    return status;
+  }
+
+  absl::Status AddFile(const File& file) {
+    const std::string path = Below(name_, file.path);
+    const std::string key = "/f/" + file.path;
+    const bool is_same = tree_.Read(path) == file.data;
+    const bool is_untouched = sent_.contains(file.path) ? IsAsSent(file.path) : !tree_.Has(path);
+    const bool has_new_access = sent_.contains(key) && sent_[key] != AccessText(file) &&
+                                sent_[key] == AccessText(tree_.AccessOf(path));
+    if (is_untouched && (!is_same || has_new_access)) {
+      if (absl::Status written = tree_.Write(path, file.data, file); !written.ok()) return written;
+    }
+    if (is_untouched || is_same) {
+      sent_[file.path] = Sha256Hex(file.data);
+      sent_[key] = AccessText(file);
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  bool IsAsSent(const std::string& path) const {
+    const std::optional<std::string> present = tree_.Read(Below(name_, path));
+    return present && Sha256Hex(*present) == sent_.at(path);
+  }
+
+  const FileTree& tree_;
+  const std::string name_;
+  StringMap& sent_;
+};
+
+}  // namespace
+
+std::string Below(const std::string& top, const std::string& path) {
+  return path.empty() ? top : absl::StrCat(top, "/", path);
+}
+
+absl::Status SeedVolume(const FileTree& tree, const std::string& name, const FileSet& set) {
+  // The deployer lacks the path, as in a fresh checkout. That does not mean that it was emptied.
+  if (set.files.empty() && set.directories.empty()) {
+    return tree.Has(name) ? absl::OkStatus() : tree.MakeDirectory(name);
+  }
+  StringMap sent;
+  FromJson(Json::parse(tree.Read(name + kSentSuffix).value_or("{}"), nullptr, false), sent);
+  const StringMap before = sent;
+  Seeder seeder(tree, name, sent);
+  absl::Status status = seeder.RemoveUnsent(set);
+  for (const File& directory : set.directories) status.Update(seeder.AddDirectory(directory));
+  for (const File& file : set.files) status.Update(seeder.AddFile(file));
+  if (sent == before) return status;
+  status.Update(tree.Write(name + kSentSuffix, JsonText(ToJson(sent)), {"", "", 0600}));
+  return status;
+}
+
+}  // namespace stele::fleet

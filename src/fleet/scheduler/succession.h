@@ -1,0 +1,28 @@
+// How one copy of a volume takes the place of the others. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+
+// The jobs that mount the volume.
+Words JobsWith(const FleetState& state, const Volume& volume);
+// A host whose agent knows no labels and transfers; empty if there is none.
+std::string HostWithOldAgent(const FleetState& state);
+
+// Higher than that of every copy with this name.
+int64_t NextGeneration(const FleetState& state, const std::string& name);
+// The copies in force whose place `copy` would take, including the one on its own host.
+std::vector<Volume> RivalsOf(const FleetState& state, const Volume& copy);
+// Writes the record unless it has changed since `state`.
+Transaction RecordChange(const FleetState& state, const Volume& copy);
+// Makes `copy` the one to use. Its host must have its `content` ready.
+Transaction Succession(const FleetState& state, Volume copy);
+
+// What `state` would be after the transaction.
+FleetState StateAfter(FleetState state, const Transaction& transaction);
+
+}  // namespace stele::fleet

@@ -1,0 +1,277 @@
+#include "src/fleet/transfer/backup_run.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
+#include "src/client/session.h"
+#include "src/fleet/engine/exec_session.h"
+#include "src/fleet/engine/file_tree.h"
+#include "src/fleet/model/cron.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/store/client_calls.h"
+#include "src/fleet/system/files.h"
+#include "src/fleet/transfer/restic.h"
+#include "src/fleet/transfer/tree_stream.h"
+
+namespace stele::fleet {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr int64_t kBackupLockTtlSeconds = 20;
+// The containers start again after this time plus that of the upload before, whatever the bucket
+// does.
+constexpr absl::Duration kMaxBackupPause = absl::Minutes(2);
+
+// A write through a mapping may not have raised the ctime again, by which restic skips files.
+absl::Status TouchChangedFiles(const fs::path& place, absl::Time since) {
+  const auto touch = [since](const fs::path& path) {
+    struct stat about = {};
+    if (lstat(path.c_str(), &about) != 0 || !S_ISREG(about.st_mode) ||
+        absl::TimeFromTimespec(about.st_ctim) < since) {
+      return;
+    }
+    const std::array<timespec, 2> times = {about.st_atim, about.st_mtim};
+    utimensat(AT_FDCWD, path.c_str(), times.data(), AT_SYMLINK_NOFOLLOW);
+  };
+  touch(place);
+  std::error_code error;
+  if (!fs::is_directory(place, error)) return absl::OkStatus();
+  for (fs::recursive_directory_iterator next(place, error), end; !error && next != end;
+       next.increment(error)) {
+    touch(next->path());
+  }
+  return error ? absl::UnknownError(error.message()) : absl::OkStatus();
+}
+
+class BackupRun {
+ public:
+  BackupRun(const Site& site, const std::vector<Volume>& volumes, const OnProgress& progress)
+      : site_(site),
+        volumes_(volumes),
+        policy_(volumes.front().backup.value_or(BackupPolicy{.keep = absl::InfiniteDuration()})),
+        progress_([this, &progress](const std::string& step, int64_t done, int64_t total) {
+          const absl::Status going = MayGoOn();
+          return going.ok() ? progress(step, done, total) : going;
+        }),
+        restic_(site, progress_) {
+    for (const Volume& volume : volumes) names_.push_back(volume.name);
+  }
+
+  absl::StatusOr<int64_t> Run(bool is_by_command) {
+    absl::Status status = site_.backups.Environment().status();
+    if (status.ok()) status = Lock();
+    if (status.ok()) {
+      status = Open(is_by_command || volumes_.front().backup_at == absl::InfinitePast());
+    }
+    if (status.ok()) status = policy_.dump.empty() ? BackUpFiles() : BackUpDump();
+    if (status.ok()) return number_;
+    // restic also saves a snapshot that lacks files.
+    std::erase_if(snapshots_, [this](const Snapshot& each) { return each.number != number_; });
+    Forget(snapshots_);
+    return status;
+  }
+
+  void ForgetExpired() {
+    Snapshots expired;
+    for (const Volume& volume : volumes_) {
+      std::ranges::copy(ExpiredSnapshots(snapshots_, volume, absl::Now() - policy_.keep),
+                        std::back_inserter(expired));
+    }
+    Forget(expired);
+  }
+
+ private:
+  absl::Status MayGoOn() const {
+    if (client::BootTime() > pause_ends_at_) {
+      return absl::DeadlineExceededError(
+          "the upload took too long while the containers were stopped");
+    }
+    return site_.CheckCurrent(names_);
+  }
+
+  // It is not interrupted, because restic would leave the repository locked.
+  void Forget(const Snapshots& snapshots) const {
+    const Restic restic(site_, [this](const std::string& step, int64_t done, int64_t total) {
+      progress_(step, done, total).IgnoreError();
+      return absl::OkStatus();
+    });
+    const absl::Status status = restic.Forget(snapshots);
+    if (!status.ok()) site_.warn(absl::StrCat("cannot delete old backups: ", status.message()));
+  }
+
+  // restic can neither create a repository twice at once nor prune during a backup.
+  absl::Status Lock() {
+    auto lease = client::Session::Create(site_.client, {kBackupLockTtlSeconds});
+    if (!lease.ok()) return lease.status();
+    lock_ = *std::move(lease);
+    for (;; absl::SleepFor(absl::Seconds(1))) {
+      const auto taken = CommitTransaction(
+          site_.client, {{{kBackupLockKey, Guard::Field::kLease, 0}},
+                         {{kBackupLockKey, EncodeSchedulerName(site_.host), lock_->lease_id()}}});
+      if (!taken.ok() || taken->succeeded) return taken.status();
+      if (auto going = progress_("waiting for another backup", 0, 0); !going.ok()) return going;
+    }
+  }
+
+  absl::Status Open(bool may_create) {
+    const absl::StatusOr<std::string> listed = restic_.List();
+    if (absl::IsNotFound(listed.status())) {
+      if (may_create) return restic_.Init();
+      return absl::NotFoundError(
+          absl::StrCat(listed.status().message(),
+                       " any more; if that is intended, run `stele fleet volumes backup`"));
+    }
+    const absl::StatusOr<Snapshots> all = listed.ok() ? DecodeSnapshots(*listed) : listed.status();
+    if (!all.ok()) return all.status();
+    snapshots_ = *all;
+    if (!all->empty()) number_ = all->back().number + 1;
+    return absl::OkStatus();
+  }
+
+  absl::Status Upload(const Volume& volume, const fs::path& place, Snapshot::Kind kind,
+                      bool may_change) {
+    std::string parent;
+    for (const Snapshot& each : snapshots_) {
+      const bool is_sound = each.kind == Snapshot::Kind::kFiles || each.number == number_;
+      if (is_sound && each.label.name == volume.name && each.label.origin == volume.origin) {
+        parent = each.id;
+      }
+    }
+    Snapshot snapshot = {kind,
+                         number_,
+                         kind == Snapshot::Kind::kDump ? 1 : std::ssize(volumes_),
+                         LabelFrom(volume),
+                         "",
+                         absl::Now()};
+    absl::Status status = restic_.BackUp(place, parent, may_change, snapshot);
+    if (!snapshot.id.empty()) snapshots_.push_back(snapshot);
+    return status;
+  }
+
+  absl::Status ForEachVolume(
+      const std::function<absl::Status(const Volume&, const fs::path&)>& work) const {
+    for (const Volume& volume : volumes_) {
+      const absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(volume.name);
+      absl::Status status = place.ok() ? work(volume, *place) : place.status();
+      if (!status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status BackUpFiles() {
+    const absl::Time since = absl::Now() - absl::Seconds(2);
+    const absl::Duration start = client::BootTime();
+    absl::Status status = ForEachVolume([this](const Volume& volume, const fs::path& place) {
+      if (absl::Status synced = SyncFileSystem(place); !synced.ok()) return synced;
+      return Upload(volume, place, policy_.stop ? Snapshot::Kind::kDraft : Snapshot::Kind::kFiles,
+                    /*may_change=*/true);
+    });
+    if (!status.ok() || !policy_.stop) return status;
+    pause_ends_at_ = 2 * client::BootTime() - start + kMaxBackupPause;
+    status = site_.WhilePaused(names_, progress_, [&] {
+      return ForEachVolume([&](const Volume& volume, const fs::path& place) {
+        if (absl::Status touched = TouchChangedFiles(place, since); !touched.ok()) return touched;
+        return Upload(volume, place, Snapshot::Kind::kFiles, /*may_change=*/false);
+      });
+    });
+    pause_ends_at_ = kNever;
+    return status;
+  }
+
+  // Through a file, because restic would also save the input from a command that has failed.
+  absl::Status BackUpDump() {
+    const fs::path file = fs::path(site_.state_directory) / "dump" / kDumpFile;
+    absl::Status status = FileTree::Open(file.parent_path()).status();
+    if (status.ok()) status = WriteDump(file);
+    for (const Volume& volume : volumes_) {
+      if (status.ok()) status = Upload(volume, file, Snapshot::Kind::kDump, /*may_change=*/false);
+    }
+    unlink(file.c_str());
+    return status;
+  }
+
+  absl::Status WriteDump(const fs::path& path) const {
+    ExecRequest request = {.job = volumes_.front().backup_job, .command = policy_.dump};
+    for (const Container& each : site_.docker.List().value_or(std::vector<Container>())) {
+      if (each.state == Container::State::kRunning && JobOfInstance(each.instance) == request.job) {
+        request.instance = each.instance;
+      }
+    }
+    if (request.instance.empty()) return absl::NotFoundError(request.job + " is not running");
+    const auto session = ExecSession::Start(site_.docker, request);
+    if (!session.ok()) return session.status();
+    std::ofstream file(path, std::ios::binary);
+    std::string errors;
+    absl::Duration advanced_at = client::BootTime();
+    while (std::optional<std::string> frames = (*session)->Read()) {
+      while (const auto frame = TakeFrame(*frames)) {
+        advanced_at = client::BootTime();
+        if (frame->first == FrameKind::kOutput) file << frame->second;
+        if (frame->first == FrameKind::kErrors) errors = (errors + frame->second).substr(0, 300);
+      }
+      absl::Status going = CheckFreeSpace(path);
+      going.Update(progress_("dumping", 0, 0));
+      if (!going.ok()) return going;
+      if (client::BootTime() > advanced_at + absl::Hours(1)) {
+        return absl::DeadlineExceededError("the dump has printed nothing for an hour");
+      }
+    }
+    absl::StripAsciiWhitespace(&errors);
+    if (!file.flush()) return SystemError("cannot write " + path.string());
+    if ((*session)->Result() != Frame(FrameKind::kExitCode, "0")) {
+      return absl::UnknownError("the dump failed: " + errors);
+    }
+    return file.tellp() > 0 ? absl::OkStatus() : absl::UnknownError("the dump printed nothing");
+  }
+
+  const Site& site_;
+  const std::vector<Volume>& volumes_;
+  const BackupPolicy policy_;
+  const OnProgress progress_;
+  const Restic restic_;
+  Words names_;
+  std::unique_ptr<client::Session> lock_;
+  Snapshots snapshots_;
+  int64_t number_ = 1;
+  Uptime pause_ends_at_ = kNever;
+};
+
+}  // namespace
+
+absl::StatusOr<int64_t> BackUpVolumes(const Site& site, const std::vector<Volume>& volumes,
+                                      bool is_by_command, const OnProgress& progress) {
+  BackupRun run(site, volumes, progress);
+  absl::StatusOr<int64_t> number = run.Run(is_by_command);
+  const std::string problem(number.status().message().substr(0, 500));
+  for (const Volume& volume : volumes) {
+    number.ok() ? site.info(absl::StrCat("made backup ", *number, " of ", volume.name))
+                : site.warn(absl::StrCat("cannot back up ", volume.name, ": ", problem));
+    const auto note = [&](Volume& record) {
+      if (record.backup) record.backup_problem = problem;
+      if (!number.ok()) return;
+      record.backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(absl::Now()));
+      if (!record.backup) return;
+      record.backup_due =
+          NextRun(record.backup->schedule, absl::Now()).value_or(absl::InfiniteFuture());
+    };
+    site.EditRecord(volume.name, note).IgnoreError();
+  }
+  if (number.ok()) run.ForgetExpired();
+  return number;
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,131 @@
+#include "src/fleet/transfer/restic.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/client/boot_time.h"
+#include "src/fleet/transfer/tar.h"
+#include "src/fleet/transfer/tree_stream.h"
+
+namespace stele::fleet {
+
+absl::StatusOr<std::string> Restic::Run(const Words& arguments, const OnBytes& on_output,
+                                        const std::string& directory, int tolerated_code) const {
+  absl::StatusOr<Words> words = site_.backups.Environment();
+  if (!words.ok()) return words.status();
+  // If it outlived the agent, it would finish a snapshot of a volume that is in use again.
+  words->insert(words->begin(), {"setpriv", "--pdeathsig=KILL", "env", "--chdir=" + directory,
+                                 "RESTIC_PROGRESS_FPS=4"});
+  words->insert(words->end(), {"restic", "--cache-dir=" + site_.state_directory + "/restic"});
+  const Words program = *words;
+  words->insert(words->end(), arguments.begin(), arguments.end());
+  absl::StatusOr<std::string> said = StreamProgram(*words, on_output, tolerated_code);
+  if (!absl::StrContains(said.status().message(), "already locked")) return said;
+  // This removes only the locks of processes that have ended.
+  Words unlock = program;
+  unlock.emplace_back("unlock");
+  StreamProgram(unlock, [&](std::string_view) { return on_output(""); }).IgnoreError();
+  return StreamProgram(*words, on_output, tolerated_code);
+}
+
+absl::StatusOr<std::string> Restic::OutputOf(const Words& arguments,
+                                             const std::string& step) const {
+  const client::TimeLimit limit(arguments[0] == "forget" ? absl::Hours(6) : absl::Minutes(10));
+  std::string output;
+  const auto said = Run(arguments, [&](std::string_view bytes) {
+    output += bytes;
+    return limit.IsOver() ? absl::DeadlineExceededError(step + " takes too long")
+                          : progress_(step, 0, 0);
+  });
+  return said.ok() ? output : said;
+}
+
+absl::Status Restic::Init() const { return OutputOf({"init"}, "creating the repository").status(); }
+
+absl::StatusOr<std::string> Restic::List() const {
+  auto output = OutputOf({"snapshots", "--json", "--no-lock"}, "listing the backups");
+  const absl::string_view message = output.status().message();
+  const bool is_absent =
+      absl::StrContains(message, "config file") &&
+      (absl::StrContains(message, "does not exist") || absl::StrContains(message, "no such file"));
+  return is_absent ? absl::NotFoundError("there are no backups of volumes at " + site_.backups.url)
+                   : output;
+}
+
+absl::Status Restic::BackUp(const std::filesystem::path& place, const std::string& parent,
+                            bool may_change, Snapshot& snapshot) const {
+  constexpr int kUnreadableFiles = 3;
+  constexpr absl::Duration kMaxStall = absl::Minutes(15);
+  std::string pending;
+  Json status = Json::object();
+  absl::Duration advanced_at = client::BootTime();
+  const auto take = [&](std::string_view bytes) {
+    pending += bytes;
+    for (size_t end = 0; (end = pending.find('\n')) != std::string::npos;
+         pending.erase(0, end + 1)) {
+      const Json line = Json::parse(pending.substr(0, end), nullptr, /*allow_exceptions=*/false);
+      if (!line.is_object()) continue;
+      if (NumberAt(line, "/bytes_done") != NumberAt(status, "/bytes_done")) {
+        advanced_at = client::BootTime();
+      }
+      if (line.contains("bytes_done")) status = line;
+      if (line.contains("snapshot_id")) snapshot.id = TextAt(line, "/snapshot_id");
+    }
+    if (client::BootTime() > advanced_at + kMaxStall) {
+      return absl::DeadlineExceededError("the upload has stalled");
+    }
+    return progress_("uploading " + snapshot.label.name, NumberAt(status, "/bytes_done"),
+                     NumberAt(status, "/total_bytes"));
+  };
+  std::error_code error;
+  const std::filesystem::path real = std::filesystem::canonical(place, error);
+  if (error) return absl::NotFoundError(absl::StrCat(place.string(), ": ", error.message()));
+  // With `.`, the snapshot would lack the owner and the mode of the top directory.
+  const auto said = Run({"backup", "--json", "--host=" + site_.host, "--tag=" + TagsOf(snapshot),
+                         parent.empty() ? "--force" : "--parent=" + parent, "--", real.filename()},
+                        take, real.parent_path(), may_change ? kUnreadableFiles : 0);
+  if (!said.ok()) return said.status();
+  // Files may vanish from a volume that is in use, but they must not be unreadable.
+  const bool is_damaged = std::ranges::any_of(
+      Words{"input/output", "permission denied", R"("Err":5})", R"("Err":13})"},
+      [&said](const std::string& sign) { return absl::StrContains(*said, sign); });
+  return is_damaged || snapshot.id.empty() ? absl::DataLossError("restic: " + *said)
+                                           : absl::OkStatus();
+}
+
+absl::Status Restic::Restore(const std::string& id, const std::filesystem::path& place) const {
+  const std::filesystem::path top = place.string() + "~restored";
+  const auto said = Run({"restore", "--no-lock", "--target", top, "--", id}, [&](std::string_view) {
+    const absl::Status space = CheckFreeSpace(place.parent_path());
+    return space.ok() ? progress_("downloading", 0, 0) : space;
+  });
+  if (!said.ok()) return said.status();
+  if (absl::StrContains(*said, "ignoring error")) return absl::DataLossError(*said);
+  std::error_code error;
+  const std::filesystem::directory_iterator only(top, error);
+  if (only == std::filesystem::directory_iterator() || only->is_symlink(error)) {
+    return absl::DataLossError("the snapshot has no volume");
+  }
+  std::filesystem::rename(only->path(), place, error);
+  return error ? absl::UnknownError(error.message()) : absl::OkStatus();
+}
+
+absl::Status Restic::ReadDump(const std::string& id, const OnBytes& on_bytes) const {
+  return Run({"dump", "--quiet", "--no-lock", "--", id, absl::StrCat("/", kDumpFile)}, on_bytes)
+      .status();
+}
+
+absl::Status Restic::Forget(const Snapshots& snapshots) const {
+  if (snapshots.empty()) return absl::OkStatus();
+  Words arguments = {"forget"};
+  for (const Snapshot& snapshot : snapshots) arguments.push_back(snapshot.id);
+  if (std::ranges::count(snapshots, Snapshot::Kind::kDraft, &Snapshot::kind) <
+      std::ssize(snapshots)) {
+    arguments.emplace_back("--prune");
+  }
+  return OutputOf(arguments, "deleting old backups").status();
+}
+
+}  // namespace stele::fleet

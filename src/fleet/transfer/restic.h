@@ -1,0 +1,40 @@
+// The calls of restic on the fleet's repository.
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/fleet/system/program.h"
+#include "src/fleet/transfer/backup_catalog.h"
+#include "src/fleet/transfer/site.h"
+
+namespace stele::fleet {
+
+inline constexpr char kDumpFile[] = "dump";
+
+class Restic {
+ public:
+  Restic(const Site& site, OnProgress progress) : site_(site), progress_(std::move(progress)) {}
+
+  absl::Status Init() const;
+  // For DecodeSnapshots. NotFound if there seems to be no repository.
+  absl::StatusOr<std::string> List() const;
+  // Sets the snapshot's ID. Only the files that have changed since `parent` are read.
+  absl::Status BackUp(const std::filesystem::path& place, const std::string& parent,
+                      bool may_change, Snapshot& snapshot) const;
+  // Creates `place`.
+  absl::Status Restore(const std::string& id, const std::filesystem::path& place) const;
+  absl::Status ReadDump(const std::string& id, const OnBytes& on_bytes) const;
+  absl::Status Forget(const Snapshots& snapshots) const;
+
+ private:
+  absl::StatusOr<std::string> Run(const Words& arguments, const OnBytes& on_output,
+                                  const std::string& directory = "/", int tolerated_code = 0) const;
+  absl::StatusOr<std::string> OutputOf(const Words& arguments, const std::string& step) const;
+
+  const Site& site_;
+  const OnProgress progress_;
+};
+
+}  // namespace stele::fleet

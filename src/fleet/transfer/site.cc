@@ -1,0 +1,67 @@
+#include "src/fleet/transfer/site.h"
+
+#include <functional>
+
+#include "absl/synchronization/notification.h"
+#include "absl/time/clock.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/store/client_calls.h"
+
+namespace stele::fleet {
+
+void Site::WithAgent(const std::function<void(Agent&)>& task) const {
+  absl::Notification done;
+  loop.Post([&] {
+    task(*agent);
+    done.Notify();
+  });
+  done.WaitForNotification();
+}
+
+absl::Status Site::AwaitAgent(const std::function<bool(Agent&)>& condition, const std::string& step,
+                              const OnProgress& progress) const {
+  for (bool holds = false;; absl::SleepFor(absl::Milliseconds(20))) {
+    WithAgent([&](Agent& own) { holds = condition(own); });
+    if (holds) return absl::OkStatus();
+    if (absl::Status going = progress(step, 0, 0); !going.ok()) return going;
+  }
+}
+
+absl::Status Site::CheckCurrent(const Words& volumes) const {
+  for (const std::string& volume : volumes) {
+    std::string doubt;
+    WithAgent([&](Agent& own) { doubt = own.DoubtAbout(volume); });
+    if (!doubt.empty()) return absl::FailedPreconditionError(doubt);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Site::WhilePaused(const Words& volumes, const OnProgress& progress,
+                               const std::function<absl::Status()>& work) const {
+  WithAgent([&](Agent& own) { own.PauseWriters(volumes); });
+  absl::Status status = AwaitAgent([&](Agent& own) { return !own.HasWriters(volumes); },
+                                   "stopping the containers", progress);
+  if (status.ok()) status = work();
+  WithAgent([&](Agent& own) { own.ResumeWriters(volumes); });
+  return status;
+}
+
+absl::Status Site::EditRecord(const std::string& volume,
+                              const std::function<void(Volume&)>& edit) const {
+  const std::string key = VolumeKey(host, volume);
+  while (true) {
+    const absl::StatusOr<Entry> entry = ReadEntry(client, key);
+    if (!entry.ok() || !entry->value) return entry.status();
+    absl::StatusOr<Volume> record = DecodeVolume(host, volume, *entry->value);
+    if (!record.ok()) return record.status();
+    edit(*record);
+    if (Encode(*record) == *entry->value) return absl::OkStatus();
+    const absl::StatusOr<Outcome> outcome = CommitTransaction(
+        client,
+        {{{key, Guard::Field::kModRevision, entry->mod_revision}}, {{key, Encode(*record)}}});
+    if (!outcome.ok() || outcome->succeeded) return outcome.status();
+  }
+}
+
+}  // namespace stele::fleet

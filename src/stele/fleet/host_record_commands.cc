@@ -1,0 +1,143 @@
+// stele fleet hosts accept and rm.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
+#include "src/command/exit_status.h"
+#include "src/fleet/model/json_record.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/model/validation.h"
+#include "src/fleet/model/volume_label.h"
+#include "src/fleet/model/volume_records.h"
+#include "src/fleet/network/view.h"
+#include "src/fleet/scheduler/succession.h"
+#include "src/fleet/store/client_calls.h"
+#include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/volume_transfer.h"
+
+namespace stele::fleet {
+namespace {
+
+struct AcceptFlags {
+  bool all = false;
+
+  void Register(cli::FlagSet& flags) { flags.Add("all", &all, "All hosts that disagree"); }
+};
+
+std::string DisputeOf(const FleetState& state, const std::string& host) {
+  const auto stored = state.hosts.find(host);
+  return stored == state.hosts.end() || !stored->second.host ? "" : stored->second.host->dispute;
+}
+
+absl::Status AwaitAgreement(cli::Session& session, const std::string& host) {
+  for (const client::TimeLimit limit(absl::Minutes(5)); !limit.IsOver();
+       absl::SleepFor(absl::Milliseconds(200))) {
+    const absl::StatusOr<FleetState> state = LoadFleet(session);
+    if (!state.ok()) return state.status();
+    if (!state->hosts.contains(host)) break;
+    if (!DisputeOf(*state, host).empty()) continue;
+    cli::Session::Write(Printable(host) + " follows this store\n");
+    return absl::OkStatus();
+  }
+  return CommandError(host + " is down, or does not follow yet; see `stele fleet hosts`");
+}
+
+absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const FleetState& state,
+                       const Words& arguments) {
+  if (flags.all != arguments.empty()) return BadArguments("give the names of hosts, or --all");
+  Words hosts = arguments;
+  for (const auto& [name, stored] : state.hosts) {
+    if (flags.all) hosts.push_back(name);
+  }
+  absl::Status status;
+  for (const std::string& host : hosts) {
+    StoredMark stored = state.marks.contains(host) ? state.marks.at(host) : StoredMark();
+    stored.mark.accepted = DisputeOf(state, host);
+    if (stored.mark.accepted.empty()) continue;
+    const std::string key = MarkKey(host);
+    status.Update(CommitFor(session, {{{key, Guard::Field::kModRevision, stored.mod_revision}},
+                                      {{key, Encode(stored.mark)}}})
+                      .status());
+  }
+  for (const std::string& host : hosts) {
+    if (status.ok()) status = AwaitAgreement(session, host);
+  }
+  return status;
+}
+
+absl::Status CheckNoLastCopy(const FleetState& state, const std::string& host) {
+  for (const auto& [name, stored] : state.volumes) {
+    if (name.second != host || stored.volume.remove) continue;
+    const auto is_successor = [](const Volume& each) { return IsInForce(each) && !each.pending; };
+    if (stored.volume.released &&
+        std::ranges::any_of(CopiesCalled(state, name.first, ""), is_successor)) {
+      continue;
+    }
+    return CommandError(absl::StrCat(host, " has the last copy of ", name.first,
+                                     "; `stele fleet volumes` can `move` it, `restore` it on "
+                                     "another host, or `release` and `rm` it"));
+  }
+  return absl::OkStatus();
+}
+
+// The mark stays: a host that returns then follows the store, and removes its former containers.
+Words KeysOfHost(const FleetState& state, const Changes& records, const std::string& host) {
+  Words keys;
+  for (const auto& [name, instance] : state.instances) {
+    if (name.second == host) keys.push_back(EndpointKey(name.first));
+  }
+  for (const Entry& entry : records.entries) {
+    const bool is_subnet =
+        entry.key.starts_with(network::kSubnetsPrefix) &&
+        ParseRecord(*entry.value).value_or(Json::object()).value("host", Json()) == host;
+    if (is_subnet || entry.key == DrainKey(host) ||
+        (entry.key.starts_with(HostPrefix(host)) && entry.key != MarkKey(host))) {
+      keys.push_back(entry.key);
+    }
+  }
+  return keys;
+}
+
+absl::Status RunHostRemoval(cli::Session& session, const Words& arguments) {
+  if (arguments.size() != 1 || !ValidateHostName(arguments[0]).ok()) {
+    return BadArguments("give the name of one host");
+  }
+  const std::string& host = arguments[0];
+  const absl::StatusOr<client::Client*> client = session.client();
+  if (!client.ok()) return client.status();
+  const absl::StatusOr<Changes> records = ReadSnapshot(**client, kRoot);
+  if (!records.ok()) return cli::CallFailure(session, records.status());
+  FleetState state;
+  state.Apply(*records);
+  if (absl::Status free = CheckNoLastCopy(state, host); !free.ok()) return free;
+  const Words keys = KeysOfHost(state, *records, host);
+  if (keys.empty() && !state.marks.contains(host)) {
+    return CommandError("there is no host " + Quoted(host) +
+                        "; `stele fleet hosts` lists the hosts");
+  }
+  for (const std::string& key : keys) {
+    const auto deleted = CommitFor(
+        session, {{{HostKey(host), Guard::Field::kModRevision, 0}}, {{key, std::nullopt}}});
+    if (!deleted.ok()) return deleted.status();
+    if (!deleted->succeeded) return CommandError(host + " is up; drain it, and stop its agent");
+  }
+  cli::Session::Write(host + " is removed\n");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<cli::Command> HostRecordCommands() {
+  return {
+      {"fleet hosts accept", "<host>...", "Makes hosts follow a store that is new or was restored",
+       "The hosts then remove the containers that this store does not have. Volumes stay.\n",
+       OnFleet(RunAccept)},
+      {"fleet hosts rm", "<host>", "Forgets a host that is down, and frees its subnet",
+       "It refuses while the host has the last copy of a volume.\n",
+       [](cli::FlagSet&) -> cli::Runner { return RunHostRemoval; }},
+  };
+}
+
+}  // namespace stele::fleet

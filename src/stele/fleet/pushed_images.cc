@@ -1,0 +1,57 @@
+#include "src/stele/fleet/pushed_images.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "src/fleet/model/log_ticket.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/transfer/agent_client.h"
+
+namespace stele::fleet {
+namespace {
+
+absl::StatusOr<bool> DiffersOn(cli::Session& session, const FleetState& state, const Job& job,
+                               const Host& host) {
+  const auto ticket = TakeTicket(session, job.name, LogTicketKey, "", "checking an image");
+  if (!ticket.ok()) return ticket.status();
+  const auto agent =
+      AgentClient::For(UrlOfAgent(state, host.name), session.flags(), ticket->secret);
+  if (!agent.ok()) return agent.status();
+  std::fprintf(stderr, "%s: pulling %s\n", job.name.c_str(),
+               job.current.spec.container.image.c_str());
+  (*agent)->http().set_read_timeout(15L * 60);
+  const httplib::Result result = (*agent)->http().Get("/v1/image?job=" + job.name);
+  if (!result) return (*agent)->Failure(result.error());
+  if (result->status == 404) return absl::UnimplementedError("the agent is too old");
+  const absl::string_view answer = absl::StripAsciiWhitespace(result->body);
+  if (result->status != 200) return absl::UnavailableError(answer);
+  return answer != job.current.images.at(host.arch);
+}
+
+}  // namespace
+
+bool HasPushedImage(cli::Session& session, const FleetState& state, const Job& job) {
+  if (job.current.spec.container.pull != ContainerSpec::Pull::kAlways ||
+      job.current.images.empty()) {
+    return false;
+  }
+  const Host* chosen = nullptr;
+  for (const auto& [name, stored] : state.hosts) {
+    if (!stored.host || !job.current.images.contains(stored.host->arch)) continue;
+    const Host& host = *stored.host;
+    const auto is_there = [&](const auto& each) {
+      return each.first.second == host.name && JobOfInstance(each.first.first) == job.name;
+    };
+    if (chosen == nullptr || std::ranges::any_of(state.instances, is_there)) chosen = &host;
+  }
+  const absl::StatusOr<bool> differs = chosen == nullptr ? absl::UnavailableError("no host is up")
+                                                         : DiffersOn(session, state, job, *chosen);
+  if (differs.ok()) return *differs;
+  cli::Warn(Printable(absl::StrCat("cannot check whether ", job.current.spec.container.image,
+                                   " was pushed again (", differs.status().message(),
+                                   "); `stele fleet restart ", job.name, "` pulls it")));
+  return false;
+}
+
+}  // namespace stele::fleet

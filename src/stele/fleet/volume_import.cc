@@ -1,0 +1,145 @@
+#include "src/stele/fleet/volume_import.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <deque>
+#include <future>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "src/base/descriptor.h"
+#include "src/command/progress.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/model/volume_label.h"
+#include "src/fleet/system/files.h"
+#include "src/fleet/transfer/tar.h"
+#include "src/stele/fleet/volume_transfer.h"
+
+namespace stele::fleet {
+namespace {
+
+// An agent takes only small requests, so several are in flight.
+class ArchiveUpload {
+ public:
+  ArchiveUpload(const TransferTickets& tickets, std::string host)
+      : tickets_(tickets), host_(std::move(host)) {}
+
+  absl::Status Add(std::string_view bytes) {
+    constexpr size_t kInFlight = 8;
+    if (piece_.size() + bytes.size() > kMaxExecBody) Flush(offset_ == 0 ? 0 : kInFlight);
+    piece_ += bytes;
+    return status_;
+  }
+
+  absl::Status Finish() {
+    Flush(0);
+    return status_;
+  }
+
+ private:
+  void Flush(size_t left_in_flight) {
+    calls_.push_back(std::async(std::launch::async, &ArchiveUpload::Post, this, offset_, piece_));
+    offset_ += std::exchange(piece_, "").size();
+    for (; calls_.size() > left_in_flight; calls_.pop_front()) status_.Update(calls_.front().get());
+  }
+
+  absl::Status Post(size_t offset, const std::string& piece) const {
+    const auto agent = tickets_.ClientFor(host_);
+    if (!agent.ok()) return agent.status();
+    for (int attempts = 3;;) {
+      const httplib::Result result = (*agent)->http().Post(
+          absl::StrCat("/v1/transfer/input?offset=", offset), piece, "application/octet-stream");
+      if (result && result->status == 200) return absl::OkStatus();
+      if (--attempts > 0) continue;
+      return result ? absl::UnknownError(absl::StripAsciiWhitespace(result->body))
+                    : (*agent)->Failure(result.error());
+    }
+  }
+
+  const TransferTickets& tickets_;
+  const std::string host_;
+  std::string piece_;
+  size_t offset_ = 0;
+  absl::Status status_;
+  std::deque<std::future<absl::Status>> calls_;
+};
+
+absl::Status ReadArchive(const std::string& path, const OnBytes& on_bytes) {
+  const Descriptor file(path == "-" ? dup(STDIN_FILENO) : open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  for (std::string piece(64 << 10, '\0');;) {
+    const ssize_t size = file ? read(file.get(), piece.data(), piece.size()) : -1;
+    if (size < 0) return SystemError("cannot read " + path);
+    absl::Status taken = on_bytes({piece.data(), static_cast<size_t>(size)});
+    if (size == 0 || !taken.ok()) return taken;
+  }
+}
+
+absl::Status UploadPath(const TransferTickets& tickets, const std::string& host,
+                        const std::string& path, bool is_archive) {
+  std::optional<cli::Progress> progress;
+  if (const int64_t total = path == "-" ? 0 : DiskUsageOf(path); total > 0) {
+    progress.emplace("uploading", total, cli::Progress::Unit::kBytes);
+  }
+  ArchiveUpload upload(tickets, host);
+  const auto add = [&](std::string_view bytes) {
+    if (progress) progress->Advance(std::ssize(bytes));
+    return upload.Add(bytes);
+  };
+  absl::Status status =
+      is_archive ? ReadArchive(path, add) : PackTar(path, /*may_change=*/false, add);
+  if (status.ok()) status = upload.Finish();
+  return status.ok() ? status
+                     : CommandError(absl::StrCat("cannot import ", path, ": ", status.message()));
+}
+
+}  // namespace
+
+absl::Status ImportVolume(cli::Session& session, const FleetState& state, const Volume& copy,
+                          const std::string& path, bool is_archive) {
+  TransferTickets tickets(session, state);
+  absl::Status status = tickets.Issue(copy.host, {Transfer::Action::kImport, {copy.name}});
+  if (status.ok()) status = UploadPath(tickets, copy.host, path, is_archive);
+  if (status.ok()) status = tickets.Run(copy.host);
+  return status.ok() ? tickets.Commit({copy}) : status;
+}
+
+absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
+                              const StringMap& paths, const std::vector<JobChange>& changes,
+                              bool dry_run) {
+  if (paths.empty()) return absl::OkStatus();
+  FleetState applied = state;
+  Words jobs;
+  for (const JobChange& change : changes) {
+    applied.jobs[jobs.emplace_back(change.after.name)].job = change.after;
+  }
+  const Plan plan = TrialPlan(applied, jobs);
+  for (const auto& entry : paths) {
+    const auto& [name, path] = entry;
+    if (!CopiesCalled(state, name, "").empty()) {
+      cli::Warn(absl::StrCat(path,
+                             " is not sent, because it does not fit into a job and its volume "
+                             "exists; `stele fleet volumes import ",
+                             name, " ", path, "` replaces the volume's data"));
+      continue;
+    }
+    std::fprintf(stderr, "importing %s%s\n", Printable(path).c_str(), dry_run ? " (dry run)" : "");
+    if (dry_run) continue;
+    const auto placed = std::ranges::find_if(plan.actions, [&entry](const Action& action) {
+      return action.volume && action.volume->name == entry.first;
+    });
+    if (placed == plan.actions.end()) {
+      return CommandError(
+          absl::StrCat("no host can take ", path,
+                       plan.unplaced.empty() ? "" : ": " + plan.unplaced.begin()->second.reason));
+    }
+    absl::Status imported =
+        ImportVolume(session, state, *placed->volume, path, /*is_archive=*/false);
+    if (!imported.ok()) return imported;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace stele::fleet

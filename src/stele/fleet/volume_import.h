@@ -1,0 +1,23 @@
+// Brings data from this machine into a volume.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/stele/fleet/fleet_access.h"
+
+namespace stele::fleet {
+
+// `path` is a directory or a file. If it `is_archive`, it is a tar file, or `-` for the standard
+// input.
+absl::Status ImportVolume(cli::Session& session, const FleetState& state, const Volume& copy,
+                          const std::string& path, bool is_archive);
+
+// For `apply`: imports the paths whose volumes do not exist yet, on the hosts where the jobs will
+// run. `paths` is by volume.
+absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
+                              const StringMap& paths, const std::vector<JobChange>& changes,
+                              bool dry_run);
+
+}  // namespace stele::fleet

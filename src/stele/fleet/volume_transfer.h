@@ -1,0 +1,72 @@
+// What the commands that transfer volumes share. Errors are ready to be returned from a command.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/fleet/transfer/agent_client.h"
+#include "src/stele/fleet/fleet_access.h"
+
+namespace stele::fleet {
+
+absl::Status CommandError(const std::string& message);
+
+// Whether `word` is the volume's name, or `PROJECT/KEY`, `PROJECT/./PATH` or `JOB/KEY`.
+bool IsCalled(const Volume& volume, const std::string& word);
+// Those in force if there are any, and only those on `host` if it is not empty.
+std::vector<Volume> CopiesCalled(const FleetState& state, const std::string& word,
+                                 const std::string& host);
+// `flag` is the one that chooses the host.
+absl::StatusOr<Volume> OneCopyCalled(const FleetState& state, const std::string& word,
+                                     const std::string& host, const std::string& flag);
+
+// What the scheduler would do if the jobs had no instances and no dependencies.
+Plan TrialPlan(FleetState state, const Words& jobs);
+// Fails if the jobs of `copies`, which are on one host, could not run with them.
+absl::Status CheckPlacement(const FleetState& state, const std::vector<Volume>& copies);
+// Fails if one of them would replace data, unless that `is_confirmed`.
+absl::Status CheckReplacement(const FleetState& state, const std::vector<Volume>& copies,
+                              bool is_confirmed);
+// Waits until the agents have put the copies in place, and their jobs are ready.
+absl::Status AwaitCopies(cli::Session& session, const std::vector<Volume>& copies);
+
+absl::Status WriteToStdout(const std::string& bytes);
+
+// The tickets of one command. When it ends, however it does, their lease ends, and with it all
+// that the agents do for them.
+class TransferTickets {
+ public:
+  // `state` is what the command has decided on.
+  TransferTickets(cli::Session& session, const FleetState& state);
+
+  // Writes the host's ticket, or changes it.
+  absl::Status Issue(const std::string& host, const Transfer& transfer);
+  absl::StatusOr<std::unique_ptr<AgentClient>> ClientFor(const std::string& host) const;
+
+  // Has the agent act on its ticket, and shows its progress.
+  absl::Status Run(const std::string& host,
+                   const std::function<absl::Status(const std::string&)>& on_output = nullptr,
+                   const std::function<absl::Status()>& on_caught_up = nullptr);
+  // Issue and Run. Returns the output.
+  absl::StatusOr<std::string> Ask(const std::string& host, const Transfer& transfer);
+
+  // Makes the data that Run has brought the current one, and ends the tickets.
+  absl::Status Commit(std::vector<Volume> copies);
+
+ private:
+  std::string KeyOn(const std::string& host) const;
+  // They hold while no ticket has expired and no agent has restarted.
+  std::vector<Guard> Guards() const;
+
+  cli::Session& session_;
+  const FleetState& state_;
+  const std::string secret_;
+  std::unique_ptr<client::Session> lease_;
+  std::set<std::string> hosts_;
+};
+
+}  // namespace stele::fleet
