@@ -38,6 +38,12 @@ Agent::Agent(AgentOptions options, Store& store, Engine& engine, Machine& machin
                      record->second.host->address != options_.host.address;
     continuity_.Observe(changes.is_snapshot, supervisor_.assignments());
     volumes_.Observe(changes);
+    // A restored store may have this lease, and on it the reports of instances that are long gone.
+    const auto mark = view_.marks.find(options_.host.name);
+    if (changes.is_snapshot && presence_.registered_lease() != 0 &&
+        !Knows(mark == view_.marks.end() ? Mark() : mark->second.mark)) {
+      presence_.ChangeLease();
+    }
     if (FollowedView() != nullptr) supervisor_.Assign(view_);
   });
 }

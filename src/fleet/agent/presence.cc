@@ -28,6 +28,10 @@ Presence::Presence(Store& store, Machine& machine, const FleetState& view, Host 
 void Presence::Step(Tick& tick) {
   if (tick.Reached(renew_at_)) {
     renew_at_ = kNever;
+    if (std::exchange(changes_lease_, false)) {
+      lease_ = 0;
+      was_registered_ = false;
+    }
     if (lease_ == 0) {
       Grant(tick.uptime);
     } else {

@@ -19,6 +19,8 @@ class Presence {
 
   void Step(Tick& tick);
 
+  // Takes a new lease in place of the next renewal, as a restarted agent would.
+  void ChangeLease() { changes_lease_ = true; }
   void set_problem(const std::string& problem) { host_.problem = problem; }
   void set_network_report(const NetworkReport& report) { host_.network = report; }
   void set_dispute(const std::string& dispute) { host_.dispute = dispute; }
@@ -57,6 +59,7 @@ class Presence {
   Uptime last_contact_;
   Uptime settled_at_ = absl::ZeroDuration();
   bool was_registered_ = false;
+  bool changes_lease_ = false;
   std::string complaint_;  // the last warning, which is not repeated
 };
 

@@ -65,6 +65,9 @@ void Reporter::Observe(const Changes& changes) {
   for (const Entry& entry : changes.entries) {
     if (entry.key == key) watched_revision_ = entry.value ? entry.mod_revision : 0;
   }
+  if (!changes.is_snapshot || watched_revision_ == written_revision_) return;
+  // The store may have been restored to before the last report.
+  for (auto& [instance, report] : reports_) report.is_written_known = false;
 }
 
 void Reporter::Step(Tick& tick, int64_t lease) {

@@ -157,6 +157,11 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
     }
     const absl::StatusOr<Volume> copy = RestoredCopy(state, snapshot.label, flags.host);
     if (!copy.ok()) return copy.status();
+    if (std::ranges::count(*chosen, snapshot.number, &Snapshot::number) < snapshot.parts) {
+      cli::Warn(absl::StrCat("backup ", snapshot.number,
+                             " also has other volumes of the job, which may then not fit ",
+                             copy->name, "; give the project to restore them too"));
+    }
     auto& [transfer, copies] = by_host[copy->host];
     transfer.action = Transfer::Action::kRestore;
     transfer.volumes.push_back(copy->name);

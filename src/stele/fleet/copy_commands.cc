@@ -79,8 +79,9 @@ absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vec
   if (!status.ok()) return status;
   sending.holds = true;
   status = tickets.Run(to, nullptr, [&] { return tickets.Issue(from, sending); });
-  if (!status.ok())
+  if (!status.ok()) {
     return CommandError(absl::StrCat(status.message(), ". The data stays on ", from));
+  }
   return tickets.Commit(copies);
 }
 

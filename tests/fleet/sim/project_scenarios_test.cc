@@ -96,6 +96,16 @@ TEST_F(ProjectScenario, AnEmptyOrOlderStoreRemovesNothingUntilItIsAccepted) {
   }
 }
 
+TEST_F(ProjectScenario, ARestoredStoreKeepsNoReportsOfInstancesThatAreGone) {
+  Start(Web(3));
+  const Changes earlier = world_.store.Snapshot("");
+  Start(Web(3, "v2"));
+  world_.store.Restore(earlier);
+  Run(Minutes(1));
+  EXPECT_EQ(Serving(), 3);
+  EXPECT_EQ(world_.Discovery("web").second, 0);
+}
+
 TEST_F(ProjectScenario, ADiskThatWasRolledBackIsNotServedUntilItIsAccepted) {
   Start(WithVolume("db"));
   const size_t home = HostOf("db");
