@@ -224,7 +224,7 @@ Json Measure(client::Client& store, pthread_t scheduler, int64_t agents, int64_t
   result["scheduler_cpu_s"] = CpuSeconds(scheduler) - cpu_before;
   if (placed != instances) Die("an instance was placed twice");
   if (!store.Delete(JobKey("web")).ok()) Die("cannot delete");
-  WaitUntil([&] { return CountOf(store, kStatusPrefix) == 0 && assigned() <= 2 * agents; },
+  WaitUntil([&] { return CountOf(store, kStatusPrefix) == 0 && assigned() <= 3 * agents; },
             absl::Milliseconds(500));
   return result;
 }
@@ -248,7 +248,9 @@ void Main(const Words& arguments) {
   const pthread_t scheduler = StartHosts(arguments[0], 0, 1, 0);
   WaitUntil([&] { return CountOf(*store, kLeaderKey) == 1; }, absl::Milliseconds(50));
   StartHosts(arguments[0], 1, numbers[0], 10);
-  WaitUntil([&] { return CountOf(*store, kHostsPrefix) == numbers[0]; }, absl::Milliseconds(500));
+  // Each host has its record and its mark, and later also its report.
+  WaitUntil([&] { return CountOf(*store, kHostsPrefix) == 2 * numbers[0]; },
+            absl::Milliseconds(500));
   for (size_t i = 1; i < numbers.size(); ++i) {
     std::puts(JsonText(Measure(*store, scheduler, numbers[0], numbers[i])).c_str());
     std::fflush(stdout);
