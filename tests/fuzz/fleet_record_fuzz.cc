@@ -3,6 +3,7 @@
 
 #include "src/fleet/discovery/service_record.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/volume_records.h"
 #include "src/fleet/reboot/lock_state.h"
 #include "src/fleet/update/records.h"
 #include "src/raft/check.h"
@@ -29,6 +30,12 @@ void Run(std::string_view input) {
       input, [](std::string_view text) { return DecodeHost("h1", text); }, encode);
   CheckRecord(
       input, [](std::string_view text) { return DecodeAssignment("h1", "web-1-a", text); }, encode);
+  CheckRecord(
+      input, [](std::string_view text) { return DecodeVolume("h1", "stele.db.data", text); },
+      encode);
+  CheckRecord(input, DecodeMark, encode);
+  CheckRecord(input, DecodeSavedMark, encode);
+  CheckRecord(input, DecodeTransfer, encode);
   CheckRecord(input, DecodeDrain, encode);
   CheckRecord(input, DecodeStatus, encode);
   CheckRecord(input, DecodeSchedulerName, EncodeSchedulerName);

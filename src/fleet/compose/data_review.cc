@@ -14,6 +14,15 @@
 namespace stele::fleet {
 namespace {
 
+// Any other mount at its path takes the place of an image's volume.
+bool GetsDataOf(const std::string& job, const ContainerSpec& spec, const Volume& volume) {
+  return Mounts(job, spec, volume) &&
+         std::ranges::none_of(spec.mounts, [&volume](const Mount& mount) {
+           return !volume.target.empty() && !IsAnonymous(mount) &&
+                  WithoutTrailingSlash(mount.target) == WithoutTrailingSlash(volume.target);
+         });
+}
+
 class DataReview {
  public:
   DataReview(const ComposeFile& file, const FleetState& state, Installation& result)
@@ -29,6 +38,7 @@ class DataReview {
       ListSharers(job);
       FindFormerNames(job);
       WarnOfGapsInBackup(job);
+      WarnOfDroppedAnonymousVolumes(job);
     }
     for (const auto& [name, volume] : wanted) {
       if (!IsOwnVolume(name) || CopyOf(name) != nullptr || file_.imports.contains(name)) continue;
@@ -138,6 +148,19 @@ class DataReview {
     }
   }
 
+  void WarnOfDroppedAnonymousVolumes(const JobRequest& job) {
+    const ContainerSpec before = Before(job.name);
+    for (const Mount& mount : before.mounts) {
+      if (before.disposable || !IsAnonymous(mount) ||
+          std::ranges::count(job.spec.container.mounts, mount.target, &Mount::target) > 0) {
+        continue;
+      }
+      Warn(absl::StrCat(
+          job.name, " no longer gets the data of ", mount.target,
+          " unless its image has a VOLUME there; `stele fleet volumes` shows where it stays"));
+    }
+  }
+
   void WarnOfComposeVolume(const Volume& volume) {
     for (const auto& [host, stored] : state_.hosts) {
       if (!stored.host) continue;
@@ -152,6 +175,13 @@ class DataReview {
     }
   }
 
+  bool MayBeOfSameService(const Volume& other) const {
+    return other.users.empty() || std::ranges::any_of(other.users, [this](const std::string& user) {
+             const std::string owner = user.substr(0, user.rfind('/'));
+             return file_.services.contains(owner.substr(owner.find('.') + 1));
+           });
+  }
+
   // The project's directory may have been renamed after `down`.
   void WarnOfOtherProject(const Volume& volume) {
     const auto key = [](const Volume& each) {
@@ -160,7 +190,8 @@ class DataReview {
     for (const auto& [name, stored] : state_.volumes) {
       const Volume& other = stored.volume;
       if (other.project.empty() || other.project == file_.project || key(other) != key(volume) ||
-          !IsInForce(other) || !JobsOfProject(state_, other.project).empty()) {
+          !IsInForce(other) || !MayBeOfSameService(other) ||
+          !JobsOfProject(state_, other.project).empty()) {
         continue;
       }
       const auto is_said = [](const std::string& text) {
@@ -181,10 +212,10 @@ class DataReview {
       const Volume& volume = entry.second.volume;
       if (volume.project != file_.project || !volume.filled || !IsInForce(volume)) continue;
       const auto has_it = [&](const JobRequest& job) {
-        return Mounts(job.name, job.spec.container, volume);
+        return GetsDataOf(job.name, job.spec.container, volume);
       };
       const auto had_it = [&](const JobRequest& job) {
-        return Mounts(job.name, Before(job.name), volume);
+        return GetsDataOf(job.name, Before(job.name), volume);
       };
       const bool may_be_meant = volume.target.empty() ? !result_.new_volumes.empty() : has_new_job;
       if (std::ranges::any_of(result_.jobs, has_it) ||

@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "src/fleet/compose/deploy_keys.h"
 #include "src/fleet/compose/file_keys.h"
 #include "src/fleet/compose/mount_keys.h"
@@ -153,6 +154,18 @@ Words ReadJobNames(const Setting& setting) {
   return names;
 }
 
+// Without pipefail, `pg_dumpall | gzip` succeeds when the dump fails. Older versions of dash lack
+// it.
+Words DumpCommand(const std::string& script) {
+  constexpr char kWithPipefail[] =
+      R"(for s in /bin/sh bash; do $s -o pipefail -c : 2>/dev/null && exec $s -o pipefail -c "$0"; )"
+      R"(done; echo "no shell of the image notices a failure in a pipe; remove it" >&2; exit 1)";
+  if (absl::StrReplaceAll(script, {{"||", ""}}).find('|') == std::string::npos) {
+    return {"/bin/sh", "-c", script};
+  }
+  return {"/bin/sh", "-c", kWithPipefail, script};
+}
+
 BackupPolicy ReadBackup(const Setting& setting) {
   BackupPolicy policy;
   Section keys(setting);
@@ -160,7 +173,7 @@ BackupPolicy ReadBackup(const Setting& setting) {
   keys["keep"].Read(policy.keep);
   keys["dump"].Read(policy.dump);
   if (!policy.dump.empty() && !keys["dump"].is_list()) {
-    policy.dump.insert(policy.dump.begin(), {"/bin/sh", "-c"});
+    policy.dump = DumpCommand(policy.dump.front());
   }
   policy.stop = policy.dump.empty();
   keys["stop"].Read(policy.stop);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -139,6 +140,15 @@ absl::Status FileTree::SetDirectoryAccess(const std::string& path, const File& l
   const bool is_set =
       directory && SetOwnerAndMode(directory.get(), like, static_cast<mode_t>(like.mode));
   return is_set ? absl::OkStatus() : CannotWrite(path);
+}
+
+void FileTree::SetAttribute(const std::string& path, const char* name,
+                            const std::string& value) const {
+  const std::filesystem::path whole = path;
+  const Descriptor parent = Enter(whole.parent_path(), nullptr);
+  const Descriptor file(openat(parent.get(), whole.filename().c_str(),
+                               O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  if (file) fsetxattr(file.get(), name, value.data(), value.size(), 0);
 }
 
 void FileTree::RemoveDirectory(const std::string& path) const {

@@ -31,6 +31,8 @@ class FileTree {
   // The mode and the owner of a directory or a regular file.
   std::optional<File> AccessOf(const std::string& path) const;
   absl::Status SetDirectoryAccess(const std::string& path, const File& like) const;
+  // Does nothing on a file system without extended attributes.
+  void SetAttribute(const std::string& path, const char* name, const std::string& value) const;
   // Does nothing unless it is an empty directory.
   void RemoveDirectory(const std::string& path) const;
 

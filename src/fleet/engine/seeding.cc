@@ -1,14 +1,34 @@
 #include "src/fleet/engine/seeding.h"
 
+#include <sys/xattr.h>
+
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
+#include "src/fleet/system/files.h"
 
 namespace stele::fleet {
 namespace {
+
+// `PLACE,SHA-256,ACCESS`. PLACE is a hash of the volume and the path, so that a file which was
+// copied to another place counts as data there.
+constexpr char kSentAttribute[] = "user.stele.sent";
+
+void RecoverEntry(const std::string& place, const std::string& name, const std::string& path,
+                  StringMap& sent) {
+  std::array<char, 256> value = {};
+  lgetxattr(Below(place, path).c_str(), kSentAttribute, value.data(), value.size() - 1);
+  const Words parts = absl::StrSplit(value.data(), ',');
+  if (parts.size() != 3 || parts[0] != ShortHash(Below(name, path))) return;
+  sent[path] = parts[1];
+  sent["/f/" + path] = parts[2];
+}
 
 std::string AccessText(const std::optional<File>& file) {
   return file ? absl::StrCat(file->mode, " ", file->uid, ":", file->gid) : "";
@@ -72,6 +92,8 @@ class Seeder {
     if (is_untouched || is_same) {
       sent_[file.path] = Sha256Hex(file.data);
       sent_[key] = AccessText(file);
+      tree_.SetAttribute(path, kSentAttribute,
+                         absl::StrCat(ShortHash(path), ",", sent_[file.path], ",", sent_[key]));
     }
     return absl::OkStatus();
   }
@@ -108,6 +130,19 @@ absl::Status SeedVolume(const FileTree& tree, const std::string& name, const Fil
   if (sent == before) return status;
   status.Update(tree.Write(name + kSentSuffix, JsonText(ToJson(sent)), {"", "", 0600}));
   return status;
+}
+
+absl::Status RecoverSentList(const std::filesystem::path& place, const std::string& name) {
+  const std::string list = place.string() + kSentSuffix;
+  std::error_code error;
+  if (std::filesystem::exists(list, error)) return absl::OkStatus();
+  StringMap sent;
+  RecoverEntry(place, name, "", sent);
+  for (std::filesystem::recursive_directory_iterator next(place, error), end; !error && next != end;
+       next.increment(error)) {
+    RecoverEntry(place, name, next->path().lexically_relative(place), sent);
+  }
+  return sent.empty() ? absl::OkStatus() : WriteDurably(list, JsonText(ToJson(sent)));
 }
 
 }  // namespace stele::fleet

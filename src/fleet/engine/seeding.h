@@ -2,6 +2,7 @@
 // has changed, added or deleted is left so: it may be a database.
 #pragma once
 
+#include <filesystem>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -20,5 +21,9 @@ std::string Below(const std::string& top, const std::string& path);
 
 // `set` has the plain content of its files, not Base64.
 absl::Status SeedVolume(const FileTree& tree, const std::string& name, const FileSet& set);
+
+// Archives and backups lack the list of what was sent, but each such file has its entry in an
+// extended attribute. Writes the list for `place`, a copy of volume `name` that no container has.
+absl::Status RecoverSentList(const std::filesystem::path& place, const std::string& name);
 
 }  // namespace stele::fleet

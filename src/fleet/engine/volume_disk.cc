@@ -234,10 +234,10 @@ absl::Status VolumeDisk::Install(const Volume& record) const {
   if (place->empty()) return absl::FailedPreconditionError("the volume is not a plain directory");
   if (IsThere(*stage / "data")) {
     status = SetAside(record, *place);
+    if (status.ok()) unlink((place->string() + kSentSuffix).c_str());
     if (status.ok()) status = RenameDurably(*stage / "data", *place);
   }
   if (!status.ok()) return status;
-  unlink((place->string() + kSentSuffix).c_str());
   rename((*stage / "data").concat(kSentSuffix).c_str(), (place->string() + kSentSuffix).c_str());
   return WriteLabel(record, *place);
 }

@@ -72,9 +72,11 @@ std::string Placer::Explain(const Wish& wish) const {
   if (hold) {
     const std::string& name = *hold->hosts.begin();
     const auto load = std::ranges::find(hosts, name, [](auto& each) { return each.host->name; });
-    return absl::StrCat("it waits for its ", hold->volume, " on ", name, ": ",
-                        load == hosts.end() ? "down" : Describe(RefusalOf(*load, wish, true)),
-                        "; `stele fleet volumes release` lets it start empty elsewhere");
+    return absl::StrCat(
+        "it waits for its ", hold->volume, " on ", name, ": ",
+        load == hosts.end() ? "down" : Describe(RefusalOf(*load, wish, true)),
+        "; `stele fleet volumes release` lets it start empty elsewhere",
+        load == hosts.end() ? "" : ", and `stele fleet volumes move` takes a volume along");
   }
   if (data_.job.global && wish.home != nullptr) {
     return absl::StrCat(wish.home->host->name, ": ", Describe(RefusalOf(*wish.home, wish, false)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
@@ -64,15 +65,20 @@ absl::StatusOr<Snapshots> DecodeSnapshots(const std::string& json) {
     return absl::InvalidArgumentError("restic's list of snapshots is malformed");
   }
   Snapshots snapshots;
-  std::map<int64_t, int64_t> parts;
+  std::map<std::pair<int64_t, Snapshot::Kind>, int64_t> parts;
+  std::map<int64_t, absl::Time> times;  // one for each backup, so that no time divides it
   for (const Json& entry : entries) {
     const std::optional<Snapshot> snapshot = SnapshotOf(entry);
     if (!snapshot) continue;
     snapshots.push_back(*snapshot);
-    if (snapshot->kind != Snapshot::Kind::kDraft) ++parts[snapshot->number];
+    ++parts[{snapshot->number, snapshot->kind}];
+    times[snapshot->number] = std::max(times[snapshot->number], snapshot->time);
   }
   for (Snapshot& snapshot : snapshots) {
-    if (parts[snapshot.number] < snapshot.parts) snapshot.kind = Snapshot::Kind::kDraft;
+    snapshot.time = times[snapshot.number];
+    if (parts[{snapshot.number, snapshot.kind}] < snapshot.parts) {
+      snapshot.kind = Snapshot::Kind::kDraft;
+    }
   }
   std::ranges::stable_sort(snapshots, {}, &Snapshot::number);
   return snapshots;
@@ -103,12 +109,18 @@ Snapshots ExpiredSnapshots(const Snapshots& all, const Volume& volume, absl::Tim
   std::erase_if(own, [&volume](const Snapshot& each) {
     return each.label.name != volume.name || each.label.origin != volume.origin;
   });
-  const int64_t whole =
-      std::ssize(own) - std::ranges::count(own, Snapshot::Kind::kDraft, &Snapshot::kind);
-  int64_t allowed = std::min(kMostDeleted, whole - kAlwaysKept);
+  std::map<int64_t, bool> expires;  // by number; a backup may have both a dump and files
+  for (const Snapshot& each : own) {
+    if (each.kind != Snapshot::Kind::kDraft) expires[each.number] = each.time < keep_from;
+  }
+  int64_t allowed = std::min<int64_t>(kMostDeleted, std::ssize(expires) - kAlwaysKept);
+  for (auto& [number, is_due] : expires) {
+    if (allowed <= 0) is_due = false;
+    if (is_due) --allowed;
+  }
   Snapshots expired;
   for (const Snapshot& each : own) {
-    if (each.kind == Snapshot::Kind::kDraft || (each.time < keep_from && allowed-- > 0)) {
+    if (each.kind == Snapshot::Kind::kDraft || expires[each.number]) {
       expired.push_back(each);
     }
   }

@@ -153,7 +153,7 @@ class BackupRun {
     }
     Snapshot snapshot = {kind,
                          number_,
-                         kind == Snapshot::Kind::kDump ? 1 : std::ssize(volumes_),
+                         kind == Snapshot::Kind::kDump ? 1 : std::ssize(with_files_),
                          LabelFrom(volume),
                          "",
                          absl::Now()};
@@ -164,7 +164,7 @@ class BackupRun {
 
   absl::Status ForEachVolume(
       const std::function<absl::Status(const Volume&, const fs::path&)>& work) const {
-    for (const Volume& volume : volumes_) {
+    for (const Volume& volume : with_files_) {
       const absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(volume.name);
       absl::Status status = place.ok() ? work(volume, *place) : place.status();
       if (!status.ok()) return status;
@@ -192,6 +192,22 @@ class BackupRun {
     return status;
   }
 
+  // It also counts those that the job shares with another one, whose policy backs them up.
+  bool HasSeveralVolumes() const {
+    const Volume& own = volumes_.front();
+    const auto is_sibling = [&own](const auto& entry) {
+      const Volume& other = entry.second.volume;
+      return other.name != own.name && other.backup &&
+             std::ranges::find_first_of(other.users, own.users) != other.users.end();
+    };
+    bool has_sibling = true;
+    site_.WithAgent([&](Agent& agent) {
+      const FleetState* view = agent.FollowedView();
+      if (view != nullptr) has_sibling = std::ranges::any_of(view->volumes, is_sibling);
+    });
+    return volumes_.size() > 1 || has_sibling;
+  }
+
   // Through a file, because restic would also save the input from a command that has failed.
   absl::Status BackUpDump() {
     const fs::path file = fs::path(site_.state_directory) / "dump" / kDumpFile;
@@ -201,7 +217,12 @@ class BackupRun {
       if (status.ok()) status = Upload(volume, file, Snapshot::Kind::kDump, /*may_change=*/false);
     }
     unlink(file.c_str());
-    return status;
+    if (!status.ok() || !HasSeveralVolumes()) return status;
+    // Nothing tells which of the volumes the dump stands for. `apply` warns of those with a driver.
+    std::erase_if(with_files_, [this](const Volume& volume) {
+      return absl::IsFailedPrecondition(site_.docker.volumes().PlaceOf(volume.name).status());
+    });
+    return BackUpFiles();
   }
 
   absl::Status WriteDump(const fs::path& path) const {
@@ -241,6 +262,7 @@ class BackupRun {
 
   const Site& site_;
   const std::vector<Volume>& volumes_;
+  std::vector<Volume> with_files_ = volumes_;
   const BackupPolicy policy_;
   const OnProgress progress_;
   const Restic restic_;

@@ -11,6 +11,7 @@
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
+#include "src/fleet/model/volume_label.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/fleet/system/files.h"
@@ -132,6 +133,10 @@ class Operation {
     }
     absl::Status status = MakeStages();
     if (status.ok()) status = fill();
+    for (size_t i = 0; i < stages_.size() && status.ok(); ++i) {
+      if (transfer_.action == Transfer::Action::kReceive || !IsStandIn(volumes_[i])) continue;
+      status = RecoverSentList(stages_[i] / "data", volumes_[i]);
+    }
     for (const fs::path& stage : stages_) {
       if (status.ok()) status = VolumeDisk::Complete(stage);
     }

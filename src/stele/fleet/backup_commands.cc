@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -81,9 +82,61 @@ std::string VolumeIdentity(const Volume& label) {
   return has_key ? label.project + "/" + label.source : label.name;
 }
 
+// A name means the volume that has it now, not that of a project which had it before.
+bool IsMeantBy(const FleetState& state, const Volume& label, const std::string& word) {
+  return IsCalledOrIn(label, word) &&
+         std::ranges::none_of(CopiesCalled(state, word, ""), [&label](const Volume& copy) {
+           return IsForeign(copy, label.project);
+         });
+}
+
+// Whether `host` has a copy of the volume, and the backup is that of another replica.
+bool IsOfOtherReplica(const FleetState& state, Volume label, const std::string& host) {
+  const std::vector<Volume> own = CopiesCalled(state, VolumeIdentity(label), host);
+  if (host.empty() || own.empty() || !IsInForce(own[0]) ||
+      own[0].origin.starts_with(label.origin)) {
+    return false;
+  }
+  label.name = own[0].name;
+  return std::ranges::count(RivalsOf(state, label), own[0]) == 0;
+}
+
+// Volumes that were backed up together must come from one backup.
+absl::Status CheckUnmixed(const std::map<std::string, Snapshots>& by_volume) {
+  std::set<int64_t> numbers;
+  for (const auto& [name, snapshots] : by_volume) numbers.insert(snapshots.back().number);
+  for (const auto& [name, snapshots] : by_volume) {
+    for (const Snapshot& each : snapshots) {
+      if (each.number == snapshots.back().number || !numbers.contains(each.number)) continue;
+      return CommandError(absl::StrCat("this would mix backups ", each.number, " and ",
+                                       snapshots.back().number,
+                                       ", which have different volumes beside ", name,
+                                       "; choose one with --backup, or name the volumes"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// The last of each volume. If that backup has both a dump and files, it is the `preferred` one.
+absl::StatusOr<Snapshots> LatestOfEach(const std::map<std::string, Snapshots>& by_volume,
+                                       Snapshot::Kind preferred) {
+  Snapshots chosen;
+  for (const auto& [name, snapshots] : by_volume) {
+    const absl::StatusOr<Snapshot> latest = LatestSnapshot(snapshots);
+    if (!latest.ok()) return CommandError(std::string(latest.status().message()));
+    chosen.push_back(*latest);
+    for (const Snapshot& each : snapshots) {
+      if (each.number == latest->number && each.kind == preferred) chosen.back() = each;
+    }
+  }
+  if (absl::Status unmixed = CheckUnmixed(by_volume); !unmixed.ok()) return unmixed;
+  return chosen;
+}
+
 // One for each volume.
 absl::StatusOr<Snapshots> ChooseSnapshots(const BackupChoice& flags, cli::Session& session,
-                                          const FleetState& state, const Words& words) {
+                                          const FleetState& state, const Words& words,
+                                          Snapshot::Kind preferred) {
   const std::optional<absl::Time> until =
       flags.at.empty() ? absl::InfiniteFuture()
                        : text::ParseTime(flags.at, absl::Now(), text::LocalZone());
@@ -93,21 +146,21 @@ absl::StatusOr<Snapshots> ChooseSnapshots(const BackupChoice& flags, cli::Sessio
   std::map<std::string, Snapshots> by_volume;
   for (const Snapshot& each : *all) {
     if (absl::ToUnixSeconds(each.time) > absl::ToUnixSeconds(*until) ||
-        (flags.number != 0 && each.number != flags.number)) {
+        (flags.number != 0 ? each.number != flags.number
+                           : IsOfOtherReplica(state, each.label, flags.host)) ||
+        std::ranges::none_of(
+            words, [&](const std::string& word) { return IsMeantBy(state, each.label, word); })) {
       continue;
     }
     by_volume[VolumeIdentity(each.label)].push_back(each);
   }
-  Snapshots chosen;
-  for (const auto& [name, snapshots] : by_volume) {
-    const absl::StatusOr<Snapshot> latest = LatestSnapshot(snapshots);
-    if (!latest.ok()) return CommandError(std::string(latest.status().message()));
-    chosen.push_back(*latest);
-  }
+  absl::StatusOr<Snapshots> chosen = LatestOfEach(by_volume, preferred);
+  if (!chosen.ok()) return chosen;
   for (const std::string& word : words) {
-    const auto is_meant = [&word](const Snapshot& each) { return IsCalledOrIn(each.label, word); };
-    if (std::ranges::any_of(chosen, is_meant)) continue;
+    const auto is_meant = [&](const Snapshot& each) { return IsMeantBy(state, each.label, word); };
+    if (std::ranges::any_of(*chosen, is_meant)) continue;
     return CommandError(absl::StrCat("there is no such backup of ", Quoted(word),
+                                     flags.host.empty() ? "" : " for ", flags.host,
                                      "; `stele fleet volumes backups` lists them"));
   }
   return chosen;
@@ -141,10 +194,35 @@ absl::StatusOr<Volume> RestoredCopy(const FleetState& state, const Volume& label
       absl::StrCat(copy.host, " is not up; choose a host for ", copy.name, " with --host"));
 }
 
+// The files beside a dump were copied while in use, so they are restored only on exact request.
+Snapshot::Kind KindToRestore(const RestoreFlags& flags, const Words& words) {
+  const bool has_project = std::ranges::any_of(
+      words, [](const std::string& word) { return word.find_first_of("./") == std::string::npos; });
+  return flags.number == 0 || has_project ? Snapshot::Kind::kDump : Snapshot::Kind::kFiles;
+}
+
+void WarnOfVolumesNotRestored(const FleetState& state, const Words& words,
+                              const std::vector<Volume>& copies) {
+  std::vector<Volume> replaced;
+  for (const Volume& copy : copies) {
+    std::ranges::copy(RivalsOf(state, copy), std::back_inserter(replaced));
+  }
+  for (const auto& [name, stored] : state.volumes) {
+    const Volume& volume = stored.volume;
+    if (IsInForce(volume) && IsAmong(volume.project, words) &&
+        std::ranges::count(replaced, volume) == 0) {
+      cli::Warn(
+          Printable(absl::StrCat(volume.name, " on ", volume.host,
+                                 " is in none of the chosen backups, and keeps its present data")));
+    }
+  }
+}
+
 absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const FleetState& state,
                         const Words& words) {
   if (words.empty()) return BadArguments("give volumes or a project: restore shop/data");
-  const absl::StatusOr<Snapshots> chosen = ChooseSnapshots(flags, session, state, words);
+  const absl::StatusOr<Snapshots> chosen =
+      ChooseSnapshots(flags, session, state, words, KindToRestore(flags, words));
   if (!chosen.ok()) return chosen.status();
   std::map<std::string, std::pair<Transfer, std::vector<Volume>>> by_host;
   std::vector<Volume> all;
@@ -153,10 +231,15 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
     if (snapshot.kind == Snapshot::Kind::kDump) {
       return CommandError(absl::StrCat(
           "backup ", snapshot.number, " is a dump; feed the output of `stele fleet volumes dump ",
-          VolumeIdentity(snapshot.label), "` to its program, and restore other volumes by name"));
+          VolumeIdentity(snapshot.label),
+          "` to its program, and restore other volumes by name. If the backup also lists files, "
+          "they were copied while in use, which is not safe for a database; to restore those, name "
+          "the volume and add --backup ",
+          snapshot.number));
     }
-    const absl::StatusOr<Volume> copy = RestoredCopy(state, snapshot.label, flags.host);
+    absl::StatusOr<Volume> copy = RestoredCopy(state, snapshot.label, flags.host);
     if (!copy.ok()) return copy.status();
+    copy->backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(snapshot.time));
     if (std::ranges::count(*chosen, snapshot.number, &Snapshot::number) < snapshot.parts) {
       cli::Warn(absl::StrCat("backup ", snapshot.number,
                              " also has other volumes of the job, which may then not fit ",
@@ -170,6 +253,7 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
     absl::StrAppend(&report, copy->name, " on ", copy->host, " is restored from backup ",
                     snapshot.number, " of ", cli::OutputTime(snapshot.time), "\n");
   }
+  WarnOfVolumesNotRestored(state, words, all);
   absl::Status status;
   for (const auto& [host, work] : by_host) {
     status.Update(CheckReplacement(state, work.second, flags.is_confirmed));
@@ -187,7 +271,8 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
 absl::Status RunDump(const BackupChoice& flags, cli::Session& session, const FleetState& state,
                      const Words& words) {
   if (words.size() != 1) return BadArguments("give one volume: dump shop/data > shop.sql");
-  const absl::StatusOr<Snapshots> chosen = ChooseSnapshots(flags, session, state, words);
+  const absl::StatusOr<Snapshots> chosen =
+      ChooseSnapshots(flags, session, state, words, Snapshot::Kind::kDump);
   if (!chosen.ok()) return chosen.status();
   const Snapshot& snapshot = chosen->front();
   if (chosen->size() > 1 || snapshot.kind != Snapshot::Kind::kDump) {

@@ -25,6 +25,7 @@ struct MoveFlags {
   void Register(cli::FlagSet& flags) {
     flags.Add("to", &to, "The host that gets the volume");
     flags.Add("from", &from, "The host of the copy that is meant");
+    flags.Add("host", &from, "The same as --from");
   }
 };
 

@@ -37,10 +37,17 @@ std::string InstanceWith(const FleetState& state, const Volume& volume) {
   return "";
 }
 
+// Such a host runs containers that this store does not know.
+bool DisputesTheStore(const FleetState& state, const std::string& host) {
+  const auto stored = state.hosts.find(host);
+  return stored != state.hosts.end() && !stored->second.host.value_or(Host()).dispute.empty();
+}
+
 std::string StateOf(const FleetState& state, const Volume& volume) {
   if (volume.remove) return "removing";
   if (volume.released) return "released";
   if (!state.hosts.contains(volume.host)) return "host-down";
+  if (DisputesTheStore(state, volume.host)) return "unknown";
   return InstanceWith(state, volume).empty() ? "unused" : "in-use";
 }
 
@@ -301,6 +308,11 @@ absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const Fl
   std::vector<Volume> forgotten;
   for (const StoredVolume& copy : *copies) {
     Volume volume = copy.volume;
+    if (DisputesTheStore(state, volume.host)) {
+      return CommandError(absl::StrCat(volume.host,
+                                       " does not follow this store, and may be using ",
+                                       volume.name, "; see `stele fleet hosts`"));
+    }
     const Words jobs = volume.released ? Words() : JobsWith(state, volume);
     const bool is_up = state.hosts.contains(volume.host);
     const std::string user = !jobs.empty() ? jobs.front()

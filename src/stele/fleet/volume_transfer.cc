@@ -160,6 +160,13 @@ absl::Status CheckReplacement(const FleetState& state, const std::vector<Volume>
                               bool is_confirmed) {
   for (const Volume& copy : copies) {
     const std::vector<Volume> rivals = RivalsOf(state, copy);
+    for (const Volume& rival : rivals) {
+      if (std::ranges::count(RivalsOf(state, rivals[0]), rival) > 0) continue;
+      return CommandError(absl::StrCat(
+          "nothing was changed, because the replicas on ", rivals[0].host, " and ", rival.host,
+          " each have their own ", copy.name,
+          ", and this would replace both; give the host of the replica whose data it is"));
+    }
     if (rivals.empty() || is_confirmed) continue;
     return CommandError(absl::StrCat("this restarts the jobs of ", copy.name,
                                      " with other data, and keeps that on ", rivals[0].host,

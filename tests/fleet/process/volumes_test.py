@@ -143,6 +143,8 @@ class VolumesTest(VolumeCase):
         wait_until("the hosts object", lambda: self.volumes("shop") and self.volumes("blog")
                    and self.stele("fleet", "hosts").stdout.count("hosts accept") == 2)
         self.fleet("hosts")
+        self.assertEqual(self.volumes("shop")[0]["state"], "unknown")
+        self.assertIn("does not follow", self.fleet("volumes", "rm", "shop/data", "--yes", code=1))
         time.sleep(5)
         self.assertEqual(self.containers(), before)
         for host in self.hosts:

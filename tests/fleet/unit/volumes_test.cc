@@ -97,6 +97,17 @@ TEST(FleetVolumes, RetentionSparesOtherHistoriesAndSurvivesAWrongClock) {
   EXPECT_EQ(expired({"a", "a", "b", "b", "b"}, absl::InfiniteFuture()), "3");
 }
 
+TEST(FleetVolumes, RetentionCountsADumpAndItsFilesAsOneBackup) {
+  Snapshots all;
+  for (const Snapshot& files : SnapshotsWithOrigins(Words(3, "a"))) {
+    all.emplace_back(files).kind = Snapshot::Kind::kDump;
+    all.push_back(files);
+  }
+  EXPECT_EQ(ExpiredSnapshots(all, all[0].label, absl::InfiniteFuture()).size(), 2);
+  all.resize(4);
+  EXPECT_EQ(ExpiredSnapshots(all, all[0].label, absl::InfiniteFuture()).size(), 0);
+}
+
 class FleetTrees : public testing::Test {
  protected:
   static fs::path NewDirectory() {
@@ -156,6 +167,39 @@ TEST_F(FleetTrees, TheLastPassGivesAnExactCopyWhateverHappenedBefore) {
     ASSERT_EQ(sender_.SendPass(true), absl::OkStatus()) << round;
     ASSERT_TRUE(Listing(source_) == Listing(top_ / "copy")) << round;
   }
+}
+
+// Only the first name of a file keeps its hashes, and each pass makes the other names anew.
+TEST_F(FleetTrees, HardLinksMayBeRearrangedBetweenPasses) {
+  // A digit is one of three files, which the names a, b and c have before and after.
+  std::map<fs::path, std::string> afterwards;
+  const auto arrange = [this](const fs::path& folder, const std::string& files) {
+    for (size_t i = 0; i < files.size(); ++i) {
+      const fs::path file = top_ / (folder.filename().string() + files[i]);
+      const fs::path name = folder / std::string("abc").substr(i, 1);
+      if (!fs::exists(file)) std::ofstream(file) << files[i];
+      if (ContentOf(name) == files.substr(i, 1)) continue;
+      fs::remove(name);
+      fs::create_hard_link(file, name);
+    }
+  };
+  for (const std::string& before : Words{"000", "001", "010", "011", "012"}) {
+    for (int i = 0; i < 27; ++i) {
+      const std::string after = {"012"[i % 3], "012"[i / 3 % 3], "012"[i / 9]};
+      const fs::path folder = source_ / (before + after);
+      fs::create_directory(folder);
+      arrange(folder, before);
+      afterwards[folder] = after;
+    }
+  }
+  absl::SleepFor(absl::Milliseconds(1200));  // until the sender trusts the time stamps
+  ASSERT_EQ(sender_.SendPass(false), absl::OkStatus());
+  for (const auto& [folder, files] : afterwards) arrange(folder, files);
+  ASSERT_EQ(sender_.SendPass(true), absl::OkStatus());
+  for (const fs::directory_entry& entry : fs::directory_iterator(top_)) {
+    if (entry.is_regular_file()) fs::remove(entry);  // it counts as a link
+  }
+  EXPECT_EQ(Listing(source_), Listing(top_ / "copy"));
 }
 
 TEST_F(FleetTrees, OnlyTheBlockIsSentAgainThatChangedThroughAMapping) {
