@@ -47,9 +47,16 @@ stele_library(stele_fuzz_support
   SOURCES wire_service.cc ../storage/etcd/bolt_pages.cc
   LIBS stele_fuzz_entry ${libraries})
 
+# These need one library each, which makes `./dev fuzz TARGET` build much less.
+set(archive_library stele_archive)
+set(join_library stele_pki)
+set(template_library stele_delivery)
+set(value_view_library stele_values)
 foreach(target ${targets} ${parser_targets})
   add_executable(${target}_fuzz ${target}_fuzz.cc)
-  if(target IN_LIST parser_targets)
+  if(DEFINED ${target}_library)
+    target_link_libraries(${target}_fuzz PRIVATE stele_fuzz_entry ${${target}_library})
+  elseif(target IN_LIST parser_targets)
     target_link_libraries(${target}_fuzz PRIVATE stele_fuzz_entry ${parser_libraries})
   else()
     target_link_libraries(${target}_fuzz PRIVATE stele_fuzz_support)
