@@ -30,6 +30,7 @@ with_sanitized_programs() (
 )
 
 # sanitizer_part PRESET [ctest arguments]
+# Sanitized programs keep a CPU busy, so more tests at once would miss the lifetimes of certificates.
 sanitizer_part() {
   local sanitizer=$1 report=$PWD/build/release/$1-report.xml code=0 tests
   shift
@@ -39,7 +40,7 @@ sanitizer_part() {
   ctest --test-dir build/release --show-only=json-v1 -R "^stele_($tests)\$" | sed -n '/^{/,$p' |
     python3 -B tools/with_more_time.py >"build/$sanitizer/part/CTestTestfile.cmake"
   with_sanitized_programs "$sanitizer" ctest --test-dir "build/$sanitizer/part" \
-    -j$((2 * $(tools/job_count --cpus))) --output-on-failure --output-junit "$report" "$@" || code=$?
+    -j"$(tools/job_count --cpus)" --output-on-failure --output-junit "$report" "$@" || code=$?
   [[ -s $report ]] || fail "the test tool left no report"
   python3 -B tools/summarize_tests.py "$report" "$code" default
 }
