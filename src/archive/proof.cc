@@ -94,8 +94,9 @@ class HistoryProver {
     for (Part& part : parts_) {
       const std::string folder = part.archive.id() + "/";
       for (const std::string& each : part.catalog.chunks) objects[folder + each] = &part;
-      for (const Checkpoint& each : part.catalog.checkpoints)
+      for (const Checkpoint& each : part.catalog.checkpoints) {
         objects[folder + NameOf(each)] = &part;
+      }
       for (const Segment& each : part.catalog.segments) objects[folder + NameOf(each)] = &part;
     }
     for (const std::string& name : tested) objects.erase(result_.archive_id + "/" + name);

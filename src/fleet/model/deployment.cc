@@ -43,8 +43,9 @@ Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::
   LeaveOutNewDirectories(job.current, spec.container);
   const bool has_new_container = !existing || spec.container != job.current.spec.container;
   if (spec != job.current.spec) StartRollout(job, std::move(spec));
-  if (request.sharers && (has_new_container || job.current.sharers))
+  if (request.sharers && (has_new_container || job.current.sharers)) {
     job.current.sharers = request.sharers;
+  }
   if (job.rollout == Job::Rollout::kPaused) job = Restart(std::move(job));
   if (request.count && *request.count != job.count) {
     job.count = *request.count;

@@ -10,6 +10,7 @@
 #include "src/archive/losses.h"
 #include "src/base/monotonic_time.h"
 #include "src/command/exit_status.h"
+#include "src/command/runner.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
 #include "src/text/printable.h"

@@ -19,8 +19,9 @@ std::string Renderer::ConfigIdOf(const Snapshot& snapshot) const {
   for (const Target& target : targets_) {
     digests += Sha256Of(target.source.text());
     // Services that no file shows must not cause a reload.
-    if (target.source.uses_services())
+    if (target.source.uses_services()) {
       digests += Sha256Of(target.source.Render(snapshot).value_or(""));
+    }
   }
   for (const auto& [name, value] : snapshot.keys) digests += Sha256Of(name) + Sha256Of(value);
   return absl::BytesToHexString(Sha256Of(digests).substr(0, 8));
