@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/fleet/agent/copied_disk.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/volume_records.h"
@@ -30,6 +31,13 @@ std::string SummaryOf(const FleetState& view) {
   return summary;
 }
 
+std::string CopiedDiskProblem(const std::string& host) {
+  return absl::StrCat(
+      "the host's disk comes from another machine, so its volumes may be stale; start the "
+      "original's agent, or turn that machine off and run `stele fleet hosts accept ",
+      host, "`");
+}
+
 }  // namespace
 
 Continuity::Continuity(Store& store, Engine& engine, Machine& machine, const FleetState& view,
@@ -39,7 +47,9 @@ Continuity::Continuity(Store& store, Engine& engine, Machine& machine, const Fle
       machine_(machine),
       view_(view),
       host_(std::move(host)),
-      saved_(machine.LoadMark()) {}
+      saved_(machine.LoadMark()) {
+  if (IsOfCopiedDisk(saved_.id)) problem_ = CopiedDiskProblem(host_);
+}
 
 StoredMark Continuity::Stored() const {
   const auto found = view_.marks.find(host_);
@@ -66,6 +76,10 @@ std::string Continuity::DisputeId() const { return absl::StrCat(saved_.id, "/", 
 std::string Continuity::Objection(const std::vector<Assignment>& assignments) const {
   const Mark mark = Stored().mark;
   const std::string command = absl::StrCat("`stele fleet hosts accept ", host_, "`");
+  if (IsOfCopiedDisk(saved_.id)) {
+    if (!view_.volumes.empty()) return CopiedDiskProblem(host_);
+    if (mark.id == OriginalMarkId(saved_.id) && mark.count >= saved_.low) return "";
+  }
   if (mark.id == saved_.id && mark.count > saved_.high) {
     if (view_.volumes.empty()) return "";
     return "the host's disk is older than the store remembers, so its volumes may be stale; to use "
@@ -87,7 +101,8 @@ std::string Continuity::Objection(const std::vector<Assignment>& assignments) co
   if (losses.empty()) return "";
   return absl::StrCat("the store is ", mark.id == saved_.id ? "older than" : "not",
                       " the one that this host knew, and would ", absl::StrJoin(losses, ", "),
-                      "; bring the right store back, or run ", command);
+                      "; bring the right store back, or run ", command,
+                      mark.id.empty() ? ", also if the host was renamed" : "");
 }
 
 void Continuity::Observe(bool is_snapshot, const std::vector<Assignment>& assignments) {
@@ -99,7 +114,8 @@ void Continuity::Observe(bool is_snapshot, const std::vector<Assignment>& assign
   if (is_snapshot || Knows(mark)) is_accepted_ = false;
   const bool follows = Knows(mark) || is_accepted_ || mark.accepted == DisputeId();
   const std::string problem = follows ? "" : Objection(assignments);
-  is_accepted_ = problem.empty() && !Knows(mark);
+  // A copy may wait long for its name, while the original gets its first volume.
+  is_accepted_ = problem.empty() && !Knows(mark) && (follows || !IsOfCopiedDisk(saved_.id));
   if (std::exchange(problem_, problem) == problem) return;
   problem.empty() ? machine_.Info("following the store again") : machine_.Warn(problem);
 }
@@ -114,6 +130,11 @@ void Continuity::Step(Tick& tick, int64_t lease, const Words& held, bool has_rep
   SavedMark wanted = saved_;
   wanted.held = held;
   if (wanted.id.empty()) wanted.id = absl::StrCat(absl::Hex(lease));
+  if (IsOfCopiedDisk(wanted.id)) {
+    // Beyond the count that the original may have allowed, so that its disk is now the older one.
+    wanted.id = OriginalMarkId(wanted.id);
+    wanted.high = std::max(wanted.high, stored.mark.count) + 2;
+  }
   if (is_continuous) wanted.low = stored.mark.count;
   if (is_due) wanted.high = std::max({wanted.high, wanted.low + 1, stored.mark.count + 1});
   if (wanted != saved_) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/agent/copied_disk.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 
@@ -12,6 +13,11 @@ namespace {
 
 constexpr int kRenewalsPerTtl = 5;
 constexpr absl::Duration kStoreRetry = absl::Milliseconds(300);
+
+// A clone that nobody has accepted must not lock the original out.
+bool YieldsTo(const Host& holder, const Host& applicant) {
+  return IsOfCopiedDisk(holder.dispute) && applicant.dispute.empty();
+}
 
 }  // namespace
 
@@ -94,7 +100,7 @@ void Presence::Register(Tick& tick) {
   if (record.lease == lease_) {
     if (!std::exchange(was_registered_, true)) machine_.Info("registered as " + host_.name);
     if (record.host == host_) return;
-  } else if (record.lease != 0 && record.host) {
+  } else if (record.lease != 0 && record.host && !YieldsTo(*record.host, host_)) {
     // An agent that was restarted takes over from its former self, once.
     if (record.host->address != host_.address) {
       return Complain(absl::StrCat("the agent at ", record.host->address, " has the name ",

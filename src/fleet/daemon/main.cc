@@ -18,6 +18,7 @@
 #include "src/fleet/agent/guarded_feed.h"
 #include "src/fleet/daemon/agent_flags.h"
 #include "src/fleet/daemon/enrolment.h"
+#include "src/fleet/daemon/host_identity.h"
 #include "src/fleet/daemon/http_api.h"
 #include "src/fleet/daemon/local_machine.h"
 #include "src/fleet/daemon/log.h"
@@ -118,6 +119,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   auto machine = LocalMachine::Open(settings.state_directory, host.name);
   if (!machine.ok()) return machine.status();
   settings.state_directory = (*machine)->fence_directory().parent_path();
+  if (auto noted = RecordHostIdentity(settings.state_directory, host); !noted.ok()) return noted;
   ContainerDefaults defaults = {.host = host.name,
                                 .network = {.host_address = host.address},
                                 .cgroup_parent = flags.cgroup_parent,

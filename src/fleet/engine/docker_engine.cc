@@ -12,6 +12,8 @@
 #include "absl/time/clock.h"
 #include "src/fleet/engine/container_options.h"
 #include "src/fleet/engine/default_bridge.h"
+#include "src/fleet/engine/former_names.h"
+#include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/system/files.h"
 
@@ -49,14 +51,9 @@ std::string DockerEngine::PathOf(const std::string& instance) const {
 absl::StatusOr<std::vector<Container>> DockerEngine::List() const { return ListWith({}); }
 
 absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& labels) const {
-  Json filters = {{"label", labels}};
-  filters["label"].push_back(absl::StrCat(kHostLabel, "=", defaults_.host));
   const absl::StatusOr<Json> entries =
-      api_.Call({.url = "/containers/json?all=1&filters=" + UrlEscaped(JsonText(filters))});
-  if (!entries.ok()) return Explained(entries.status(), "cannot list containers");
-  if (!entries->is_array()) {
-    return absl::UnknownError(api_.socket() + " does not serve the Docker API");
-  }
+      ListAndAdopt(api_, defaults_.state_directory, defaults_.host, labels);
+  if (!entries.ok()) return entries.status();
   std::vector<Container> containers;
   for (const Json& entry : *entries) {
     std::optional<Container> container = ContainerOf(entry);
@@ -163,6 +160,7 @@ absl::Status DockerEngine::SaveMark(const SavedMark& mark) const {
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
   ForgetOverdueCommand(assignment.id);
   if (absl::Status whole = CheckFilledVolumes(assignment); !whole.ok()) return whole;
+  if (absl::Status alone = CheckNoOtherWriter(api_, assignment); !alone.ok()) return alone;
   // Also for a container that exists, because a reboot takes its secrets away.
   const absl::StatusOr<StringMap> paths = files_.Prepare(assignment);
   if (!paths.ok()) return Explained(paths.status(), "cannot prepare its files");

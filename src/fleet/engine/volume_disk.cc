@@ -147,7 +147,7 @@ absl::Status VolumeDisk::CheckUnmounted(const std::string& name, bool counts_sto
       if (TextAt(mount, "/Name") != name && !TextAt(mount, "/Source").ends_with("/" + name)) {
         continue;
       }
-      const bool will_stop = !counts_stopped && MemberAt(container, "/Labels").contains(kHostLabel);
+      const bool will_stop = !counts_stopped && TextAt(container, "/Labels/stele.host") == host_;
       return {will_stop ? absl::StatusCode::kUnavailable : absl::StatusCode::kUnknown,
               "a container has it"};
     }

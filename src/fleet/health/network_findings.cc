@@ -15,15 +15,80 @@ namespace stele::fleet {
 namespace {
 
 constexpr char kNoNetwork[] = "no-network";
+constexpr char kOffNetwork[] = "off-network";
 
 const Host* HostThatIsUp(const FleetState& state, const std::string& name) {
   const auto stored = state.hosts.find(name);
   return stored == state.hosts.end() || !stored->second.host ? nullptr : &*stored->second.host;
 }
 
+bool IsMeantToRun(const Instance& instance) {
+  return instance.assignment && !instance.assignment->finished && !instance.assignment->stop;
+}
+
 bool UsesNetwork(const Instance& instance) {
-  return instance.assignment && !instance.assignment->address.empty() &&
-         !instance.assignment->finished && !instance.assignment->stop;
+  return IsMeantToRun(instance) && !instance.assignment->address.empty();
+}
+
+std::set<std::string> NeighborsOf(const FleetState& state, const std::string& job) {
+  std::set<std::string> networks;
+  for (const auto& [name, instance] : state.instances) {
+    if (!IsMeantToRun(instance) || instance.assignment->job != job) continue;
+    const ContainerSpec& spec = instance.assignment->container;
+    for (const Attachment& each : spec.networks) networks.insert(each.network);
+  }
+  std::set<std::string> neighbors;
+  if (networks.empty()) return neighbors;
+  for (const auto& [name, instance] : state.instances) {
+    if (!IsMeantToRun(instance) || instance.assignment->job == job) continue;
+    for (const Attachment& each : instance.assignment->container.networks) {
+      if (networks.contains(each.network)) neighbors.insert(instance.assignment->job);
+    }
+  }
+  return neighbors;
+}
+
+// Instances get no address if they are placed while no host has a network.
+std::map<std::string, const Host*> JobsOffNetwork(const FleetState& state) {
+  const bool is_off_everywhere = std::ranges::all_of(state.hosts, [](const auto& each) {
+    return !each.second.host || each.second.host->network_problem == kNetworkIsOff;
+  });
+  std::map<std::string, const Host*> jobs;
+  if (is_off_everywhere) return jobs;
+  for (const auto& [name, instance] : state.instances) {
+    if (!IsMeantToRun(instance) || UsesNetwork(instance)) continue;
+    const Host* host = HostThatIsUp(state, name.second);
+    if (host == nullptr || host->network_problem.empty() ||
+        instance.assignment->container.networks.empty()) {
+      continue;
+    }
+    const Host*& worst = jobs[instance.assignment->job];
+    if (worst == nullptr || worst->network_problem == kNetworkIsOff) worst = host;
+  }
+  return jobs;
+}
+
+Findings AboutJobsOffNetwork(const FleetState& state) {
+  Findings findings;
+  for (const auto& [job, host] : JobsOffNetwork(state)) {
+    std::set<std::string> missed = NeighborsOf(state, job);
+    const auto stored = state.jobs.find(job);
+    if (stored != state.jobs.end() && stored->second.job &&
+        !stored->second.job->current.spec.domains.empty()) {
+      missed.insert("its domains");
+    }
+    if (missed.empty()) continue;
+    findings.push_back(
+        {kOffNetwork,
+         job,
+         absl::StrCat(job, " is cut off from ", absl::StrJoin(missed, ", "), ", because ",
+                      host->name, " has no container network: ", host->network_problem),
+         "correct that, or move the job; if it needs no network, give the agent --network=off",
+         host->network_problem != kNetworkIsOff,
+         {host->name},
+         job});
+  }
+  return findings;
 }
 
 std::string CommandLine(const Host& host, const std::string& command) {
@@ -152,7 +217,7 @@ bool CutsPath(const Finding& finding, const Reach& reach) {
 }  // namespace
 
 Findings NetworkFindings(const FleetState& state) {
-  Findings findings;
+  Findings findings = AboutJobsOffNetwork(state);
   std::map<std::pair<std::string, std::string>, Words> ports;
   Words untested;
   for (const auto& [name, stored] : state.hosts) {
@@ -183,7 +248,7 @@ Findings NetworkFindings(const FleetState& state) {
 }
 
 Reach ReachOf(const FleetState& state, const std::string& job) {
-  Reach reach = {job};
+  Reach reach = {.job = job, .neighbors = NeighborsOf(state, job)};
   std::set<std::string> networks;
   bool is_published = false;
   for (const auto& [name, instance] : state.instances) {
@@ -210,6 +275,10 @@ Reach ReachOf(const FleetState& state, const std::string& job) {
 }
 
 Impact ImpactOf(const Finding& finding, const Reach& reach) {
+  if (finding.kind == kOffNetwork) {
+    if (finding.job != reach.job && !reach.neighbors.contains(finding.job)) return Impact::kNone;
+    return finding.is_problem ? Impact::kBroken : Impact::kWarning;
+  }
   if (finding.hosts.empty() || reach.own.empty()) return Impact::kNone;
   if (finding.kind == fault::kPort) {
     if (finding.job.empty() ? !reach.has_domains : finding.job != reach.job) return Impact::kNone;

@@ -20,6 +20,7 @@ struct Reach {
   std::set<std::string> partners = {};  // they run instances on its networks, its own included
   std::set<std::string> ingress = {};   // they should serve its published ports and domains
   bool has_domains = false;
+  std::set<std::string> neighbors = {};  // the other jobs that ask for one of its networks
 };
 
 // Without any hosts if the job has no instance on the network.

@@ -23,6 +23,7 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/fleet/system/files.h"
+#include "src/fleet/transfer/known_repository.h"
 #include "src/fleet/transfer/restic.h"
 #include "src/fleet/transfer/tree_stream.h"
 
@@ -127,14 +128,24 @@ class BackupRun {
     }
   }
 
+  absl::Status Create() const {
+    if (absl::Status created = restic_.Init(); !created.ok()) return created;
+    const absl::StatusOr<std::string> id = restic_.Id();
+    return id.ok() ? RememberRepository(site_, *id) : id.status();
+  }
+
   absl::Status Open(bool may_create) {
-    const absl::StatusOr<std::string> listed = restic_.List();
-    if (absl::IsNotFound(listed.status())) {
-      if (may_create) return restic_.Init();
+    const absl::StatusOr<std::string> id = restic_.Id();
+    if (!id.ok()) return id.status();
+    if (absl::Status known = CheckRepository(site_, *id); !known.ok()) return known;
+    if (id->empty()) {
+      if (may_create) return Create();
       return absl::NotFoundError(
-          absl::StrCat(listed.status().message(),
+          absl::StrCat("there are no backups of volumes at ", site_.backups.url,
                        " any more; if that is intended, run `stele fleet volumes backup`"));
     }
+    if (absl::Status noted = RememberRepository(site_, *id); !noted.ok()) return noted;
+    const absl::StatusOr<std::string> listed = restic_.List();
     const absl::StatusOr<Snapshots> all = listed.ok() ? DecodeSnapshots(*listed) : listed.status();
     if (!all.ok()) return all.status();
     snapshots_ = *all;

@@ -9,8 +9,8 @@
 namespace stele::fleet {
 
 // Follows the policy of the first volume, and writes the outcome into the records. Returns the
-// backup's number. Only a command creates a repository where there has been one before, because
-// that may be a directory that is not mounted.
+// backup's number. Only a command creates a repository for a volume that has had a backup, and only
+// if CheckRepository allows it.
 absl::StatusOr<int64_t> BackUpVolumes(const Site& site, const std::vector<Volume>& volumes,
                                       bool is_by_command, const OnProgress& progress);
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
+#include "src/fleet/engine/other_writers.h"
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
@@ -17,6 +18,7 @@
 #include "src/fleet/system/files.h"
 #include "src/fleet/transfer/agent_client.h"
 #include "src/fleet/transfer/backup_run.h"
+#include "src/fleet/transfer/known_repository.h"
 #include "src/fleet/transfer/restic.h"
 #include "src/fleet/transfer/tar.h"
 #include "src/fleet/transfer/tree_receiver.h"
@@ -63,19 +65,17 @@ class Operation {
     const Restic restic(site_, progress_);
     switch (transfer_.action) {
       case Action::kSend:
-        return Send();
+        return WithoutOtherWriters([this] { return Send(); });
       case Action::kReceive:
         return Staged([this] { return Receive(); });
       case Action::kExport:
-        return Export();
+        return transfer_.live ? Export() : WithoutOtherWriters([this] { return Export(); });
       case Action::kImport:
         return Staged([this] { return Import(); });
       case Action::kBackUp:
         return BackUp();
-      case Action::kListBackups: {
-        const absl::StatusOr<std::string> listed = restic.List();
-        return listed.ok() ? Emit(FrameKind::kOutput, *listed) : listed.status();
-      }
+      case Action::kListBackups:
+        return ListBackups(restic);
       case Action::kRestore:
         return Staged([&] {
           absl::Status status;
@@ -89,6 +89,20 @@ class Operation {
         return restic.ReadDump(transfer_.snapshots[0], output_);
     }
     return absl::UnimplementedError("unknown action");
+  }
+
+  absl::Status ListBackups(const Restic& restic) {
+    const absl::StatusOr<std::string> id = restic.Id();
+    if (!id.ok()) return id.status();
+    if (absl::Status known = CheckRepository(site_, *id); !known.ok()) return known;
+    const absl::StatusOr<std::string> listed = restic.List();
+    return listed.ok() ? Emit(FrameKind::kOutput, *listed) : listed.status();
+  }
+
+  absl::Status WithoutOtherWriters(const std::function<absl::Status()>& work) const {
+    absl::Status status = CheckNoOtherWriter(site_.docker.api(), site_.host, volumes_);
+    if (status.ok()) status = work();
+    return status.ok() ? CheckNoOtherWriter(site_.docker.api(), site_.host, volumes_) : status;
   }
 
   absl::Status Emit(FrameKind kind, std::string_view data) {
@@ -131,7 +145,8 @@ class Operation {
       absl::Status plain = site_.docker.volumes().PlaceOf(name).status();
       if (!plain.ok() && !absl::IsNotFound(plain)) return plain;
     }
-    absl::Status status = MakeStages();
+    absl::Status status = CheckNoOtherWriter(site_.docker.api(), site_.host, volumes_);
+    if (status.ok()) status = MakeStages();
     if (status.ok()) status = fill();
     for (size_t i = 0; i < stages_.size() && status.ok(); ++i) {
       if (transfer_.action == Transfer::Action::kReceive || !IsStandIn(volumes_[i])) continue;

@@ -10,6 +10,16 @@
 #include "src/fleet/transfer/tree_stream.h"
 
 namespace stele::fleet {
+namespace {
+
+bool LacksRepository(const absl::Status& status) {
+  const absl::string_view message = status.message();
+  return absl::StrContains(message, "config file") &&
+         (absl::StrContains(message, "does not exist") ||
+          absl::StrContains(message, "no such file"));
+}
+
+}  // namespace
 
 absl::StatusOr<std::string> Restic::Run(const Words& arguments, const OnBytes& on_output,
                                         const std::string& directory, int tolerated_code) const {
@@ -44,14 +54,20 @@ absl::StatusOr<std::string> Restic::OutputOf(const Words& arguments,
 
 absl::Status Restic::Init() const { return OutputOf({"init"}, "creating the repository").status(); }
 
+absl::StatusOr<std::string> Restic::Id() const {
+  const auto output = OutputOf({"cat", "config", "--json", "--no-lock"}, "listing the backups");
+  if (LacksRepository(output.status())) return std::string();
+  if (!output.ok()) return output.status();
+  std::string id = TextAt(Json::parse(*output, nullptr, /*allow_exceptions=*/false), "/id");
+  if (id.empty()) return absl::UnknownError("restic did not print the repository's ID");
+  return id;
+}
+
 absl::StatusOr<std::string> Restic::List() const {
   auto output = OutputOf({"snapshots", "--json", "--no-lock"}, "listing the backups");
-  const absl::string_view message = output.status().message();
-  const bool is_absent =
-      absl::StrContains(message, "config file") &&
-      (absl::StrContains(message, "does not exist") || absl::StrContains(message, "no such file"));
-  return is_absent ? absl::NotFoundError("there are no backups of volumes at " + site_.backups.url)
-                   : output;
+  return LacksRepository(output.status())
+             ? absl::NotFoundError("there are no backups of volumes at " + site_.backups.url)
+             : output;
 }
 
 absl::Status Restic::BackUp(const std::filesystem::path& place, const std::string& parent,

@@ -18,6 +18,8 @@ class Restic {
   Restic(const Site& site, OnProgress progress) : site_(site), progress_(std::move(progress)) {}
 
   absl::Status Init() const;
+  // Empty if there seems to be no repository.
+  absl::StatusOr<std::string> Id() const;
   // For DecodeSnapshots. NotFound if there seems to be no repository.
   absl::StatusOr<std::string> List() const;
   // Sets the snapshot's ID. Only the files that have changed since `parent` are read.

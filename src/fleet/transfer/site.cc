@@ -4,6 +4,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
+#include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/store/client_calls.h"
@@ -39,10 +40,12 @@ absl::Status Site::CheckCurrent(const Words& volumes) const {
 
 absl::Status Site::WhilePaused(const Words& volumes, const OnProgress& progress,
                                const std::function<absl::Status()>& work) const {
+  if (auto alone = CheckNoOtherWriter(docker.api(), host, volumes); !alone.ok()) return alone;
   WithAgent([&](Agent& own) { own.PauseWriters(volumes); });
   absl::Status status = AwaitAgent([&](Agent& own) { return !own.HasWriters(volumes); },
                                    "stopping the containers", progress);
   if (status.ok()) status = work();
+  if (status.ok()) status = CheckNoOtherWriter(docker.api(), host, volumes);
   WithAgent([&](Agent& own) { own.ResumeWriters(volumes); });
   return status;
 }

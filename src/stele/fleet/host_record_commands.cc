@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
@@ -68,6 +69,7 @@ absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const Fl
 }
 
 absl::Status CheckNoLastCopy(const FleetState& state, const std::string& host) {
+  Words last;
   for (const auto& [name, stored] : state.volumes) {
     if (name.second != host || stored.volume.remove) continue;
     const auto is_successor = [](const Volume& each) { return IsInForce(each) && !each.pending; };
@@ -75,11 +77,12 @@ absl::Status CheckNoLastCopy(const FleetState& state, const std::string& host) {
         std::ranges::any_of(CopiesCalled(state, name.first, ""), is_successor)) {
       continue;
     }
-    return CommandError(absl::StrCat(host, " has the last copy of ", name.first,
-                                     "; `stele fleet volumes` can `move` it, `restore` it on "
-                                     "another host, or `release` and `rm` it"));
+    last.push_back(name.first);
   }
-  return absl::OkStatus();
+  if (last.empty()) return absl::OkStatus();
+  return CommandError(absl::StrCat(host, " has the last copy of ", absl::StrJoin(last, ", "),
+                                   "; `stele fleet volumes` can `move` a volume, `restore` it on "
+                                   "another host, or `release` and `rm` it"));
 }
 
 // The mark stays: a host that returns then follows the store, and removes its former containers.

@@ -1,0 +1,16 @@
+// Remembers which repository is at the backup URL, so that neither a directory without its mount
+// nor an emptied bucket passes for it. The store has the ID for all hosts, and each host keeps it
+// in case the store is lost.
+#pragma once
+
+#include <string>
+
+#include "src/fleet/transfer/site.h"
+
+namespace stele::fleet {
+
+// `id` is empty if there is no repository.
+absl::Status CheckRepository(const Site& site, const std::string& id);
+absl::Status RememberRepository(const Site& site, const std::string& id);
+
+}  // namespace stele::fleet
