@@ -131,8 +131,13 @@ class LabCase(unittest.TestCase):
     @classmethod
     def wait_for_hosts(cls):
         for host in cls.hosts:
-            fleet_lab.wait_until(f"{host.name} is healthy",
-                                 lambda: serves(f"{host.address}:2390", "/health"))
+            try:
+                fleet_lab.wait_until(f"{host.name} is healthy",
+                                     lambda: serves(f"{host.address}:2390", "/health"))
+            except TimeoutError as error:
+                for log in host.directory.glob("*.log"):
+                    error.add_note(f"{log.name}: {log.read_text(errors='replace')[-2000:]}")
+                raise
 
     @classmethod
     def stele(cls, *words, user=None, code=0, stdin=""):
