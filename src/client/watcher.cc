@@ -21,6 +21,11 @@ using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchRequest;
 using etcdserverpb::WatchResponse;
 
+// gRPC repeats a stream by itself if the server closes the connection before it has seen it, and
+// version 1.51 may then never report the stream's next step. So each step up to the first response
+// has a limit, after which the watch is opened again.
+constexpr absl::Duration kOpeningStepTime = absl::Seconds(5);
+
 // One gRPC stream with at most one operation under way; ended and drained by its destructor.
 struct OpenStream {
   Connection connection;
@@ -29,6 +34,7 @@ struct OpenStream {
   WatchResponse incoming;
   grpc::Status ending;
   std::string token;
+  std::optional<TimeLimit> opening_limit;  // until the first response
 };
 
 // What the completion queue's only outstanding operation is.
@@ -99,9 +105,17 @@ class Watcher::Stream {
     }
     void* tag = nullptr;
     bool ok = false;
-    if (queue_.AsyncNext(&tag, &ok, ToDeadline(limit)) != grpc::CompletionQueue::GOT_EVENT) {
-      return absl::DeadlineExceededError("no new events on the watch");
+    const bool is_opening = open_ != nullptr && open_->opening_limit.has_value();
+    const bool may_give_up = is_opening && open_->opening_limit->Left() < limit.Left();
+    if (queue_.AsyncNext(&tag, &ok, ToDeadline(may_give_up ? *open_->opening_limit : limit)) !=
+        grpc::CompletionQueue::GOT_EVENT) {
+      if (!may_give_up) return absl::DeadlineExceededError("no new events on the watch");
+      open_->opening_limit.reset();
+      renewing_ = true;
+      open_->context.TryCancel();
+      return absl::OkStatus();
     }
+    if (is_opening) open_->opening_limit.emplace(kOpeningStepTime);
     Completed(std::exchange(operation_, Operation::kNone), ok);
     return failure_;
   }
@@ -142,6 +156,7 @@ class Watcher::Stream {
     absl::MutexLock lock(&mutex_);
     open_ = std::move(open);
     if (cancelled_) open_->context.TryCancel();
+    open_->opening_limit.emplace(kOpeningStepTime);
     operation_ = Operation::kOpen;
     open_->wire->StartCall(Tag());
     return absl::OkStatus();
@@ -178,6 +193,7 @@ class Watcher::Stream {
   }
 
   void Received() {
+    open_->opening_limit.reset();
     // Refused for the token alone, which lives for some minutes: a new one may do.
     if (open_->incoming.canceled() && renewals_ < kRenewalsMax &&
         connections_->credentials().Renews(open_->token, open_->incoming.cancel_reason())) {
@@ -242,7 +258,7 @@ class Watcher::Stream {
   Operation operation_ = Operation::kNone;
   int attempt_ = 0;
   int renewals_ = 0;       // logins since the watch was last told anything
-  bool renewing_ = false;  // the stream ends because of its token
+  bool renewing_ = false;  // the stream ends because of its token, or of its silence
   int64_t reopened_count_ = 0;
   bool created_ = false;
   bool ended_ = false;  // by the server's word
