@@ -19,6 +19,7 @@ GuardedFeed::GuardedFeed(Store& store, const std::string& prefix, const std::str
 
 void GuardedFeed::Take(const Changes& changes) {
   if (changes.is_snapshot) {
+    is_holding_ = true;
     held_.clear();
     mark_.reset();
     mark_subscription_ = store_.Follow(mark_key_, [this](const Changes& news) {
@@ -30,7 +31,7 @@ void GuardedFeed::Take(const Changes& changes) {
       }
     });
   }
-  if (mark_subscription_ == nullptr) return on_changes_(changes);
+  if (!is_holding_) return on_changes_(changes);
   revision_ = changes.revision;
   for (const Entry& entry : changes.entries) {
     held_.erase(entry.key);
@@ -39,8 +40,9 @@ void GuardedFeed::Take(const Changes& changes) {
 }
 
 void GuardedFeed::Step() {
-  if (mark_subscription_ == nullptr || !mark_ || revision_ == 0 || !knows_(*mark_)) return;
-  mark_subscription_.reset();
+  if (!is_holding_ || !mark_ || revision_ == 0 || !knows_(*mark_)) return;
+  // The mark's watch stays, because cancelling one that is just opening can cost the connection.
+  is_holding_ = false;
   Changes snapshot = {true, revision_};
   for (auto& [key, entry] : std::exchange(held_, {})) snapshot.entries.push_back(std::move(entry));
   on_changes_(snapshot);

@@ -29,6 +29,7 @@ class GuardedFeed {
   const std::string mark_key_;
   const std::function<bool(const Mark&)> knows_;
   const std::function<void(const Changes&)> on_changes_;
+  bool is_holding_ = false;
   // While a snapshot is held back: its keys, and the mark as it was read after it.
   std::map<std::string, Entry> held_;
   int64_t revision_ = 0;
