@@ -18,3 +18,4 @@ stele_python_test(stele_kubernetes_test kubernetes_test.py TIMEOUT 600 WEIGHT 4 
 stele_python_test(stele_go_clientv3_test go_clientv3_test.py TIMEOUT 600 WEIGHT 2 LONG
   ARGS ${CMAKE_CURRENT_BINARY_DIR}/go_clientv3)
 stele_python_test(stele_library_restore_test library_restore_test.py TIMEOUT 240)
+stele_python_test(stele_silent_watch_test silent_watch_test.py TIMEOUT 120)
