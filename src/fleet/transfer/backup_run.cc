@@ -253,8 +253,9 @@ class BackupRun {
       while (const auto frame = TakeFrame(*frames)) {
         advanced_at = client::BootTime();
         if (frame->first == FrameKind::kOutput) file << frame->second;
-        if (frame->first == FrameKind::kErrors)
+        if (frame->first == FrameKind::kErrors) {
           errors.append(frame->second, 0, 300 - errors.size());
+        }
       }
       absl::Status going = CheckFreeSpace(path);
       going.Update(progress_("dumping", 0, 0));
