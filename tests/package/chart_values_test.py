@@ -34,15 +34,16 @@ WITHOUT_EFFECT = """
     podManagementPolicy=Parallel  networkPolicy.enabled=false,networkPolicy.allowExternal=false
     disasterRecovery.enabled=false,disasterRecovery.pvc.size=2Gi  auth.rbac.create=true
 """.split()
+BACKUP_JOB = "backup.url=s3://b/p,resizeJob.enabled=false"  # the tests see one object of each kind
 EFFECTS = {
     "podAntiAffinityPreset=hard": "requiredDuringScheduling",
     "podAntiAffinityPreset=hard,affinity.nodeAffinity.a=b": "requiredDuringScheduling",
     "nodeAffinityPreset.type=hard,nodeAffinityPreset.key=a,nodeAffinityPreset.values={b}":
         "nodeSelectorTerms",
-    "backup.url=s3://b/p,backup.s3VirtualHosted=true": "--s3-virtual-hosted",
-    "backup.url=s3://b/p,backup.s3InstanceRole=true": "--s3-instance-role",
-    "backup.url=s3://b/p,backup.s3Encryption=AES256": "--s3-encryption=AES256",
-    "backup.url=s3://b/p,backup.verifyEvery=1h": "--verify-every=1h",
+    f"{BACKUP_JOB},backup.s3VirtualHosted=true": "--s3-virtual-hosted",
+    f"{BACKUP_JOB},backup.s3InstanceRole=true": "--s3-instance-role",
+    f"{BACKUP_JOB},backup.s3Encryption=AES256": "--s3-encryption=AES256",
+    f"{BACKUP_JOB},backup.verifyEvery=1h": "--verify-every=1h",
     "pdb.minAvailable=51%": "minAvailable: 51%",
     "pdb.maxUnavailable=0": "maxUnavailable: 0",
     "replicaCount=2": "maxUnavailable: 0",
