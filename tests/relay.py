@@ -1,13 +1,16 @@
 """Passes TCP connections on to another port, until a test has something against it."""
 
+import queue
 import socket
 import threading
+import time
 
 
 class Relay:
-    """`port` 0: any free one."""
+    """`port` 0: any free one. `delay_s` applies in each direction, and can change later."""
 
-    def __init__(self, target, port=0):
+    def __init__(self, target, port=0, delay_s=None):
+        self.delay_s = delay_s
         self.target = target
         self.listener = socket.create_server(("127.0.0.1", port))
         self.port = self.listener.getsockname()[1]
@@ -34,9 +37,30 @@ class Relay:
             for ends in ((connection, onward), (onward, connection)):
                 threading.Thread(target=self._copy, args=ends, daemon=True).start()
 
+    def _delayed(self, chunks):
+        """Reads ahead, so that the delays of successive chunks do not add up."""
+        arrived = queue.Queue(1024)
+
+        def read():
+            try:
+                for data in chunks:
+                    arrived.put((time.monotonic() + self.delay_s, data))
+            except OSError:
+                pass
+            arrived.put(None)
+
+        threading.Thread(target=read, daemon=True).start()
+        for due, data in iter(arrived.get, None):
+            time.sleep(max(0, due - time.monotonic()))
+            yield data
+
     def _copy(self, source, sink):
         try:
-            while data := source.recv(65536):
+            chunks = iter(lambda: source.recv(65536), b"")
+            if self.delay_s is not None:
+                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                chunks = self._delayed(chunks)
+            for data in chunks:
                 if not self.is_silent:
                     sink.sendall(data)
         except OSError:

@@ -4,11 +4,11 @@
 bench() {
   bootstrap_with_references
   case ${1:-} in
-    side-by-side | scale)
+    side-by-side | scale | slow-disk | sustained | two-builds)
       local script=bench/comparison/${1//-/_}
       shift
       build steled stele-bench
-      if [[ $script == */side_by_side && " $* " != *" --reference"* ]]; then
+      if [[ $script != */scale && " $* " != *" --reference"* ]]; then
         tools/unpack_bench_reference
         set -- --reference build/bench-reference/usr/bin/etcd "$@"
       fi

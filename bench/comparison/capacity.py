@@ -3,7 +3,7 @@
 import functools
 import os
 import pathlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from .certificates import make_certificates
@@ -58,32 +58,35 @@ def device_bytes(path: str) -> int:
     return 512 * int(counters.read_text().split()[6]) if counters.exists() else 0
 
 
-def run_nodes(setting: Any, server: Any, members: int, nodes: int) -> Record:
+def run_nodes(generator: Any, work_dir: str, server: pathlib.Path, members: int, seconds: int,
+              nodes: int, flags: Sequence[str] = ()) -> Record:
     """One run on a new cluster. Disk writes include those of the objects that exist beforehand."""
-    tls = make_certificates(setting.work_dir, mutual=True)
-    generator = setting.generator.with_flags(tls.client_flags())
-    arguments = ["nodes", f"--nodes={nodes}", f"--duration={setting.scale.capacity_s}s"]
+    tls = make_certificates(work_dir, mutual=True)
+    generator = generator.with_flags(tls.client_flags())
+    arguments = ["nodes", f"--nodes={nodes}", f"--duration={seconds}s", *flags]
     cluster: Any = Cluster(  # type: ignore[no-untyped-call]
-        server.binary, setting.work_dir, generator.answers, members, tls=tls,
-        flags=[QUOTA_FLAG])
+        server, work_dir, generator.answers, members, tls=tls, flags=[QUOTA_FLAG])
     with cluster:
         before = written_bytes(cluster.pids)
-        device_before = device_bytes(setting.work_dir)
+        device_before = device_bytes(work_dir)
         try:
-            result = generator.run(cluster.endpoints, arguments, 600, cluster.pids)
+            result = generator.run(cluster.endpoints, arguments, seconds + 600, cluster.pids)
         except LoadFailed as error:
             return {"x": nodes, "error": str(error)}
         return {**generator.figures(result), "x": nodes, "cpu_s": result["server_cpu_s"],
+                "elapsed_s": result["elapsed_s"],
+                "watch_p99_us": result["operations"]["watch"]["p99_us"],
                 "watch_max_us": result["operations"]["watch"]["max_us"],
                 "written_bytes": written_bytes(cluster.pids) - before,
-                "device_bytes": device_bytes(setting.work_dir) - device_before,
+                "device_bytes": device_bytes(work_dir) - device_before,
                 "peak_rss_bytes": cluster.memory_bytes("VmHWM")}
 
 
 def measure(setting: Any, server: Any, members: int) -> Iterator[tuple[str, Record]]:
     scale = setting.scale
     first = scale.capacity_nodes if members == 1 else scale.capacity_nodes * 2 // 5
-    run = functools.cache(functools.partial(run_nodes, setting, server, members))
+    run = functools.cache(functools.partial(
+        run_nodes, setting.generator, setting.work_dir, server.binary, members, scale.capacity_s))
     yield "nodes-cost", run(first)
     tried: list[int] = []
 

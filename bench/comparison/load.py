@@ -35,13 +35,14 @@ def attempt(case, measure):
 class Generator:
     """The load generator's program. `nice` is not touched: all run at the caller's priority."""
 
-    def __init__(self, binary, flags=()):
+    def __init__(self, binary, flags=(), shows_progress=False):
+        self._shows_progress = shows_progress
         self._binary = binary
         self._flags = flags
 
     def with_flags(self, flags):
         """A generator that adds `flags`, such as those for TLS, to every run."""
-        return Generator(self._binary, flags)
+        return Generator(self._binary, flags, self._shows_progress)
 
     def answers(self, endpoint):
         """Whether one put succeeds."""
@@ -137,7 +138,7 @@ class Generator:
                    "--json"]
         if server_pids:
             command += ["--server-pids", ",".join(map(str, server_pids))]
-        return RunningLoad(command)
+        return RunningLoad(command, self._shows_progress and bool(server_pids))
 
 
 def measure_etcd_benchmark(program, cluster, total):
@@ -160,7 +161,8 @@ def measure_etcd_benchmark(program, cluster, total):
 class RunningLoad:
     """Use in a with statement: the program is ended at the end of the block at the latest."""
 
-    def __init__(self, command):
+    def __init__(self, command, shows_progress=False):
+        self._shows_progress = shows_progress
         self._command = command
         self._process = None
 
@@ -169,7 +171,7 @@ class RunningLoad:
             self._command,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
+            stderr=None if self._shows_progress else subprocess.PIPE,
             start_new_session=True,
             preexec_fn=die_with_parent,
         )
@@ -180,7 +182,8 @@ class RunningLoad:
             self._process.terminate()
             wait_or_kill(self._process, seconds_max=5)
         self._process.stdout.close()
-        self._process.stderr.close()
+        if self._process.stderr:
+            self._process.stderr.close()
 
     def result(self, seconds_max):
         """The report, once the program has ended."""
@@ -192,6 +195,6 @@ class RunningLoad:
         if self._process.returncode != 0:
             # A run that gave up says why in its report.
             given_up = json.loads(output)["given_up"] if output.endswith(b"}\n") else ""
-            raise LoadFailed(
-                given_up or complaints.decode(errors="replace").strip() or output.decode())
+            raise LoadFailed(given_up or (complaints or b"").decode(errors="replace").strip()
+                             or output.decode() or "the load generator failed")
         return json.loads(output)

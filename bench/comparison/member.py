@@ -49,7 +49,7 @@ class Member:
     """One process and its directory; it can be ended and started again with the same data."""
 
     def __init__(self, binary, directory, name, client_port, peer_port, initial_cluster, prefix,
-                 tls=None, flags=()):
+                 tls=None, flags=(), advertised_port=None):
         self._directory = directory
         self._process = None
         self.endpoint = f"127.0.0.1:{client_port}"
@@ -64,7 +64,7 @@ class Member:
             "--listen-client-urls", client_url,
             "--advertise-client-urls", client_url,
             "--listen-peer-urls", peer_url,
-            "--initial-advertise-peer-urls", peer_url,
+            "--initial-advertise-peer-urls", peer_url_of(advertised_port or peer_port, tls),
             "--initial-cluster", initial_cluster,
             "--log-level", "error",
             *(tls.member_flags() if tls else ()),
@@ -112,10 +112,13 @@ class Cluster:
 
     `answers(endpoint)` tells whether a request to the endpoint succeeds; `prefix` goes before every
     member's command, such as a program that puts it into a cgroup. `tls` is None for plain
-    text, or certificates.Certificates.
+    text, or certificates.Certificates. `advertise(port)` gives the port under which the others reach
+    a peer port, such as that of a relay.
     """
 
-    def __init__(self, binary, work_dir, answers, members=1, prefix=(), tls=None, flags=()):
+    def __init__(self, binary, work_dir, answers, members=1, prefix=(), tls=None, flags=(),
+                 advertise=None):
+        self._advertise = advertise or (lambda port: port)
         self._binary = binary
         self._work_dir = work_dir
         self._answers = answers
@@ -198,11 +201,13 @@ class Cluster:
         self._directory = tempfile.mkdtemp(prefix="cluster-", dir=self._work_dir)
         ports = free_ports(2 * self._size)
         names = [f"m{i}" for i in range(1, self._size + 1)]
-        peers = [f"{name}={peer_url_of(ports[2 * i + 1], self._tls)}"
+        advertised = [self._advertise(port) for port in ports[1::2]]
+        peers = [f"{name}={peer_url_of(advertised[i], self._tls)}"
                  for i, name in enumerate(names)]
         self.members = [
             Member(self._binary, os.path.join(self._directory, name), name, ports[2 * i],
-                   ports[2 * i + 1], ",".join(peers), self._prefix, self._tls, self._flags)
+                   ports[2 * i + 1], ",".join(peers), self._prefix, self._tls, self._flags,
+                   advertised[i])
             for i, name in enumerate(names)
         ]
 

@@ -52,9 +52,10 @@ class ApiServers::Stream final : public Call {
   std::vector<std::string_view> values_;
 };
 
-ApiServers::ApiServers(const std::vector<Endpoint>* endpoints)
+ApiServers::ApiServers(const std::vector<Endpoint>* endpoints, std::size_t count)
     : epoll_(::epoll_create1(EPOLL_CLOEXEC)), buffer_(std::make_unique<Connection::ReadBuffer>()) {
-  for (const Endpoint& endpoint : *endpoints) {
+  for (std::size_t i = 0; i < count; ++i) {
+    const Endpoint& endpoint = (*endpoints)[i % endpoints->size()];
     writers_.push_back(std::make_unique<Link>(epoll_.get(), &endpoint));
     watchers_.push_back(std::make_unique<Link>(epoll_.get(), &endpoint));
   }

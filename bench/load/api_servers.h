@@ -1,4 +1,4 @@
-// The connections of simulated API servers, one for each endpoint: their calls and their watches.
+// The connections of simulated API servers: their calls and their watches.
 // Not thread-safe.
 #pragma once
 
@@ -22,8 +22,8 @@ class ApiServers {
   // Gets the response, and may start other calls.
   using Done = std::function<void(const absl::StatusOr<std::string>&)>;
 
-  // `endpoints` outlive this.
-  explicit ApiServers(const std::vector<Endpoint>* endpoints);
+  // `endpoints` outlive this, and are assigned to the `count` servers in turn.
+  ApiServers(const std::vector<Endpoint>* endpoints, std::size_t count);
   ~ApiServers();
   ApiServers(const ApiServers&) = delete;
   ApiServers& operator=(const ApiServers&) = delete;

@@ -9,6 +9,7 @@
 #include "bench/load/kube_objects.h"
 #include "bench/load/monotonic_clock.h"
 #include "bench/load/node_traffic.h"
+#include "fmt/format.h"
 #include "proto/rpc.pb.h"
 
 namespace stele::load {
@@ -31,7 +32,7 @@ class NodesRun {
         stop_(stop),
         on_progress_(on_progress),
         traffic_(options.nodes, options.seed),
-        servers_(&endpoints) {}
+        servers_(&endpoints, options.api_servers != 0 ? options.api_servers : endpoints.size()) {}
 
   absl::StatusOr<RunResult> Run() {
     const std::int64_t began_ns = MonotonicNs();
@@ -42,6 +43,7 @@ class NodesRun {
       if (kind != ObjectKind::kEvent) servers_.Watch(NodeTraffic::PrefixOf(kind), revision_ + 1);
     }
     writes_ = {};
+    slow_writes_ = 0;
     watched_writes_ = 0;
     result_.preparation = absl::Nanoseconds(MonotonicNs() - began_ns);
     Measure();
@@ -87,13 +89,16 @@ class NodesRun {
     const std::int64_t began_ns = began_ns_ = MonotonicNs();
     const std::int64_t end_ns = began_ns + absl::ToInt64Nanoseconds(options_.duration);
     std::int64_t list_at_ns = (began_ns + end_ns) / 2;
-    const std::int64_t compaction_interval_ns = (end_ns - began_ns) / 3 + 1;
+    const std::int64_t compaction_interval_ns =
+        options_.compact_every == absl::ZeroDuration()
+            ? (end_ns - began_ns) / 3 + 1
+            : absl::ToInt64Nanoseconds(options_.compact_every);
     std::int64_t compact_at_ns = began_ns + compaction_interval_ns;
     std::int64_t compact_to = revision_;
     answered_ns_ = began_ns;
     for (std::int64_t now_ns = began_ns; now_ns < end_ns && !stop_; now_ns = MonotonicNs()) {
-      if (now_ns - answered_ns_ > absl::ToInt64Nanoseconds(options_.timeout)) {
-        result_.errors.Count("the server fell behind by more than the timeout");
+      if (const std::string_view reason = ReasonToEnd(now_ns); !reason.empty()) {
+        result_.errors.Count(reason);
         break;
       }
       if (now_ns >= compact_at_ns) {
@@ -117,6 +122,23 @@ class NodesRun {
     } else if (missing() != 0) {
       result_.errors.Count("missed or surplus events; " + servers_.watch_failure());
     }
+  }
+
+  // Empty while the run can still pass.
+  std::string_view ReasonToEnd(std::int64_t now_ns) const {
+    if (now_ns - answered_ns_ > absl::ToInt64Nanoseconds(options_.timeout)) {
+      return "the server fell behind by more than the timeout";
+    }
+    if (absl::Nanoseconds(servers_.watch_delay().max_ns()) >= options_.watch_limit) {
+      return "a watch event exceeded its limit";
+    }
+    if (options_.write_p99_limit == absl::InfiniteDuration()) return "";
+    if (result_.errors.total() > 0) return "ended after a failed request";
+    double rate = 0;
+    for (const ObjectKind kind : kObjectKinds) rate += traffic_.WritesPerSecond(kind);
+    const double allowed = rate * absl::ToDoubleSeconds(options_.duration) / 100;
+    return static_cast<double>(slow_writes_) > allowed ? "the p99 of writes exceeded its limit"
+                                                       : "";
   }
 
   // Returns when the next write is due.
@@ -177,7 +199,9 @@ class NodesRun {
     answered_ns_ = std::max(answered_ns_, due_ns);
     pb::TxnResponse txn;
     if (Check(response) && txn.ParseFromString(*response) && txn.succeeded()) {
-      writes_.Record(MonotonicNs() - due_ns);
+      const std::int64_t latency_ns = MonotonicNs() - due_ns;
+      writes_.Record(latency_ns);
+      if (absl::Nanoseconds(latency_ns) >= options_.write_p99_limit) ++slow_writes_;
       object.revision = write.deletes ? 0 : txn.header().revision();
       revision_ = std::max(revision_, txn.header().revision());
       watched_writes_ += write.kind == ObjectKind::kEvent ? 0 : 1;
@@ -245,8 +269,11 @@ class NodesRun {
     const std::int64_t now_ns = MonotonicNs();
     if (now_ns - reported_ns_ < kSecondNs) return;
     reported_ns_ = now_ns;
-    on_progress_(
-        {phase, absl::Nanoseconds(now_ns - began_ns_), writes_.count(), result_.errors.total()});
+    const std::string latencies =
+        fmt::format("write p99 {} ms, slowest event {} ms,", writes_.QuantileNs(0.99) / 1'000'000,
+                    servers_.watch_delay().max_ns() / 1'000'000);
+    on_progress_({phase.empty() ? latencies : phase, absl::Nanoseconds(now_ns - began_ns_),
+                  writes_.count(), result_.errors.total()});
   }
 
   const Options& options_;
@@ -263,6 +290,7 @@ class NodesRun {
   std::int64_t lease_ = 0;
   std::int64_t revision_ = 0;
   std::uint64_t watched_writes_ = 0;
+  std::uint64_t slow_writes_ = 0;
   LatencyHistogram writes_;
   LatencyHistogram lists_;
   RunResult result_;

@@ -15,7 +15,7 @@ namespace stele::load {
 inline constexpr std::string_view kNodesWorkload = "nodes";
 
 // Returns the operations `write`, `watch` and `list`. A missed event counts as an error. A server
-// that falls behind by more than the timeout ends the run early.
+// that falls behind by more than the timeout, or misses a limit of `options`, ends the run early.
 absl::StatusOr<RunResult> RunNodes(const Options& options, const std::vector<Endpoint>& endpoints,
                                    const std::atomic<bool>& stop, const OnProgress& on_progress);
 

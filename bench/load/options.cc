@@ -30,6 +30,12 @@ const CLI::Validator kIsDuration(
     },
     "DURATION");
 
+void AddDuration(CLI::App* app, const char* flag, absl::Duration* value, const char* help) {
+  app->add_option_function<std::string>(
+         flag, [value](const std::string& text) { absl::ParseDuration(text, value); }, help)
+      ->check(kIsDuration);
+}
+
 void AddLoadFlags(CLI::App* app, Options* options) {
   app->add_option("--endpoints", options->endpoints,
                   "Members to load, host:port or https://host:port, separated by commas; "
@@ -49,21 +55,15 @@ void AddLoadFlags(CLI::App* app, Options* options) {
       ->check(CLI::Range(1U, kThreadsMax))
       ->capture_default_str();
   app->add_option("--total", options->total, "Operations to do (default 10000 without --duration)");
-  app->add_option_function<std::string>(
-         "--duration",
-         [options](const std::string& t) { absl::ParseDuration(t, &options->duration); },
-         "Time after which no operation starts")
-      ->check(kIsDuration);
+  AddDuration(app, "--duration", &options->duration, "Time after which no operation starts");
   app->add_option(
          "--rate", options->rate,
          "Operations a second, started on time whether or not the server keeps up; latency "
          "counts from the intended start (default: as fast as the answers come)")
       ->check(CLI::NonNegativeNumber);
-  app->add_option_function<std::string>(
-         "--timeout",
-         [options](const std::string& t) { absl::ParseDuration(t, &options->timeout); },
-         "Time after which an operation, or a lost connection, counts as failed (default 10s)")
-      ->check(kIsDuration);
+  AddDuration(
+      app, "--timeout", &options->timeout,
+      "Time after which an operation, or a lost connection, counts as failed (default 10s)");
   app->add_option("--server-pids", options->server_pids,
                   "Local processes whose CPU time during the measured run is reported")
       ->delimiter(',');
@@ -73,8 +73,11 @@ void AddDataFlags(CLI::App* app, Options* options) {
   static const std::map<std::string, KeyOrder> kOrders = {{"sequential", KeyOrder::kSequential},
                                                           {"random", KeyOrder::kRandom},
                                                           {"one", KeyOrder::kOne}};
-  app->add_option("--keys", options->key_order, "Which key is next: sequential, random or one")
-      ->transform(CLI::CheckedTransformer(kOrders));
+  // CLI11's transformers would print the enumerators as characters, and the first is NUL.
+  app->add_option_function<std::string>(
+         "--keys", [options](const std::string& name) { options->key_order = kOrders.at(name); },
+         "Which key is next (default: sequential)")
+      ->check(CLI::IsMember(kOrders));
   app->add_option("--key-space", options->key_space, "Number of different keys")
       ->capture_default_str();
   app->add_option("--key-size", options->key_size, "Bytes of a key")
@@ -135,6 +138,15 @@ void AddKubeFlags(CLI::App* app, Options* options) {
   app->add_option("--nodes", options->nodes, "Kubernetes nodes whose traffic `nodes` sends")
       ->check(CLI::Range(10, 1'000'000))
       ->capture_default_str();
+  app->add_option("--api-servers", options->api_servers,
+                  "API servers that `nodes` simulates (default: one for each endpoint)")
+      ->check(CLI::Range(1, 100));
+  AddDuration(app, "--compact-every", &options->compact_every,
+              "Time between the compactions of `nodes` (default: a third of --duration)");
+  AddDuration(app, "--write-p99-limit", &options->write_p99_limit,
+              "End `nodes` once a request fails or 1% of all its writes have taken this long");
+  AddDuration(app, "--watch-limit", &options->watch_limit,
+              "End `nodes` once a watch event has taken this long");
   app->add_option("--lists", options->lists, "Lists in each list step of kube")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
@@ -225,6 +237,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(int argc, const char* const* argv) 
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
+    app.clear();  // the flags belong to the program, so a workload's own help would list none
     return CommandLine{.options = std::nullopt, .text = app.help()};
   } catch (const CLI::ParseError& error) {
     return absl::InvalidArgumentError(error.what());

@@ -53,7 +53,12 @@ struct Options {
   std::uint64_t updates = 1500;
   std::vector<std::string> steps = {"fill", "list", "pages", "stream", "update"};
 
-  std::uint64_t nodes = 5000;  // of "nodes"
+  std::uint64_t nodes = 5000;                           // of "nodes"
+  std::uint32_t api_servers = 0;                        // 0: one for each endpoint
+  absl::Duration compact_every = absl::ZeroDuration();  // 0: a third of the duration
+  // The run ends as soon as it can no longer stay under these.
+  absl::Duration write_p99_limit = absl::InfiniteDuration();
+  absl::Duration watch_limit = absl::InfiniteDuration();
 
   bool json = false;
 };

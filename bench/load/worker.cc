@@ -69,10 +69,16 @@ Worker::Worker(const Plan& plan, std::unique_ptr<Workload> workload)
       epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
   STELE_CHECK(epoll_.valid());
   result_.latencies.resize(workload_->operations().size());
+  std::uint32_t clients_max = 0;
   for (const LinkPlan& link : plan.links) {
     lines_.push_back(std::make_unique<Line>(epoll_.get(), link.endpoint));
-    for (std::uint32_t i = 0; i < link.clients; ++i) {
-      clients_.push_back(std::make_unique<Client>(this, lines_.back().get()));
+    clients_max = std::max(clients_max, link.clients);
+  }
+  // An open loop uses the clients in this order, so neighbours must have different connections.
+  for (std::uint32_t turn = 0; turn < clients_max; ++turn) {
+    for (std::size_t i = 0; i < lines_.size(); ++i) {
+      if (turn >= plan.links[i].clients) continue;
+      clients_.push_back(std::make_unique<Client>(this, lines_[i].get()));
       free_.push_back(clients_.back().get());
     }
   }

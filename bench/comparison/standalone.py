@@ -1,0 +1,67 @@
+"""The flags, the working directory and the report that the single-purpose comparisons share."""
+
+import argparse
+import contextlib
+import datetime
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import tempfile
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from . import accounting, report, results
+from .load import LoadFailed
+from .member import StartFailed
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+Record = dict[str, Any]
+
+
+def make_parser(description: str | None) -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(description=description)
+    for flag, default, meaning in (
+            ("--steled", "build/release/bin/steled", "the server to measure"),
+            ("--reference", "build/bench-reference/usr/bin/etcd", "the server to compare it with"),
+            ("--load", "build/release/bin/stele-bench", "the load generator"),
+            ("--work-dir", "build", "where the servers keep their data during a run"),
+            ("--out", "bench/results", "where the report goes")):
+        parser.add_argument(flag, type=pathlib.Path, default=ROOT / default, metavar="PATH",
+                            help=f"{meaning} (default: {default})")
+    return parser
+
+
+def version_of(program: pathlib.Path) -> str:
+    output = subprocess.check_output([program, "--version"], text=True, timeout=60)
+    return output.partition("\n")[0].replace(" Version:", "")
+
+
+@contextlib.contextmanager
+def work_directory(options: argparse.Namespace, servers: Iterable[pathlib.Path]) -> Iterator[str]:
+    """Checks the programs first, and turns a failed or interrupted run into a message."""
+    for program in (options.load, *servers):
+        if not os.access(program, os.X_OK):
+            raise SystemExit(f"cannot run {program}; --help lists the flags that select programs")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        with tempfile.TemporaryDirectory(prefix="bench-", dir=options.work_dir) as directory:
+            yield directory
+    except (LoadFailed, StartFailed, KeyboardInterrupt) as error:
+        raise SystemExit(str(error) or "interrupted") from error
+
+
+def publish(base: pathlib.Path | None, title: str, rows: Iterable[list[str]],
+            runs: list[Record]) -> None:
+    """Prints the table, and writes the report unless `base` is None."""
+    table = list(rows)
+    print(report.text_table(table))  # type: ignore[no-untyped-call]
+    if base is None:
+        return
+    machine = accounting.machine_description()  # type: ignore[no-untyped-call]
+    page = (f"# {title}, {datetime.date.today()}\n\n"
+            + "{cores} cores ({cpu}), {memory_gib} GiB, Linux {kernel}.\n\n".format(**machine)
+            + report.markdown_table(table))  # type: ignore[no-untyped-call]
+    results.write(base, "[\n" + ",\n".join(map(json.dumps, runs)) + "\n]\n", page, {})
+    print(f"written: {base}.md and .json")

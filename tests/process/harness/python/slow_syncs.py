@@ -1,0 +1,85 @@
+"""Delays the fsync and fdatasync calls of a program, by a time that can change while it runs.
+
+usage: slow_syncs.py DIRECTORY PROGRAM [ARGUMENT...]
+
+The program keeps this process's ID, and the file DIRECTORY/ID holds its delay in seconds. A seccomp
+filter passes only the syncs to a child process. That needs Linux 5.19 and no privileges, leaves
+other calls at full speed, and also works for Go programs, which ignore preloaded libraries.
+"""
+
+import contextlib
+import ctypes
+import fcntl
+import os
+import pathlib
+import select
+import struct
+import sys
+import time
+
+SYSTEM_CALLS = {"x86_64": (317, 74, 75), "aarch64": (277, 82, 83)}  # seccomp, fsync, fdatasync
+PR_SET_NO_NEW_PRIVS = 38
+SET_MODE_FILTER = 1
+NEW_LISTENER, WAIT_KILLABLE = 1 << 3, 1 << 5
+LOAD, JUMP_IF_EQUAL, RETURN = 0x20, 0x15, 0x06
+ALLOW, NOTIFY = 0x7fff0000, 0x7fc00000
+RECEIVE, SEND = 0xc0502100, 0xc0182101
+NOTIFICATION_BYTES = 80
+CONTINUE = 1
+RECHECK_S = 0.05
+
+
+def prefix(directory: str) -> list[str]:
+    """The words that go before the program's command."""
+    return [sys.executable, "-BS", __file__, str(directory)]
+
+
+def set_delay(directory: str, pid: int, seconds: float) -> None:
+    """Also applies to the syncs that are waiting, so 0 releases a hung disk."""
+    new = pathlib.Path(directory, f"{pid}.new")
+    new.write_text(str(seconds))
+    new.replace(new.with_suffix(""))
+
+
+def _intercept_syncs() -> int:
+    seccomp, fsync, fdatasync = SYSTEM_CALLS[os.uname().machine]
+    steps = [(LOAD, 0, 0, 0), (JUMP_IF_EQUAL, 2, 0, fsync), (JUMP_IF_EQUAL, 1, 0, fdatasync),
+             (RETURN, 0, 0, ALLOW), (RETURN, 0, 0, NOTIFY)]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+    libc = ctypes.CDLL(None, use_errno=True)
+    libc.prctl(PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0)))
+    listener: int = libc.syscall(seccomp, SET_MODE_FILTER, NEW_LISTENER | WAIT_KILLABLE,
+                                 struct.pack("HP", len(steps), ctypes.addressof(code)))
+    if listener < 0:
+        sys.exit(f"cannot delay syncs: seccomp: {os.strerror(ctypes.get_errno())}")
+    return listener
+
+
+def _delay_syncs(listener: int, program: int, delay_file: pathlib.Path) -> None:
+    waiting: list[tuple[float, bytes]] = []  # the start and the ID of each sync
+    timeout = None
+    while program not in (ready := select.select([listener, program], [], [], timeout)[0]):
+        if ready:
+            with contextlib.suppress(FileNotFoundError):  # a signal has interrupted the call
+                notification = fcntl.ioctl(listener, RECEIVE, bytes(NOTIFICATION_BYTES))
+                waiting.append((time.monotonic(), notification[:8]))
+        delay = float(delay_file.read_text()) if delay_file.exists() else 0
+        now = time.monotonic()
+        while waiting and waiting[0][0] + delay <= now:
+            with contextlib.suppress(FileNotFoundError):
+                fcntl.ioctl(listener, SEND, waiting.pop(0)[1] + struct.pack("qiI", 0, 0, CONTINUE))
+        timeout = min(waiting[0][0] + delay - now, RECHECK_S) if waiting else None
+
+
+def main() -> None:
+    directory, *command = sys.argv[1:]
+    pid = os.getpid()
+    listener, program = _intercept_syncs(), os.pidfd_open(pid)
+    if os.fork() != 0:
+        os.execvp(command[0], command)
+    os.setsid()  # the program still syncs after a SIGTERM to its process group
+    _delay_syncs(listener, program, pathlib.Path(directory, str(pid)))
+
+
+if __name__ == "__main__":
+    main()
