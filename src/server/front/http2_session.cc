@@ -98,9 +98,13 @@ bool Http2Session::Receive(std::string_view bytes) {
   last_input_ns_ = state_->loop.now_ns();
   ping_sent_ns_ = 0;
   if (failed_) return true;  // only waiting for the goodbye to be written
-  const ssize_t taken = nghttp2_session_mem_recv(
-      session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
-  if (taken >= 0) return true;
+  ssize_t taken = 0;
+  const auto receive = [&](std::string_view piece) {
+    taken = nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(piece.data()),
+                                     piece.size());
+    return taken >= 0;
+  };
+  if (idle_resets_.Pass(bytes, receive)) return true;
   if (taken == NGHTTP2_ERR_CALLBACK_FAILURE && failed_) return true;
   state_->options.hits->Note(Limit::kFrames);
   return false;

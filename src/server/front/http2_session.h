@@ -18,6 +18,7 @@
 #include "src/server/front/flood_guard.h"
 #include "src/server/front/front_loop_state.h"
 #include "src/server/front/http_routes.h"
+#include "src/server/front/idle_reset_filter.h"
 #include "src/server/front/open_calls.h"
 #include "src/server/front/running_calls.h"
 #include "src/server/front/session_memory.h"
@@ -90,6 +91,7 @@ class Http2Session final : public ConnectionProtocol {
   nghttp2_session* session_ = nullptr;
   std::vector<std::unique_ptr<ServerStream>> streams_;  // open ones; each knows its slot
   std::vector<std::unique_ptr<ServerStream>> spare_streams_;
+  IdleResetFilter idle_resets_;
   std::vector<std::int32_t> complete_;  // streams whose requests ended in this read
   OutputBuffer* output_ = nullptr;      // during Produce
 

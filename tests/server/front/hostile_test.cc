@@ -251,6 +251,22 @@ TEST_F(HostileTest, RapidResetIsSentAway) {
   EXPECT_TRUE(Met(Limit::kStreamResets));
 }
 
+// gRPC's C core sends that when a call is cancelled while it is being opened.
+TEST_F(HostileTest, AResetOfAStreamThatWasNeverOpenedIsIgnored) {
+  const std::string reset = Frame(kReset, 0, 1, std::string("\0\0\0\x08", 4));
+  for (std::size_t cut = 0; cut < reset.size(); ++cut) {
+    RawSocket socket(server_.port());
+    socket.Send(Http2Preface() + Frame(kSettings, 0, 0, {}) + reset.substr(0, cut));
+    ASSERT_TRUE(AwaitFrame(socket, [](const RawFrame& frame) { return frame.type == kSettings; }));
+    socket.Send(reset.substr(cut) +
+                Frame(kHeaders, kEndHeaders, 3, GrpcHeaderBlock("/test.Echo/Bidi")) +
+                Frame(kData, 0, 3, std::string("\0\0\0\0\1x", 6)));
+    ASSERT_TRUE(AwaitFrame(socket, [](const RawFrame& frame) { return frame.type == kData; }))
+        << cut;
+  }
+  EXPECT_FALSE(Met(Limit::kFrames));
+}
+
 // Go's KeepAliveOnce ends its stream so, after the answer.
 TEST_F(HostileTest, ServedStreamsMayBeResetAsOftenAsOneLikes) {
   RawSocket socket(server_.port());
