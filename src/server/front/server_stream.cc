@@ -396,7 +396,8 @@ void ServerStream::CountEnd(absl::StatusCode code) {
   StepAside();
   if (meter_ == nullptr) return;
   meter_->handled[static_cast<std::size_t>(code)].Add();
-  const std::int64_t took_ns = state_->loop.now_ns() - started_ns_;
+  // The loop's time stands still during a pass, and a call may begin and end in the same one.
+  const std::int64_t took_ns = absl::ToUnixNanos(MonotonicNow()) - started_ns_;
   meter_->seconds.Observe(static_cast<double>(took_ns) / 1e9);
   meter_ = nullptr;
   if (took_ns < state_->slow_call_ns || method_->kind != MethodKind::kUnary) return;

@@ -394,8 +394,12 @@ client-transport-security:
         subprocess.run(["etcdctl", "--endpoints", self.client, "get", "k"], check=True,
                        env={**os.environ, "ETCDCTL_API": "3"}, capture_output=True,
                        timeout=PATIENCE_S)
+        subprocess.run(["etcdctl", "--endpoints", self.client, "endpoint", "status"], check=True,
+                       env={**os.environ, "ETCDCTL_API": "3"}, capture_output=True,
+                       timeout=PATIENCE_S)
         for pattern in (
                 rb"slow request: /etcdserverpb.KV/Put of 127.0.0.1:\d+, which ended with OK, took ",
+                rb"slow request: /etcdserverpb.Maintenance/Status of ",  # within one loop pass
                 rb"slow request: put of \d+ bytes \(entry \d+\) took \S+: \S+ until committed, "
                 rb"\S+ until applying began, \S+ to apply its batch",
                 rb"slow request: a linearizable read took \S+: \S+ until its read index request started, "
