@@ -13,6 +13,7 @@ namespace {
 
 constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
 constexpr absl::Duration kCampaignAgainAfter = absl::Milliseconds(50);
+constexpr int kTransferAttempts = 8;
 
 }  // namespace
 
@@ -65,11 +66,23 @@ void Leadership::CampaignSoon(int times) {
 }
 
 void Leadership::LetAnotherLead(const char* why) {
-  replica_.raft_loop().Post(NodeInput{[this, why](const raft::RawNode& raft) {
+  TryTransfer(why, raft::Term{replica_.raft_term()}, kTransferAttempts);
+}
+
+// No follower counts as active just after a check of the quorum, and a transfer may time out.
+void Leadership::TryTransfer(const char* why, raft::Term term, int attempts) {
+  if (attempts == 0) return;
+  replica_.raft_loop().Post(NodeInput{[this, why, term, attempts](const raft::RawNode& raft) {
+    if (!raft.IsLeader() || raft.term() != term) return;
     const raft::NodeId successor = BestSuccessor(raft.GetStatus());
-    if (successor == raft::kNoNode) return;
-    spdlog::warn("{}: handing leadership to {:x}", why, successor.value);
-    replica_.raft_loop().Post(TransferInput{successor});
+    absl::Duration pause = ElectionTimeout(options_) / 3;
+    if (successor != raft::kNoNode) {
+      spdlog::warn("{}: handing leadership to {:x}", why, successor.value);
+      replica_.raft_loop().Post(TransferInput{successor});
+      pause = 3 * ElectionTimeout(options_);
+    }
+    peer_loop_.RunAfter(pause,
+                        [this, why, term, attempts] { TryTransfer(why, term, attempts - 1); });
   }});
 }
 

@@ -34,6 +34,8 @@ class Leadership {
   LeaderBoundStreams* leader_bound_streams() { return &leader_bound_streams_; }
 
  private:
+  void TryTransfer(const char* why, raft::Term term, int attempts);
+
   const Options& options_;
   Host& host_;
   TaskLoop& peer_loop_;
