@@ -59,7 +59,7 @@ Reader::View Reads::LinearizableNow() {
 
 std::uint64_t Reads::StartRound() {
   const std::lock_guard lock(mutex_);
-  if (wanting_.empty()) return 0;
+  if (!std::exchange(repeat_due_, false) && wanting_.empty()) return 0;
   const std::uint64_t round_id = next_round_id_++;
   Round& round = rounds_[round_id];
   round.reads.swap(wanting_);
@@ -69,29 +69,34 @@ std::uint64_t Reads::StartRound() {
 
 void Reads::RoundRefused(std::uint64_t round_id) {
   const std::lock_guard lock(mutex_);
-  auto round = rounds_.find(round_id);
-  if (round == rounds_.end()) return;
-  MoveAll(&round->second.reads, &refused_);
-  rounds_.erase(round);
+  while (!rounds_.empty() && rounds_.begin()->first <= round_id) {
+    MoveAll(&rounds_.begin()->second.reads, &refused_);
+    rounds_.erase(rounds_.begin());
+  }
 }
 
+// A round also confirms the earlier ones, because it began after their reads had arrived.
 void Reads::OnReadState(const raft::ReadState& state) {
   if (state.rejected) return RoundRefused(state.request_id);
   const std::lock_guard lock(mutex_);
-  auto round = rounds_.find(state.request_id);
-  if (round == rounds_.end()) return;
   const absl::Duration now = clock_->Now();
-  for (Read& read : round->second.reads) {
-    read.asked = round->second.asked_at;
-    read.confirmed = now;
+  std::vector<Read> reads;
+  while (!rounds_.empty() && rounds_.begin()->first <= state.request_id) {
+    Round& round = rounds_.begin()->second;
+    for (Read& read : round.reads) {
+      read.asked = round.asked_at;
+      read.confirmed = now;
+    }
+    MoveAll(&round.reads, &reads);
+    rounds_.erase(rounds_.begin());
   }
+  if (reads.empty()) return;
   const bool hurries = options_.mutation == raft::Mutation::kReadBeforeApplied;
   if (state.read_index <= applied_index_ || hurries) {
-    MakeReady(std::move(round->second.reads));
+    MakeReady(std::move(reads));
   } else {
-    confirmed_.emplace(state.read_index, std::move(round->second.reads));
+    confirmed_.emplace(state.read_index, std::move(reads));
   }
-  rounds_.erase(round);
 }
 
 bool Reads::waiting() const {
@@ -106,16 +111,6 @@ void Reads::OnTick() {
     const std::lock_guard lock(mutex_);
     const absl::Duration now = clock_->Now();
     MoveAll(&refused_, &wanting_);
-    for (auto round = rounds_.begin(); round != rounds_.end();) {
-      // A lost question or answer. The late answer of this round is ignored: its id is gone.
-      if (now - round->second.asked_at < options_.retry_interval) {
-        ++round;
-        continue;
-      }
-      slow_rounds_.Add();
-      MoveAll(&round->second.reads, &wanting_);
-      round = rounds_.erase(round);
-    }
     const auto drop_overdue = [&](std::vector<Read>* reads) {
       std::vector<Read> kept;
       for (Read& read : *reads) {
@@ -123,12 +118,22 @@ void Reads::OnTick() {
       }
       reads->swap(kept);
     };
+    for (auto& [id, round] : rounds_) drop_overdue(&round.reads);
+    while (!rounds_.empty() && rounds_.begin()->second.reads.empty())
+      rounds_.erase(rounds_.begin());
+    for (auto& [id, round] : rounds_) {
+      // Its question or answer may be lost. If it is only late, the answer still counts.
+      if (round.is_repeated || now - round.asked_at < options_.retry_interval) continue;
+      slow_rounds_.Add();
+      round.is_repeated = true;
+      repeat_due_ = true;
+    }
     if (!wanting_.empty()) drop_overdue(&wanting_);
     for (auto group = confirmed_.begin(); group != confirmed_.end();) {
       drop_overdue(&group->second);
       group = group->second.empty() ? confirmed_.erase(group) : std::next(group);
     }
-    wanting = !wanting_.empty();
+    wanting = !wanting_.empty() || repeat_due_;
   }
   failed_.Add(overdue.size());
   for (Read& read : overdue) read.done(TimeoutError());

@@ -85,6 +85,7 @@ class Reads final : public Reader, public Pump {
   struct Round {
     std::vector<Read> reads;
     absl::Duration asked_at;
+    bool is_repeated = false;  // by a later round
   };
   void Enqueue(Done done, std::vector<Read>* queue, const Wake& wake);
   void MakeReady(std::vector<Read> reads);
@@ -107,6 +108,7 @@ class Reads final : public Reader, public Pump {
   std::vector<Read> ready_;
   raft::Index applied_index_;
   std::uint64_t next_round_id_ = 1;
+  bool repeat_due_ = false;  // the next round starts even without new reads
   bool stopped_ = false;
 };
 

@@ -89,10 +89,25 @@ TEST_F(ReadsTest, ALostRoundIsAskedAgainUnderAnotherId) {
   reads_.OnTick();
   const std::uint64_t again = reads_.StartRound();
   EXPECT_NE(again, lost);
-  reads_.OnReadState({lost, raft::Index{0}, false});
   EXPECT_FALSE(reads_.RunOnce());
   reads_.OnReadState({again, raft::Index{0}, false});
   EXPECT_TRUE(reads_.RunOnce());
+}
+
+TEST_F(ReadsTest, ALateAnswerServesItsOwnReadsOnly) {
+  Read();
+  const std::uint64_t slow = reads_.StartRound();
+  clock_.Advance(absl::Milliseconds(900));
+  reads_.OnTick();
+  Read();
+  EXPECT_NE(reads_.StartRound(), 0U);
+  reads_.OnReadState({slow, raft::Index{0}, false});
+  reads_.RunOnce();
+  EXPECT_EQ(outcomes_, std::vector<absl::Status>{absl::OkStatus()});
+  clock_.Advance(absl::Seconds(7));
+  reads_.OnTick();
+  EXPECT_EQ(outcomes_, (std::vector<absl::Status>{absl::OkStatus(), TimeoutError()}));
+  EXPECT_FALSE(reads_.waiting());
 }
 
 TEST_F(ReadsTest, NobodyWaitsLongerThanTheRequestTimeout) {
