@@ -23,7 +23,8 @@ Core::Core(const Config& config, const LogReader& log, const HardState& hard_sta
     : config_(config),
       random_(std::move(random)),
       trace_(trace),
-      log_(log, hard_state.commit, applied_index, config.applying_bytes_max),
+      log_(log, hard_state.commit, applied_index, config.applying_bytes_max,
+           config.applies_unsynced),
       conf_history_(log.first_index().Previous(), conf_state),
       tracker_(static_cast<std::size_t>(config.inflight_appends_max), config.inflight_bytes_max),
       reads_(config.pending_reads_max),
@@ -93,7 +94,8 @@ void Core::FlushForwarded() {
   if (forwarding_.empty()) return;
   std::vector<Payload> proposals = std::exchange(forwarding_, {});
   forwarding_bytes_ = 0;
-  if (leader_ == kNoNode || IsLeader()) return TakeOrReturn(&proposals);
+  // Nobody knows how long the sync of a new term takes, and the clients may give up meanwhile.
+  if (leader_ == kNoNode || IsLeader() || !is_term_durable()) return TakeOrReturn(&proposals);
   ForwardedProposal forwarded;
   std::uint64_t bytes = 0;
   for (Payload& data : proposals) {
@@ -194,10 +196,14 @@ void Core::RejectReads() {
 
 bool Core::HasReady() const {
   if (in_flight_.has_value()) return false;
-  return !messages_.empty() || !messages_after_persist_.empty() || log_.HasUnstable() ||
-         log_.HasCommitted() || !read_states_.empty() || !returned_.empty() || replicate_due_ ||
-         !forwarding_.empty() || CanStartReadRound() || soft_state() != told_soft_state_ ||
+  return HasOutput() || !messages_after_persist_.empty() || log_.HasUnstable() ||
          hard_state() != told_hard_state_;
+}
+
+bool Core::HasOutput() const {
+  return !messages_.empty() || log_.HasCommitted() || !read_states_.empty() || !returned_.empty() ||
+         replicate_due_ || !forwarding_.empty() || CanStartReadRound() ||
+         soft_state() != told_soft_state_;
 }
 
 // What can share messages waits for this moment, so that one pass of the caller makes one append
@@ -208,22 +214,27 @@ void Core::Flush() {
   if (replicate_due_) Replicate();
 }
 
-Ready Core::TakeReady() {
-  STELE_CHECK(!in_flight_.has_value());
+Ready Core::TakeOutput() {
   Flush();
   Ready ready;
-  ready.number = ++ready_number_;
   if (soft_state() != told_soft_state_) ready.soft_state = soft_state();
-  if (hard_state() != told_hard_state_) ready.hard_state = hard_state();
-  log_.TakeUnstable(&ready.entries, &ready.snapshot);
+  told_soft_state_ = soft_state();
   log_.TakeCommitted(&ready.committed_entries);
   ready.messages = std::exchange(messages_, {});
-  ready.messages_after_persist = std::exchange(messages_after_persist_, {});
   ready.read_states = std::exchange(read_states_, {});
   ready.returned = std::exchange(returned_, {});
+  return ready;
+}
+
+Ready Core::TakeReady() {
+  STELE_CHECK(!in_flight_.has_value());
+  Ready ready = TakeOutput();
+  ready.number = ++ready_number_;
+  if (hard_state() != told_hard_state_) ready.hard_state = hard_state();
+  log_.TakeUnstable(&ready.entries, &ready.snapshot);
+  ready.messages_after_persist = std::exchange(messages_after_persist_, {});
   ready.must_sync = !ready.entries.empty() || ready.snapshot.has_value() ||
                     term_ != told_hard_state_.term || vote_ != told_hard_state_.vote;
-  told_soft_state_ = soft_state();
   told_hard_state_ = hard_state();
   in_flight_ = InFlightReady{ready.number, told_hard_state_};
   if (Has(Mutation::kVoteNotPersisted) && ready.hard_state.has_value()) {
@@ -258,7 +269,7 @@ void Core::SendAt(Term term, NodeId to, MessageBody body) {
   const bool is_vote = std::holds_alternative<VoteResponse>(body);
   const bool is_promise = is_ack || is_vote || std::holds_alternative<RequestVote>(body);
   // Even a message that promises nothing must not show a term that a crash could undo.
-  bool may_overtake = !is_promise && durable_hard_state_.term == term_;
+  bool may_overtake = !is_promise && (is_term_durable() || term == Term{0});
   if (is_ack && Has(Mutation::kAckBeforePersist)) may_overtake = true;
   if (is_vote && Has(Mutation::kVoteBeforePersist)) may_overtake = true;
   std::vector<Message>& out = may_overtake ? messages_ : messages_after_persist_;

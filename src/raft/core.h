@@ -45,6 +45,8 @@ class Core {
 
   bool HasReady() const;
   Ready TakeReady();
+  bool HasOutput() const;
+  Ready TakeOutput();
   void OnPersisted(std::uint64_t ready_number);
   void OnApplied(Index applied_index);
 
@@ -59,6 +61,8 @@ class Core {
   NodeId leader() const { return leader_; }
   Term term() const { return term_; }
   Index commit_index() const { return log_.commit_index(); }
+  bool is_term_durable() const { return durable_hard_state_.term == term_; }
+  const RaftLog& log() const { return log_; }
 
   // Called after every input: aborts when an invariant is broken (invariants.h).
   void CheckStep();
@@ -115,6 +119,7 @@ class Core {
 
   // core_election.cc
   void TickElection();
+  bool AwaitsOwnVote() const;
   void TickLeader();
   bool IsPromotable() const;
   void StartCampaign(CampaignKind kind);

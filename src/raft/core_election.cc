@@ -13,6 +13,8 @@ namespace {
 
 // Two that campaign at the same tick split the votes; this often, they soon try again.
 constexpr int kHurriedCampaignsMax = 3;
+// How many election timeouts a slow disk may add to one election.
+constexpr int kSlowVoteTimeoutsMax = 3;
 
 }  // namespace
 
@@ -44,11 +46,23 @@ int Core::QuietTicks() const {
   return std::max(due - 1, 0);
 }
 
+bool Core::AwaitsOwnVote() const {
+  return leader_ == kNoNode && vote_ != kNoNode &&
+         (!is_term_durable() || durable_hard_state_.vote != vote_);
+}
+
 void Core::TickElection() {
   // A request for a read index, or its answer, may have been lost.
   const bool has_reads = reads_.HasBatches() || reads_.HasWaiting();
   if (has_reads && ++heartbeat_elapsed_ >= config_.heartbeat_interval_ticks) StartReadRound();
 
+  // The election has not begun until this vote is durable. The other voters' disks may be as slow,
+  // and may be in another sync when the request arrives, so they get twice that time.
+  if (AwaitsOwnVote()) {
+    election_elapsed_ =
+        std::max(election_elapsed_ - 2, -kSlowVoteTimeoutsMax * config_.election_timeout_ticks);
+    return;
+  }
   if (++election_elapsed_ < election_timeout_) return;
   if (leader_is_lost_) ++hurried_campaigns_;
   if (IsPromotable()) return StartCampaign(CampaignKind::kPreVote);

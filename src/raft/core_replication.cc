@@ -146,6 +146,9 @@ void Core::AppendAsLeader(EntryType type, Payload data, std::uint64_t cost) {
   entries.push_back(std::move(entry));
   log_.Append(std::move(entries));
   replicate_due_ = true;
+  if (Has(Mutation::kLeaderCountsUnsynced)) {
+    if (Progress* self = tracker_.Find(config_.id)) self->SetDurable(log_.last_index());
+  }
   if (type == EntryType::kConfChange) AdoptCurrentConf();
 }
 

@@ -1,9 +1,6 @@
 // Planted bugs. Each breaks one rule of the consensus core, the log or the reads, at one line, so
 // that the simulator can prove that it would notice (docs/testing/simulation.md lists who finds
 // which). Only tests and the simulator set anything but kNone.
-//
-// That a leader counts its own entries before they are durable is not among them: with one Ready in
-// flight nothing leaves the leader before they are, so nobody could notice.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +29,7 @@ enum class Mutation : std::uint8_t {
   kRejectWithoutProgress,   // a refused append is sent again as it was
   kAppendWithGap,           // entries are left out in the middle of an append
   kForwardTwice,            // a follower passes a proposal on twice
+  kLeaderCountsUnsynced,    // a leader counts its own entries before they are durable
 
   // Reads.
   kReadBeforeTermCommit,    // a new leader answers before it knows what is committed
@@ -59,6 +57,7 @@ enum class Mutation : std::uint8_t {
   kReadErrorIsEmpty,    // a segment that cannot be read counts as empty
   kInstallKeepsSuffix,  // entries that do not follow from a snapshot stay behind it
   kDropBeforeDurable,   // segments go before the record that releases them is durable
+  kFlushBeforeSync,     // the store flushes entries that the WAL has not synced
 };
 
 }  // namespace stele::raft

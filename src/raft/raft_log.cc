@@ -7,8 +7,9 @@
 namespace stele::raft {
 
 RaftLog::RaftLog(const LogReader& reader, Index commit_index, Index applied_index,
-                 std::uint64_t applying_bytes_max)
+                 std::uint64_t applying_bytes_max, bool (*applies_unsynced)(const Entry&))
     : reader_(reader),
+      applies_unsynced_(applies_unsynced),
       unstable_(reader.last_index().Next()),
       window_(applied_index, applying_bytes_max),
       commit_index_(std::max(commit_index, applied_index)) {
@@ -113,23 +114,39 @@ void RaftLog::OnPersisted() {
   }
 }
 
+bool RaftLog::MayApplyUnsynced(const Entry& entry) const {
+  return entry.id.index <= commit_index_ && applies_unsynced_ != nullptr &&
+         applies_unsynced_(entry);
+}
+
 bool RaftLog::HasCommitted() const {
-  return !IsInstallingSnapshot() && window_.bytes_free() > 0 &&
-         window_.handed_out_index() < std::min(commit_index_, durable_index());
+  const Index next = window_.handed_out_index().Next();
+  if (IsInstallingSnapshot() || window_.bytes_free() == 0 || next > commit_index_) return false;
+  return next <= durable_index() || MayApplyUnsynced(unstable_.From(next).front());
 }
 
 void RaftLog::TakeCommitted(std::vector<Entry>* entries) {
   if (!HasCommitted()) return;
   const Index from = window_.handed_out_index().Next();
   const Index to = std::min(commit_index_, durable_index()).Next();
-  const LogReadStatus status = reader_.Entries(from, to, window_.bytes_free(), entries);
-  STELE_CHECK(status == LogReadStatus::kOk);
+  std::uint64_t bytes = 0;
+  if (from < to) {
+    const LogReadStatus status = reader_.Entries(from, to, window_.bytes_free(), entries);
+    STELE_CHECK(status == LogReadStatus::kOk);
+    for (const Entry& entry : *entries) bytes += entry.data.size();
+  }
+  if (const Index next{from.value + entries->size()}; next > durable_index()) {
+    for (const Entry& entry : unstable_.From(next)) {
+      const bool fits = entries->empty() || bytes + entry.data.size() <= window_.bytes_free();
+      if (!fits || !MayApplyUnsynced(entry)) break;
+      bytes += entry.data.size();
+      entries->push_back(entry);
+    }
+  }
   STELE_CHECK(!entries->empty());
   STELE_CHECK(entries->front().id.index == from);
-  STELE_CHECK(entries->back().id.index < to);
+  STELE_CHECK(entries->back().id.index <= commit_index_);
   STELE_CHECK(entries->back().id.index.value - from.value + 1 == entries->size());
-  std::uint64_t bytes = 0;
-  for (const Entry& entry : *entries) bytes += entry.data.size();
   window_.HandOut(entries->back().id.index, bytes);
 }
 

@@ -19,7 +19,7 @@ class RaftLog {
   // REQUIRES: both marks lie in the stored log. The commit mark starts at the higher one: what is
   // applied was committed, even if the commit index was not persisted in time.
   RaftLog(const LogReader& reader, Index commit_index, Index applied_index,
-          std::uint64_t applying_bytes_max);
+          std::uint64_t applying_bytes_max, bool (*applies_unsynced)(const Entry&) = nullptr);
 
   Index first_index() const;
   Index last_index() const { return unstable_.last_index(); }
@@ -29,6 +29,8 @@ class RaftLog {
   Index handed_out_index() const { return window_.handed_out_index(); }
   // Everything up to here is durable on this node; 0 while a snapshot is being installed.
   Index durable_index() const;
+  // Of the entries after durable_index().
+  std::uint64_t unsynced_bytes() const { return unstable_.bytes(); }
   bool IsInstallingSnapshot() const { return unstable_.snapshot().has_value(); }
 
   // Nothing for a released index or one after the end.
@@ -56,13 +58,16 @@ class RaftLog {
   }
   void OnPersisted();
 
-  // Committed, durable here, not yet handed out, and within the apply window.
+  // Committed, not yet handed out, within the apply window, and durable here if it must be.
   bool HasCommitted() const;
   void TakeCommitted(std::vector<Entry>* entries);
   void OnApplied(Index index) { window_.OnApplied(index); }
 
  private:
+  bool MayApplyUnsynced(const Entry& entry) const;
+
   const LogReader& reader_;
+  bool (*const applies_unsynced_)(const Entry&);
   UnstableLog unstable_;
   ApplyWindow window_;
   Index commit_index_;  // never falls; <= last_index()

@@ -63,6 +63,14 @@ Ready RawNode::TakeReady() {
   return ready;
 }
 
+bool RawNode::HasOutput() const { return core_->HasOutput(); }
+
+Ready RawNode::TakeOutput() {
+  Ready ready = core_->TakeOutput();
+  core_->CheckStep();
+  return ready;
+}
+
 void RawNode::OnPersisted(std::uint64_t ready_number) {
   core_->OnPersisted(ready_number);
   core_->CheckStep();
@@ -83,5 +91,7 @@ bool RawNode::is_contradicted() const { return core_->is_contradicted(); }
 NodeId RawNode::leader() const { return core_->leader(); }
 Term RawNode::term() const { return core_->term(); }
 Index RawNode::commit_index() const { return core_->commit_index(); }
+bool RawNode::is_term_durable() const { return core_->is_term_durable(); }
+const RaftLog& RawNode::log() const { return core_->log(); }
 
 }  // namespace stele::raft

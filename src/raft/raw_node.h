@@ -21,6 +21,7 @@
 namespace stele::raft {
 
 class Core;
+class RaftLog;
 class TraceSink;
 
 struct Config {
@@ -34,6 +35,8 @@ struct Config {
   std::uint64_t uncommitted_bytes_max = 64 << 20;  // then proposals are refused
   std::uint64_t applying_bytes_max = 16 << 20;     // handed out and not yet OnApplied
   std::uint64_t pending_reads_max = 100'000;
+  // Whether this committed entry may be applied before it is durable on this node. Null: none may.
+  bool (*applies_unsynced)(const Entry&) = nullptr;
   bool check_invariants = false;        // also those whose cost grows with the log
   Mutation mutation = Mutation::kNone;  // a planted bug, for tests
 };
@@ -109,6 +112,10 @@ class RawNode {
   bool HasReady() const;
   // REQUIRES: the Ready before this one was given to OnPersisted.
   Ready TakeReady();
+  // The part of the next Ready that needs no disk: `soft_state`, `messages`, `committed_entries`,
+  // `read_states` and `returned`. For the time in which the disk is busy. Needs no OnPersisted.
+  bool HasOutput() const;
+  Ready TakeOutput();
   // The duties of that Ready up to and including the sync are done.
   void OnPersisted(std::uint64_t ready_number);
   // Everything up to here is in the store. Not called for snapshots: OnPersisted implies those.
@@ -133,6 +140,9 @@ class RawNode {
   NodeId leader() const;
   Term term() const;
   Index commit_index() const;
+  bool is_term_durable() const;
+  // Includes the entries that are not durable yet.
+  const RaftLog& log() const;
 
  private:
   std::unique_ptr<Core> core_;

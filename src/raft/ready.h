@@ -19,6 +19,7 @@ struct ReadState {
 
 // Duties in order: send `messages`; persist `snapshot`, `entries` and `hard_state`, then sync if
 // `must_sync`; tell OnPersisted(number); send `messages_after_persist`; apply. One Ready at a time.
+// Only `messages_after_persist` and the installation of `snapshot` have to wait for the sync.
 struct Ready {
   std::uint64_t number = 0;
   std::optional<SoftState> soft_state;          // leader or role changed; not persisted
@@ -27,7 +28,7 @@ struct Ready {
   std::optional<SnapshotMeta> snapshot;         // persist and install before applying further
   std::vector<Message> messages;                // may go out before persisting (leader's appends)
   std::vector<Message> messages_after_persist;  // votes and acks: only once the above is durable
-  std::vector<Entry> committed_entries;         // apply; always already durable on this node
+  std::vector<Entry> committed_entries;         // apply; see Config::applies_unsynced
   std::vector<ReadState> read_states;
   // Proposals, own and others', that reached no leader's log: there was none, or it was handing
   // leadership over. Each is there only once, so whoever proposes them again repeats nothing.

@@ -7,6 +7,15 @@
 #include "src/raft/check.h"
 
 namespace stele::raft {
+namespace {
+
+std::uint64_t DataBytesOf(std::span<const Entry> entries) {
+  std::uint64_t bytes = 0;
+  for (const Entry& entry : entries) bytes += entry.data.size();
+  return bytes;
+}
+
+}  // namespace
 
 std::span<const Entry> UnstableLog::From(Index from) const {
   STELE_CHECK(from >= offset_);
@@ -19,6 +28,7 @@ void UnstableLog::Append(std::vector<Entry> entries) {
   const Index first = entries.front().id.index;
   STELE_CHECK(first <= last_index().Next());
   STELE_CHECK_IMPLIES(snapshot_.has_value(), first >= offset_);
+  bytes_ = bytes_ - DataBytesOf(From(std::max(first, offset_))) + DataBytesOf(entries);
   if (first == last_index().Next()) {
     entries_.insert(entries_.end(), std::make_move_iterator(entries.begin()),
                     std::make_move_iterator(entries.end()));
@@ -37,6 +47,7 @@ void UnstableLog::Append(std::vector<Entry> entries) {
 
 void UnstableLog::Restore(const SnapshotMeta& snapshot) {
   entries_.clear();
+  bytes_ = 0;
   snapshot_ = snapshot;
   snapshot_taken_ = false;
   offset_ = snapshot.last.index.Next();
@@ -64,6 +75,7 @@ void UnstableLog::OnPersisted() {
   }
   const auto durable = static_cast<std::ptrdiff_t>(taken_to_.value + 1 - offset_.value);
   STELE_CHECK(durable >= 0);
+  bytes_ -= DataBytesOf(std::span(entries_).first(static_cast<std::size_t>(durable)));
   entries_.erase(entries_.begin(), entries_.begin() + durable);
   offset_ = taken_to_.Next();
 }

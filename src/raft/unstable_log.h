@@ -18,6 +18,7 @@ class UnstableLog {
 
   Index offset() const { return offset_; }
   Index last_index() const { return Index{offset_.value - 1 + entries_.size()}; }
+  std::uint64_t bytes() const { return bytes_; }
   // Its entries at and after `from`. REQUIRES: offset() <= from <= last_index().Next().
   std::span<const Entry> From(Index from) const;
   // A restored snapshot that is not durable yet.
@@ -40,6 +41,7 @@ class UnstableLog {
   std::vector<Entry> entries_;  // contiguous from offset_
   std::optional<SnapshotMeta> snapshot_;
   Index offset_;
+  std::uint64_t bytes_ = 0;  // of the data in entries_
   Index taken_to_;  // offset_ - 1 <= taken_to_ <= last_index(); taken, and not replaced since
   bool snapshot_taken_ = false;
 };

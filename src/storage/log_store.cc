@@ -68,7 +68,7 @@ struct LogStore::State {
   wal::LogContents contents;         // with what is pending
   std::vector<wal::Change> changes;  // pending, in order
   bool hard_state_pending = false;
-  bool install_pending = false;
+  bool drop_pending = false;
   wal::LogSummary written;  // what a replay of the files would give
   LogStoreOptions options;
   absl::Status error;
@@ -130,8 +130,11 @@ absl::Status LogStore::Append(const std::optional<HardState>& hard_state,
 absl::Status LogStore::Sync() {
   State& s = *state_;
   if (!s.error.ok()) return s.error;
+  if (s.drop_pending && s.options.mutation == raft::Mutation::kDropBeforeDurable) {
+    if (absl::Status dropped = s.Note(s.DropReleasedSegments()); !dropped.ok()) return dropped;
+  }
   if (absl::Status written = s.Note(s.WritePending()); !written.ok()) return written;
-  if (!std::exchange(s.install_pending, false)) return absl::OkStatus();
+  if (!std::exchange(s.drop_pending, false)) return absl::OkStatus();
   return s.Note(s.DropReleasedSegments());
 }
 
@@ -169,25 +172,26 @@ absl::Status LogStore::InstallSnapshot(const SnapshotMeta& snapshot) {
   }
   STELE_CHECK(s.contents.Apply(install));
   s.changes.emplace_back(install);
-  s.install_pending = true;
+  s.drop_pending = true;
   return absl::OkStatus();
 }
 
 absl::Status LogStore::Release(const SnapshotMeta& snapshot, Index release_to) {
+  BeginRelease(snapshot, release_to);
+  return Sync();
+}
+
+void LogStore::BeginRelease(const SnapshotMeta& snapshot, Index release_to) {
   State& s = *state_;
-  if (!s.error.ok()) return s.error;
+  if (!s.error.ok()) return;
   STELE_CHECK(release_to <= snapshot.last.index);
   STELE_CHECK(snapshot.last.index <= last_index());
   const wal::Release release = s.contents.PlanRelease(snapshot, release_to);
   const wal::LogSummary& summary = s.contents.summary();
-  if (release.base == summary.base && release.snapshot == summary.snapshot) return Sync();
+  if (release.base == summary.base && release.snapshot == summary.snapshot) return;
   STELE_CHECK(s.contents.Apply(release));
   s.changes.emplace_back(release);
-  if (s.options.mutation == raft::Mutation::kDropBeforeDurable) {
-    if (absl::Status dropped = s.Note(s.DropReleasedSegments()); !dropped.ok()) return dropped;
-  }
-  if (absl::Status synced = Sync(); !synced.ok()) return synced;
-  return s.Note(s.DropReleasedSegments());
+  s.drop_pending = true;
 }
 
 Index LogStore::first_index() const { return state_->contents.first_index(); }

@@ -6,7 +6,9 @@
 // the disk holds; the process must stop and recover. That goes for a full disk, too: who wants to
 // live through one reserves space ahead (Reserve) and appends no more than there is room() for.
 //
-// Not thread-safe; one owner thread. Entries handed out share their payloads.
+// One thread at a time calls the methods that are not const. Sync, Seal and Reserve change only the
+// files, so another thread may meanwhile call any const method except reserved(), room() and end().
+// Entries handed out share their payloads.
 #pragma once
 
 #include <compare>
@@ -116,6 +118,8 @@ class LogStore final : public raft::LogReader {
   // Durable when this returns. When the config changes on both sides of `release_to`, the entries
   // from the first change on stay until a later release.
   absl::Status Release(const raft::SnapshotMeta& snapshot, raft::Index release_to);
+  // The same without waiting for the disk: the next Sync records it and removes the segments.
+  void BeginRelease(const raft::SnapshotMeta& snapshot, raft::Index release_to);
 
   // raft::LogReader
   raft::Index first_index() const override;

@@ -16,7 +16,7 @@ stele_test(stele_server_test
     peer/admission_test.cc peer/codec_test.cc peer/history_conflict_test.cc peer/peer_gate_test.cc
     recovery/import_plan_test.cc recovery/join_plan_test.cc
     quota/user_turns_test.cc
-    replication/proposals_test.cc replication/reads_test.cc
+    replication/leader_pace_test.cc replication/proposals_test.cc replication/reads_test.cc
     rpc/parse_request_test.cc rpc/queue_keys_test.cc
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc
     runtime/slow_requests_test.cc runtime/thread_runner_test.cc

@@ -32,6 +32,7 @@ class Application {
   struct Process {
     server::Proposals* proposals = nullptr;
     server::Reads* reads = nullptr;
+    const storage::FlushFence* fence = nullptr;
     std::function<void(server::RaftInput)> post;
     std::function<void()> wake_apply;  // RunApply has something to do
     // A config was applied; the newest one when a pass brought several.

@@ -30,6 +30,7 @@ void ApplyRoom::Start(Process process) {
   inputs_.clear();
   results_.clear();
   conf_.reset();
+  flushing_.reset();
   if (state_.last.index > raft::Index{0}) history_->OnApplied(member_, state_);
 }
 
@@ -78,6 +79,7 @@ void ApplyRoom::Install(const raft::SnapshotMeta& meta) {
                                  raft::Describe(meta.last), ", which it never received"));
   }
   state_ = received->second;
+  flushing_.reset();
   disk_.flushed = state_;
   disk_.received.erase(disk_.received.begin(), disk_.received.upper_bound(meta.last.index));
   history_->OnApplied(member_, state_);
@@ -112,10 +114,15 @@ void ApplyRoom::Apply(const std::vector<raft::Entry>& entries) {
 }
 
 void ApplyRoom::FlushIfDue() {
-  if (state_.last.index.value - disk_.flushed.last.index.value >= swarm_->flush_every) {
-    disk_.flushed = state_;
+  if (!flushing_ &&
+      state_.last.index.value - disk_.flushed.last.index.value >= swarm_->flush_every) {
+    flushing_ = state_;
   }
-  const bool hurries = bug_ == ModelBug::kReleaseUnflushed;
+  if (flushing_ && flushing_->last.index.value <= process_.fence->synced()) {
+    disk_.flushed = *std::exchange(flushing_, std::nullopt);
+  }
+  const bool hurries =
+      bug_ == ModelBug::kReleaseUnflushed && state_.last.index.value <= process_.fence->synced();
   const raft::EntryId durable = hurries ? state_.last : disk_.flushed.last;
   if (durable.index.value < released_.value + swarm_->snapshot_count) return;
   released_ = durable.index;

@@ -48,6 +48,7 @@ class ApplyRoom final : public Application {
   const ModelBug bug_;
   StoreDisk disk_;
   Process process_;
+  std::optional<StoreState> flushing_;  // waits for the WAL
   StoreState state_;
   std::optional<raft::ConfState> conf_;  // applied in this pass
   raft::Index released_;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/raft/describe.h"
+#include "src/raft/raft_log.h"
 
 namespace stele::sim {
 
@@ -21,6 +22,30 @@ raft::ConfState FirstConf(int members) {
   for (int i = 1; i <= members; ++i) conf.voters.push_back(NodeId{static_cast<std::uint64_t>(i)});
   return conf;
 }
+
+// A core's log, with the entries that are not durable yet.
+class CoreLog final : public raft::LogReader {
+ public:
+  explicit CoreLog(const raft::RaftLog& log) : log_(log) {}
+
+  Index first_index() const override { return log_.first_index(); }
+  Index last_index() const override { return log_.last_index(); }
+  raft::LogReadStatus TermAt(Index index, Term* term) const override {
+    const std::optional<Term> found = log_.TermAt(index);
+    *term = found.value_or(Term{});
+    return found ? raft::LogReadStatus::kOk : raft::LogReadStatus::kUnavailable;
+  }
+  raft::LogReadStatus Entries(Index from, Index to, std::uint64_t bytes_max,
+                              std::vector<raft::Entry>* entries) const override {
+    if (!log_.Read(from, bytes_max, entries)) return raft::LogReadStatus::kCompacted;
+    while (entries->back().id.index >= to) entries->pop_back();
+    return raft::LogReadStatus::kOk;
+  }
+  raft::SnapshotMeta LatestSnapshot() const override { return log_.LatestSnapshot(); }
+
+ private:
+  const raft::RaftLog& log_;
+};
 
 }  // namespace
 
@@ -99,20 +124,30 @@ void ClusterHistory::CheckLeaderCompleteness(NodeId member, Term term) {
 
 // --- Logs ----------------------------------------------------------------------------------------
 
-void ClusterHistory::OnPass(NodeId member, const storage::LogStore& log, Index commit_index,
-                            Term term, bool leads) {
+void ClusterHistory::OnDurable(NodeId member, const storage::LogStore& log) {
+  Observed& observed = Of(member);
+  added_.clear();
+  observed.durable.Follow(log, &added_);
+  observed.hard_state = log.hard_state();
+  CheckBaseConf(member, log);
+}
+
+void ClusterHistory::OnPass(NodeId member, const raft::RawNode& node) {
+  const CoreLog log(node.log());
+  const Index commit_index = node.commit_index();
+  const Term term = node.term();
   FollowLog(member, log);
   Observed& observed = Of(member);
-  observed.hard_state = log.hard_state();
+  observed.term = term;
   if (const auto led = std::exchange(observed.new_leadership, std::nullopt)) {
     CheckElected(member, *led);
     CheckLeaderCompleteness(member, led->term);
   }
   if (commit_index > observed.compared_to) CompareCommitted(member, log, commit_index, term);
-  CheckMayLead(member, commit_index, leads);
+  CheckMayLead(member, commit_index, node.IsLeader());
 }
 
-void ClusterHistory::FollowLog(NodeId member, const storage::LogStore& log) {
+void ClusterHistory::FollowLog(NodeId member, const raft::LogReader& log) {
   LogMirror& mirror = Of(member).log;
   added_.clear();
   mirror.Follow(log, &added_);
@@ -120,7 +155,6 @@ void ClusterHistory::FollowLog(NodeId member, const storage::LogStore& log) {
     NoteEntry(member, entry, mirror.TermAt(entry.id.index.Previous()));
     if (entry.type == raft::EntryType::kConfChange) NoteConf(member, entry);
   }
-  CheckBaseConf(member, log);
 }
 
 // Log Matching (Raft paper Figure 3).
@@ -141,8 +175,8 @@ void ClusterHistory::NoteEntry(NodeId member, const raft::Entry& entry, Term pre
   alike.push_back({entry.id.term, previous_term, hash});
 }
 
-void ClusterHistory::CompareCommitted(NodeId member, const storage::LogStore& log,
-                                      Index commit_index, Term term) {
+void ClusterHistory::CompareCommitted(NodeId member, const raft::LogReader& log, Index commit_index,
+                                      Term term) {
   Observed& observed = Of(member);
   Index index = std::max(observed.compared_to, observed.log.base());
   while (index < commit_index) {
@@ -159,7 +193,7 @@ void ClusterHistory::CompareCommitted(NodeId member, const storage::LogStore& lo
            absl::StrCat("commits ", raft::Describe(id), ", which is not durable on a quorum"));
     }
     added_.clear();
-    if (log.Entries(index, index.Next(), UINT64_MAX, &added_) != raft::LogReadStatus::kOk) {
+    if (log.Entries(index, index.Next(), 0, &added_) != raft::LogReadStatus::kOk) {
       Fail(member, "cannot read what it commits");
     }
     Commit(added_.front(), term);
@@ -219,7 +253,9 @@ void ClusterHistory::OnRecovered(NodeId member, const storage::LogStore& log) {
   observed.died_in_pass = false;
   observed.log.Clear();  // so that every recovered entry is compared with what is known of it
   FollowLog(member, log);
-  observed.hard_state = now;
+  observed.durable.Clear();
+  OnDurable(member, log);
+  observed.term = now.term;
   observed.compared_to = {};
   CompareCommitted(member, log, now.commit, now.term);
 }
@@ -233,14 +269,14 @@ void ClusterHistory::CheckKeptAll(NodeId member, const storage::LogStore& log) {
          absl::StrCat("recovers to term ", now.term.value, " vote ", now.vote.value, ", had term ",
                       observed.hard_state.term.value, " vote ", observed.hard_state.vote.value));
   }
-  if (log.last_index() != observed.log.last()) {
+  if (log.last_index() != observed.durable.last()) {
     Fail(member, absl::StrCat("recovers a log up to ", log.last_index().value, ", had up to ",
-                              observed.log.last().value));
+                              observed.durable.last().value));
   }
-  for (Index i = std::max(log.first_index(), observed.log.base().Next()); i <= log.last_index();
+  for (Index i = std::max(log.first_index(), observed.durable.base().Next()); i <= log.last_index();
        i = i.Next()) {
     Term term;
-    if (log.TermAt(i, &term) == raft::LogReadStatus::kOk && term == observed.log.TermAt(i)) {
+    if (log.TermAt(i, &term) == raft::LogReadStatus::kOk && term == observed.durable.TermAt(i)) {
       continue;
     }
     Fail(member, absl::StrCat("recovers another entry at ", i.value, " than it had"));
@@ -249,10 +285,10 @@ void ClusterHistory::CheckKeptAll(NodeId member, const storage::LogStore& log) {
 
 void ClusterHistory::CheckKeptCommitted(NodeId member, const storage::LogStore& log) {
   const Observed& observed = Of(member);
-  const Index end = std::min(last_committed(), observed.log.last());
-  for (Index i = observed.log.base().Next(); i <= end; i = i.Next()) {
+  const Index end = std::min(last_committed(), observed.durable.last());
+  for (Index i = observed.durable.base().Next(); i <= end; i = i.Next()) {
     const EntryId id = StateAt(i).last;
-    if (!observed.log.Holds(id) || i < log.first_index()) continue;
+    if (!observed.durable.Holds(id) || i < log.first_index()) continue;
     Term term;
     if (log.TermAt(i, &term) == raft::LogReadStatus::kOk && term == id.term) continue;
     Fail(member, absl::StrCat("recovers without the committed entry ", raft::Describe(id),

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "src/raft/message.h"
+#include "src/raft/raw_node.h"
 #include "src/raft/trace.h"
 #include "src/raft/types.h"
 #include "src/storage/log_store.h"
@@ -44,9 +45,9 @@ class ClusterHistory {
 
   void OnSent(const raft::Message& message);
   void OnTrace(raft::NodeId member, const raft::TraceEvent& event);
-  // After a pass: `log` has done all that the core asked for.
-  void OnPass(raft::NodeId member, const storage::LogStore& log, raft::Index commit_index,
-              raft::Term term, bool leads = false);
+  void OnPass(raft::NodeId member, const raft::RawNode& node);
+  // All of `log` is synced.
+  void OnDurable(raft::NodeId member, const storage::LogStore& log);
   // After the entry was applied on the state that led to `after`.
   void OnApplied(raft::NodeId member, const StoreState& after) const;
   // `in_pass`: it died in the middle of one, so only part of that may be on disk.
@@ -76,8 +77,10 @@ class ClusterHistory {
     std::uint64_t hash = 0;
   };
   struct Observed {
-    LogMirror log;
-    raft::HardState hard_state;  // as of the last complete pass
+    LogMirror log;  // as its core has it
+    LogMirror durable;
+    raft::Term term;             // of its core
+    raft::HardState hard_state;  // durable
     raft::Term shown_term;       // in a message that was sent
     std::map<raft::Term, raft::NodeId> votes;
     raft::Index compared_to;  // committed entries up to here were compared in this life
@@ -92,9 +95,9 @@ class ClusterHistory {
 
   Observed& Of(raft::NodeId member);
   void NoteVote(raft::NodeId member, raft::Term term, raft::NodeId candidate);
-  void FollowLog(raft::NodeId member, const storage::LogStore& log);
+  void FollowLog(raft::NodeId member, const raft::LogReader& log);
   void NoteEntry(raft::NodeId member, const raft::Entry& entry, raft::Term previous_term);
-  void CompareCommitted(raft::NodeId member, const storage::LogStore& log, raft::Index commit_index,
+  void CompareCommitted(raft::NodeId member, const raft::LogReader& log, raft::Index commit_index,
                         raft::Term term);
   void Commit(const raft::Entry& entry, raft::Term term);
   void CheckLeaderCompleteness(raft::NodeId member, raft::Term term);

@@ -70,7 +70,7 @@ void ClusterHistory::CheckMayLead(NodeId member, Index commit_index, bool leads)
 // What the log begins with must be the config that was committed there, else quorums are lost.
 void ClusterHistory::CheckBaseConf(NodeId member, const storage::LogStore& log) {
   Observed& observed = Of(member);
-  const Index base = observed.log.base();
+  const Index base = observed.durable.base();
   if (base == observed.base || base > last_committed()) return;
   observed.base = base;
   const ConfState& conf = log.base_conf_state();
@@ -84,7 +84,7 @@ void ClusterHistory::CheckBaseConf(NodeId member, const storage::LogStore& log) 
 // Of the config that its leader went by: the one at the entry, or one that the leader appended
 // behind it before it counted.
 bool ClusterHistory::IsDurableOnQuorum(NodeId member, const raft::EntryId& id) {
-  const auto holds = [&](NodeId holder) { return Of(holder).log.Holds(id); };
+  const auto holds = [&](NodeId holder) { return Of(holder).durable.Holds(id); };
   const auto is_by_log_of = [&](NodeId judge) {
     const LogMirror& log = Of(judge).log;
     if (IsQuorum(confs_.InForce(log, id.index), holds)) return true;
@@ -95,7 +95,7 @@ bool ClusterHistory::IsDurableOnQuorum(NodeId member, const raft::EntryId& id) {
   if (is_by_log_of(member)) return true;
   // Its leader goes by the newest config of its own log, which may not have got here, and can have
   // died in the pass in which it told of the commit.
-  const auto leader = leaders_.find(Of(member).hard_state.term);
+  const auto leader = leaders_.find(Of(member).term);
   return leader != leaders_.end() && leader->second != member && is_by_log_of(leader->second);
 }
 

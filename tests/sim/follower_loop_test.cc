@@ -1,5 +1,6 @@
 // The loop around the core of a follower, with nothing else around it.
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "gtest/gtest.h"
 #include "src/raft/raw_node.h"
+#include "src/server/replication/early_apply.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"
@@ -27,6 +29,7 @@ class NoTransport final : public Transport {
   void Send(std::vector<raft::Message> messages) override {
     for (raft::Message& message : messages) {
       auto* forwarded = std::get_if<raft::ForwardedProposal>(&message.body);
+      sent_.push_back(message);
       if (forwarded == nullptr) continue;
       ++forwarded_;
       loop_->Post(ReturnedInput{std::move(forwarded->data)});
@@ -34,10 +37,17 @@ class NoTransport final : public Transport {
   }
   void set_loop(RaftLoop* loop) { loop_ = loop; }
   int forwarded() const { return forwarded_; }
+  template <class Body>
+  std::ptrdiff_t Sent() const {
+    return std::ranges::count_if(sent_, [](const raft::Message& message) {
+      return std::holds_alternative<Body>(message.body);
+    });
+  }
 
  private:
   RaftLoop* loop_ = nullptr;
   int forwarded_ = 0;
+  std::vector<raft::Message> sent_;
 };
 
 constexpr raft::NodeId kSelf{1};
@@ -55,6 +65,7 @@ class FollowerTest : public ::testing::Test {
     log_ = log.get();
     raft::Config config;
     config.id = kSelf;
+    config.applies_unsynced = AppliesUnsynced;
     auto node = std::make_unique<raft::RawNode>(config, *log, log->hard_state(), conf_,
                                                 raft::Index{}, [](std::uint64_t) { return 0; });
     RaftLoop::Outputs outputs;
@@ -63,12 +74,13 @@ class FollowerTest : public ::testing::Test {
     outputs.contradicted = [this](raft::Index committed) { contradicted_at_ = committed; };
     outputs.fail_stop = [](const absl::Status& status) { ADD_FAILURE() << status; };
     RaftLoop::Options options;
-    options.catch_up_entries = 0;
-    options.log_room_min = 16 * kMiB;
-    options.log_wants_release = [this] { ++releases_wanted_; };
-    options.log_lacks_room = [this] { disk_has_room_ = true; };
-    loop_ = std::make_unique<RaftLoop>(options, std::move(node), std::move(log), &transport_,
-                                       &proposals_, &reads_, &clock_, std::move(outputs));
+    options.retention.catch_up_entries = 0;
+    options.wal.room_min = 16 * kMiB;
+    options.wal.wants_release = [this] { ++releases_wanted_; };
+    options.wal.lacks_room = [this] { disk_has_room_ = true; };
+    loop_ =
+        std::make_unique<RaftLoop>(options, std::move(node), std::move(log), &fence_, &transport_,
+                                   &proposals_, &reads_, &clock_, std::move(outputs));
     transport_.set_loop(loop_.get());
     proposals_.set_submit([this](std::uint64_t request_id, raft::Payload data) {
       loop_->Post(ProposalInput{request_id, std::move(data)});
@@ -111,6 +123,7 @@ class FollowerTest : public ::testing::Test {
                               .learners_next = {},
                               .auto_leave = false};
   FakeClock clock_;
+  storage::FlushFence fence_;
   NoTransport transport_;
   Proposals proposals_{{}, &clock_, 1};
   Reads reads_{{}, &clock_, [] { return Reads::View(); }};
@@ -129,6 +142,7 @@ class FollowerTest : public ::testing::Test {
 class BriefPassTest : public FollowerTest {
  protected:
   BriefPassTest() {
+    loop_->wal().set_wakes([] {}, [this] { loop_->Post(WalDoneInput{}); });
     raft::AppendEntries append;
     append.entries.push_back({{raft::Index{1}, kTerm}, raft::EntryType::kNormal, "x"});
     PostFromLeader(append);
@@ -141,7 +155,7 @@ class BriefPassTest : public FollowerTest {
   ~BriefPassTest() override { files_.SetFaultHook({}); }
 
   void RunOwnThread() {
-    while (loop_->RunOnce()) {
+    while (loop_->RunOnce() || loop_->wal().RunOnce()) {
     }
   }
 
@@ -158,24 +172,23 @@ TEST_F(BriefPassTest, HandsOnACommitAndForwardsAProposal) {
   EXPECT_EQ(disk_operations_, 0);
 }
 
-TEST_F(BriefPassTest, LeavesEntriesToTheOwnThreadInTheirOrder) {
+TEST_F(BriefPassTest, LeavesEntriesToTheWalStageInTheirOrder) {
   for (const std::uint64_t index : {2U, 3U}) {
     PostFromLeader(
         raft::AppendEntries{{raft::Index{index - 1}, kTerm},
                             raft::Index{1},
                             {{{raft::Index{index}, kTerm}, raft::EntryType::kNormal, "y"}}});
-    if (index == 2) {
-      EXPECT_TRUE(loop_->RunBriefly());
-    }
+    EXPECT_FALSE(loop_->RunBriefly());
   }
   EXPECT_EQ(disk_operations_, 0);
   RunOwnThread();
   EXPECT_EQ(log_->last_index(), raft::Index{3});
 }
 
-TEST_F(BriefPassTest, LeavesTheSyncOfANewTermToTheOwnThread) {
+TEST_F(BriefPassTest, LeavesTheSyncOfANewTermToTheWalStage) {
   PostFromLeader(raft::Heartbeat{raft::Index{1}, 1}, raft::Term{5});
-  EXPECT_TRUE(loop_->RunBriefly());
+  EXPECT_FALSE(loop_->RunBriefly());
+  EXPECT_EQ(transport_.Sent<raft::HeartbeatResponse>(), 0);
   EXPECT_EQ(disk_operations_, 0);
   RunOwnThread();
   EXPECT_GT(disk_operations_, 0);
@@ -192,6 +205,86 @@ TEST_F(BriefPassTest, LeavesAConflictToTheOwnThread) {
   EXPECT_EQ(contradicted_at_, raft::Index{0});
   loop_->RunOnce();
   EXPECT_EQ(contradicted_at_, raft::Index{1});
+}
+
+// The WalStage does not run until the test lets it.
+class HungDiskTest : public BriefPassTest {
+ protected:
+  void AppendCommitted(std::uint64_t index, const stelepb::Command& command) {
+    PostFromLeader(raft::AppendEntries{
+        {raft::Index{index - 1}, kTerm},
+        raft::Index{index},
+        {{{raft::Index{index}, kTerm}, raft::EntryType::kNormal, command.SerializeAsString()}}});
+    loop_->RunOnce();
+  }
+  static stelepb::Command APut() {
+    stelepb::Command command;
+    command.set_request_id(300);
+    command.mutable_put()->set_key("k");
+    return command;
+  }
+  std::uint64_t HandedOut() const { return work_.back().entries.back().id.index.value; }
+  void Beat(absl::Duration time) {
+    for (; time > absl::ZeroDuration(); time -= absl::Milliseconds(25)) {
+      clock_.Advance(absl::Milliseconds(25));
+      PostFromLeader(raft::Heartbeat{});
+      loop_->RunOnce();
+    }
+  }
+};
+
+TEST_F(HungDiskTest, AppliesButNeitherAcknowledgesNorFlushes) {
+  AppendCommitted(2, APut());
+  AppendCommitted(3, APut());
+  EXPECT_EQ(HandedOut(), 3U);
+  EXPECT_EQ(fence_.applying(), 3U);
+  EXPECT_EQ(fence_.synced(), 1U);
+  EXPECT_EQ(transport_.Sent<raft::AppendResponse>(), 1);
+  RunOwnThread();
+  EXPECT_EQ(fence_.synced(), 3U);
+  EXPECT_EQ(transport_.Sent<raft::AppendResponse>(), 3);
+}
+
+TEST_F(HungDiskTest, AChangeOfMembersWaitsForTheSync) {
+  stelepb::Command attributes;
+  attributes.mutable_member_attributes();
+  AppendCommitted(2, attributes);
+  AppendCommitted(3, APut());
+  EXPECT_EQ(HandedOut(), 1U);
+  RunOwnThread();
+  EXPECT_EQ(HandedOut(), 3U);
+}
+
+TEST_F(HungDiskTest, FallsSilentAfterTenElectionTimeoutsAndReturns) {
+  AppendCommitted(2, APut());
+  Beat(absl::Seconds(9));
+  EXPECT_EQ(transport_.Sent<raft::HeartbeatResponse>(), 360);
+  EXPECT_FALSE(loop_->facts().wal_is_behind);
+  Beat(absl::Seconds(5));
+  EXPECT_LT(transport_.Sent<raft::HeartbeatResponse>(), 410);
+  EXPECT_TRUE(loop_->facts().wal_is_behind);
+  EXPECT_EQ(loop_->facts().leader, 0U);
+  RunOwnThread();
+  Beat(absl::Seconds(1));
+  EXPECT_FALSE(loop_->facts().wal_is_behind);
+  EXPECT_EQ(loop_->facts().leader, kLeader.value);
+}
+
+TEST_F(HungDiskTest, TakesABoundedAmountOfEntries) {
+  stelepb::Command large = APut();
+  large.mutable_put()->set_value(std::string(8 * kMiB, 'x'));
+  for (std::uint64_t index = 2; index < 14; ++index) AppendCommitted(index, large);
+  EXPECT_EQ(loop_->facts().last_index, 9U);
+  Beat(absl::Seconds(2));
+  EXPECT_TRUE(loop_->facts().wal_is_behind);
+}
+
+TEST_F(HungDiskTest, AStopSyncsAllThatWasApplied) {
+  AppendCommitted(2, APut());
+  AppendCommitted(3, APut());
+  loop_->CloseLog();
+  EXPECT_EQ(log_->last_index(), raft::Index{3});
+  EXPECT_EQ(fence_.synced(), 3U);
 }
 
 // A bug that the simulator found (seed 871): a pass that took a snapshot from the leader and then a
@@ -282,8 +375,8 @@ TEST_F(FollowerTest, ForgetsWhatTimedOutWhileTheLogWasReleased) {
   loop_->RunOnce();
   loop_->Post(AppliedInput{raft::Index{1}});
   loop_->Post(ReleaseInput{{raft::Index{1}, kTerm}});
-  Put();
-  MakeDiskSlow();
+  MakeDiskSlow([this] { Put(); });
+  loop_->RunOnce();
   loop_->RunOnce();
   ExpectForgotten();
 }

@@ -29,6 +29,8 @@ constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::kCount)> k
     "slow_sync",
     "stalled_sync",
     "stalled_leader_replaced",
+    "slow_leader_hands_over",
+    "power_cut_while_applied_unsynced",
     "pause",
     "long_pause",
     "slow_processor",

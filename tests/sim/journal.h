@@ -44,6 +44,8 @@ enum class Mark : std::uint8_t {
   kSlowSync,
   kStalledSync,
   kStalledLeaderReplaced,
+  kSlowLeaderHandsOver,
+  kPowerCutWhileAhead,
   kPause,
   kLongPause,
   kSlowProcessor,

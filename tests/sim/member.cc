@@ -9,6 +9,8 @@
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
 #include "src/raft/describe.h"
+#include "src/raft/raft_log.h"
+#include "src/server/replication/early_apply.h"
 
 namespace stele::sim {
 namespace {
@@ -78,6 +80,7 @@ void Member::On(raft::NodeId node, const raft::TraceEvent& event) {
 void Member::Boot() {
   if (retired_) return;
   ++life_;
+  fence_ = std::make_unique<storage::FlushFence>();
   in_pass_ = true;
   disk_.Begin(around_.queue->now());
   if (!calm_ && random_.Chance(around_.swarm->recovery_crash)) {
@@ -154,6 +157,7 @@ void Member::MakeProcess(std::unique_ptr<storage::LogStore> log) {
   Application::Process parts;
   parts.proposals = process_->proposals.get();
   parts.reads = process_->reads.get();
+  parts.fence = fence();
   parts.post = [this](server::RaftInput input) { Post(std::move(input)); };
   parts.wake_apply = [this] { ScheduleApply(in_pass_ ? disk_.elapsed() : around_.queue->now()); };
   parts.conf_applied = [this](const raft::ConfState& conf) { OnConfApplied(conf); };
@@ -161,6 +165,16 @@ void Member::MakeProcess(std::unique_ptr<storage::LogStore> log) {
   process_->reads->OnApplied(applied().index);
   MakeLoop(std::move(log));
   process_->loop->set_wake([this] { ScheduleLoop(around_.queue->now() + kWakeUp); });
+  process_->loop->wal().set_wakes(
+      [this] {
+        wal_job_ = WalJob::kWaiting;
+        ScheduleWal(disk_.AwaitSync(disk_.elapsed()));
+      },
+      [this] {
+        wal_job_ = WalJob::kCarriedOut;
+        around_.history->OnDurable(id_, *process_->log);
+        ScheduleWal(disk_.elapsed());
+      });
   process_->reads->set_wakes([this] { Post(server::WakeInput{}); },
                              [this] {
                                InThisLife(std::max(around_.queue->now(), busy_until_) + kWakeUp,
@@ -181,6 +195,7 @@ std::unique_ptr<raft::RawNode> Member::MakeRawNode(const storage::LogStore& log)
   config.inflight_appends_max = swarm.inflight_appends;
   config.applying_bytes_max = swarm.applying_bytes;
   config.uncommitted_bytes_max = swarm.uncommitted_bytes;
+  config.applies_unsynced = server::AppliesUnsynced;
   config.check_invariants = swarm.check_deeply;
   config.mutation = around_.bug.mutation;
   return std::make_unique<raft::RawNode>(
@@ -191,7 +206,10 @@ std::unique_ptr<raft::RawNode> Member::MakeRawNode(const storage::LogStore& log)
 void Member::MakeLoop(std::unique_ptr<storage::LogStore> log) {
   server::RaftLoop::Options options;
   options.tick_interval = absl::Microseconds(around_.swarm->tick);
-  options.catch_up_entries = around_.swarm->catch_up_entries;
+  options.election_timeout = options.tick_interval * around_.swarm->election_ticks;
+  options.unsynced_bytes_max = 16 * around_.swarm->uncommitted_bytes;
+  options.mutation = around_.bug.mutation;
+  options.retention.catch_up_entries = around_.swarm->catch_up_entries;
   server::RaftLoop::Outputs outputs;
   outputs.apply = [this](server::ApplyWork work, bool /*here*/) {
     if (work.install) around_.installs(id_, disk_.elapsed());
@@ -206,7 +224,7 @@ void Member::MakeLoop(std::unique_ptr<storage::LogStore> log) {
   std::unique_ptr<raft::RawNode> node = MakeRawNode(*log);
   process_->node = node.get();
   process_->loop = std::make_unique<server::RaftLoop>(
-      options, std::move(node), std::move(log), this, process_->proposals.get(),
+      options, std::move(node), std::move(log), fence_.get(), this, process_->proposals.get(),
       process_->reads.get(), this, std::move(outputs));
 }
 
@@ -245,6 +263,8 @@ void Member::ScheduleLoop(Micros time) {
 void Member::RunLoop() {
   disk_.Begin(around_.queue->now());
   in_pass_ = true;
+  const server::Counter& handovers = process_->loop->meters().slow_disk_handovers;
+  const std::uint64_t handovers_before = handovers.value();
   bool worked = false;
   try {
     worked = process_->loop->RunOnce();
@@ -256,14 +276,37 @@ void Member::RunLoop() {
   busy_until_ = disk_.elapsed();
   if (around_.queue->now() < slow_until_) busy_until_ += slow_cost_;
   if (worked) {
-    around_.history->OnPass(id_, *process_->log, raft::Index{facts().commit_index},
-                            raft::Term{facts().term}, facts().is_leader);
+    if (wal_job_ == WalJob::kNone) around_.history->OnDurable(id_, *process_->log);
+    around_.history->OnPass(id_, *process_->node);
+    if (handovers.value() > handovers_before) around_.journal->Reach(Mark::kSlowLeaderHandsOver);
     CheckConf();
     // Like the daemon's thread, which looks for more before it sleeps.
     return ScheduleLoop(busy_until_ + 1);
   }
   const Micros idle = absl::ToInt64Microseconds(process_->loop->IdleTime());
   ScheduleLoop(busy_until_ + idle * kMillion / (kMillion + drift_ppm_) + 1);
+}
+
+void Member::ScheduleWal(Micros time) {
+  wal_due_ = time;
+  InThisLife(time, [this, time] {
+    if (time == wal_due_ && wal_job_ != WalJob::kNone) RunWal();
+  });
+}
+
+void Member::RunWal() {
+  if (std::exchange(wal_job_, WalJob::kNone) == WalJob::kCarriedOut) {
+    return Post(server::WalDoneInput{});
+  }
+  disk_.BeginAwaited(around_.queue->now());
+  in_pass_ = true;
+  try {
+    process_->loop->wal().RunOnce();
+  } catch (const ProcessDeath&) {
+    in_pass_ = false;
+    return OnProcessDeath(/*in_pass=*/true);
+  }
+  in_pass_ = false;
 }
 
 // Which config the core goes by at its commit index, as nobody outside can tell from its log alone.
@@ -344,6 +387,10 @@ void Member::CrashAt(Micros time) {
 void Member::CrashIfDue() {
   crash_at_ = kNever;
   disk_.set_crash_at(kNever);
+  if (wal_job_ == WalJob::kWaiting) {
+    disk_.CrashAtOperation(1 + random_.Below(3));  // the job had got so far
+    RunWal();
+  }
   if (is_up()) Die(/*in_pass=*/false, random_.Chance(around_.swarm->power_cut));
 }
 
@@ -363,13 +410,18 @@ void Member::SlowUntil(Micros time, Micros cost) {
 Micros Member::SteadySince() const {
   const Micros now = around_.queue->now();
   if (!is_up() || is_paused() || now < slow_until_ || busy_until_ > now + kSecond) return kNever;
-  if (disk_.is_disturbed(now)) return kNever;
+  if (disk_.is_disturbed(now) || wal_due_ > now + kSecond) return kNever;
   return std::max({up_since_, paused_until_, slow_until_, disk_.disturbed_until()});
 }
 
 // What the process still does while it is torn down must not reach the disk.
 void Member::Die(bool in_pass, bool cut_power) {
   disk_.TakeDown();
+  if (cut_power && is_up() && applied().index.value > fence_->synced()) {
+    around_.journal->Reach(Mark::kPowerCutWhileAhead);
+  }
+  wal_job_ = WalJob::kNone;
+  wal_due_ = 0;
   application_->Stop();
   process_.reset();
   held_.clear();
@@ -411,6 +463,7 @@ void Member::Calm() {
   const Micros soon = around_.queue->now() + kMillisecond;
   busy_until_ = std::min(busy_until_, soon);
   apply_busy_until_ = std::min(apply_busy_until_, soon);
+  if (wal_due_ > soon) ScheduleWal(soon);
   loop_due_ = kNever;
   GoOn();
   ScheduleLoop(around_.queue->now());

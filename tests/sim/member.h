@@ -76,6 +76,7 @@ class Member final : public server::Transport, public raft::TraceSink, public se
   // Calls `action` in this life of the process, not before `time` and not while it is paused.
   void InThisLife(Micros time, std::function<void()> action);
   SimDisk* disk() { return &disk_; }
+  const storage::FlushFence* fence() const { return fence_.get(); }
   Application* application() { return application_.get(); }
   absl::Duration Now() const override;
 
@@ -109,6 +110,8 @@ class Member final : public server::Transport, public raft::TraceSink, public se
 
   void ScheduleLoop(Micros time);
   void RunLoop();
+  void ScheduleWal(Micros time);
+  void RunWal();
   void GoOn();
   void ScheduleApply(Micros time);
   void RunApply();
@@ -126,6 +129,7 @@ class Member final : public server::Transport, public raft::TraceSink, public se
   const std::int64_t drift_ppm_;
   const Micros clock_offset_;
 
+  std::unique_ptr<storage::FlushFence> fence_;  // of the newest life; outlives its store
   const std::unique_ptr<Application> application_;
   std::unique_ptr<Process> process_;
   std::uint64_t life_ = 0;
@@ -142,6 +146,10 @@ class Member final : public server::Transport, public raft::TraceSink, public se
   Micros busy_until_ = 0;     // the loop's pass
   Micros loop_due_ = kNever;  // the time of the one event that counts
   Micros apply_busy_until_ = 0;
+  // A job of the WAL waits for the disk, is carried out at once, and waits for its further syncs.
+  enum class WalJob : std::uint8_t { kNone, kWaiting, kCarriedOut };
+  WalJob wal_job_ = WalJob::kNone;
+  Micros wal_due_ = 0;  // of its next step
 };
 
 }  // namespace stele::sim

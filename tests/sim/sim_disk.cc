@@ -1,6 +1,7 @@
 #include "tests/sim/sim_disk.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace stele::sim {
 
@@ -24,11 +25,23 @@ SimDisk::SimDisk(std::uint64_t seed, std::uint64_t member, const Swarm* swarm, J
 void SimDisk::Begin(Micros now) {
   elapsed_ = now;
   has_failed_ = false;
+  is_sync_awaited_ = false;
+}
+
+Micros SimDisk::AwaitSync(Micros now) {
+  const Micros end = now + DrawLatency(FileOperation::Kind::kSync);
+  if (end < stalled_until_) journal_->Reach(Mark::kStalledSync);
+  return std::max(end, stalled_until_);
+}
+
+void SimDisk::BeginAwaited(Micros now) {
+  Begin(now);
+  is_sync_awaited_ = true;
 }
 
 Micros SimDisk::DrawLatency(FileOperation::Kind kind) {
   const bool is_sync = kind == FileOperation::Kind::kSync || kind == FileOperation::Kind::kSyncDir;
-  if (!is_sync) return 5;
+  if (!is_sync || std::exchange(is_sync_awaited_, false)) return 5;
   if (calm_) return 200;
   if (random_.Chance(swarm_->very_slow_sync)) {
     journal_->Reach(Mark::kSlowSync);

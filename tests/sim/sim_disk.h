@@ -28,6 +28,10 @@ class SimDisk {
 
   // Operations from here on begin at `now`; each moves elapsed() on by what it takes.
   void Begin(Micros now);
+  // When a write and its sync that begin at `now` end. Run them then, after BeginAwaited, so that
+  // the process goes on meanwhile and a crash can prevent them.
+  Micros AwaitSync(Micros now);
+  void BeginAwaited(Micros now);
   Micros elapsed() const { return elapsed_; }
   // Whether any operation since Begin failed on purpose.
   bool has_failed() const { return has_failed_; }
@@ -76,6 +80,7 @@ class SimDisk {
   DiskFault last_fault_ = DiskFault::kNone;
   bool has_failed_ = false;
   bool is_down_ = false;
+  bool is_sync_awaited_ = false;  // the next one has had its time
   bool calm_ = false;
 };
 

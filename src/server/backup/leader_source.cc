@@ -6,6 +6,7 @@
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/archive/time_search.h"
+#include "src/raft/raft_log.h"
 #include "src/server/rpc/setting_port.h"
 #include "src/server/runtime/awaited.h"
 #include "src/storage/state_machine/apply_rules.h"
@@ -55,12 +56,14 @@ absl::StatusOr<std::vector<raft::Entry>> LeaderSource::Entries(std::uint64_t fir
                                                                std::uint64_t last,
                                                                std::uint64_t bytes_max) {
   return Await<std::vector<raft::Entry>>([&](auto done) {
-    member_.raft->Post(LogInput{[=](const storage::LogStore& log) {
+    // The core also has the committed entries that this member has not synced yet.
+    member_.raft->Post(NodeInput{[=](const raft::RawNode& node) {
       std::vector<raft::Entry> entries;
-      if (first < log.first_index().value || first > last || last > log.last_index().value ||
-          log.Entries({first}, {last + 1}, bytes_max, &entries) != raft::LogReadStatus::kOk) {
+      if (first > last || last > node.commit_index().value ||
+          !node.log().Read({first}, bytes_max, &entries)) {
         return done(absl::OutOfRangeError(absl::StrCat("the WAL lacks entry ", first)));
       }
+      entries.resize(std::min(entries.size(), last - first + 1));
       done(std::move(entries));
     }});
   });

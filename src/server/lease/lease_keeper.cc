@@ -61,6 +61,8 @@ bool LeaseKeeper::RunOnce() {
     paused_until_ = now;
   }
   last_pass_ = now;
+  const bool is_stalled = is_leader_ && options_.is_stalled();
+  FollowStall(is_stalled, now);
   inputs_.TakeAll(&batch_);
   const bool worked = !batch_.empty();
   for (Input& input : batch_) {
@@ -68,14 +70,23 @@ bool LeaseKeeper::RunOnce() {
   }
   batch_.clear();
   if (!waiting_.empty() && now >= retry_at_) RetryWaiting(now);
-  if (is_leader_ && now >= expire_at_) ProposeExpired(now);
+  if (is_leader_ && !is_stalled && now >= expire_at_) ProposeExpired(now);
   return worked;
+}
+
+// The time is given back in steps, because each step visits all leases.
+void LeaseKeeper::FollowStall(bool is_stalled, absl::Duration now) {
+  if (stalled_since_ && (!is_stalled || now - *stalled_since_ >= options_.expiry_interval)) {
+    deadlines_.ExtendLiving(now, now - *std::exchange(stalled_since_, std::nullopt));
+  }
+  if (is_stalled && !stalled_since_) stalled_since_ = now;
 }
 
 absl::Duration LeaseKeeper::IdleTime() {
   absl::Duration wake_at = absl::InfiniteDuration();
   if (!waiting_.empty()) wake_at = std::min(wake_at, retry_at_);
-  if (is_leader_ && deadlines_.size() > 0) wake_at = std::min(wake_at, expire_at_);
+  if (is_leader_ && !stalled_since_ && deadlines_.size() > 0)
+    wake_at = std::min(wake_at, expire_at_);
   // A leader with leases passes at least this often, so that a pause of the process is noticed.
   const bool watching = is_leader_ && deadlines_.size() > 0;
   return std::clamp(wake_at - clock_->Now(), absl::ZeroDuration(),

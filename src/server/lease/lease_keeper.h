@@ -57,6 +57,9 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     // At once: fewer than the leader takes calls of a connection, and enough for members that are
     // 50 ms apart.
     std::size_t forwarded_max = 800;
+    // Whether this leader gets nothing committed and applied. Holders may then be waiting for it,
+    // so leases do not age.
+    std::function<bool()> is_stalled = [] { return false; };
   };
 
   LeaseKeeper(const Options& options, const Clock* clock, Proposer* proposer, Reader* reader,
@@ -129,6 +132,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void ForwardMore();
   void RetryWaiting(absl::Duration now);
   void HandleInTime(Question question, absl::Duration now);
+  void FollowStall(bool is_stalled, absl::Duration now);
   void ProposeExpired(absl::Duration now);
 
   const Options options_;
@@ -145,11 +149,12 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   bool is_leader_ = false;
   raft::NodeId leader_;
   raft::Term term_;
-  std::size_t forwarded_ = 0;      // questions that the leader has not answered
-  std::deque<Question> unsent_;    // until it has answered some
-  std::vector<Question> waiting_;  // for a leader, or for a revoke under way
-  absl::Duration retry_at_;        // of waiting_
-  absl::Duration expire_at_;       // the next look at the deadlines
+  std::size_t forwarded_ = 0;                    // questions that the leader has not answered
+  std::deque<Question> unsent_;                  // until it has answered some
+  std::vector<Question> waiting_;                // for a leader, or for a revoke under way
+  absl::Duration retry_at_;                      // of waiting_
+  absl::Duration expire_at_;                     // the next look at the deadlines
+  std::optional<absl::Duration> stalled_since_;  // or since leases last got that time back
   absl::Duration last_pass_;
   absl::Duration paused_until_ = -absl::InfiniteDuration();  // the last pause as a leader
   std::optional<LeaseHandover> handover_;                    // until the next leader is known

@@ -1,6 +1,7 @@
 // What each room counts. A struct belongs to its room's thread, unless it says otherwise.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -10,6 +11,30 @@
 
 namespace stele::server {
 
+// Times a job of which one runs at a time. Any thread may read it.
+class JobTimer {
+ public:
+  void Begin(absl::Duration now) { began_ns_ = absl::ToInt64Nanoseconds(now); }
+  void End(absl::Duration now) {
+    last_ns_ = absl::ToInt64Nanoseconds(now) - began_ns_.exchange(kIdle);
+  }
+
+  // The age of the running job; zero if there is none.
+  absl::Duration Pending(absl::Duration now) const {
+    return std::max(absl::ZeroDuration(), now - absl::Nanoseconds(began_ns_.load()));
+  }
+  // How long the last job took, or the running one if that is longer.
+  absl::Duration Latest(absl::Duration now) const {
+    return std::max(Pending(now), absl::Nanoseconds(last_ns_.load()));
+  }
+
+ private:
+  static constexpr std::int64_t kIdle = INT64_MAX;
+
+  std::atomic<std::int64_t> began_ns_ = kIdle;
+  std::atomic<std::int64_t> last_ns_ = 0;
+};
+
 struct RaftMeters {
   Histogram write_seconds{kDiskSeconds};
   Histogram sync_seconds{kDiskSeconds};
@@ -17,6 +42,9 @@ struct RaftMeters {
   Histogram inputs_per_pass{kBatchSizes};
   Histogram entries_per_sync{kBatchSizes};
   Counter late_ticks;  // of a leader, by more than a heartbeat
+  JobTimer wal_job;
+  std::atomic<std::uint64_t> unsynced_bytes{0};
+  Counter slow_disk_handovers;
 };
 
 struct ApplyMeters {

@@ -15,6 +15,8 @@
 namespace stele::server {
 namespace {
 
+constexpr char kWalIsBehind[] = "stele: the disk of this member's WAL does not keep up";
+
 // Their places in kHealthChecks: all of "/readyz", or the one of "/readyz/non_learner".
 std::vector<std::size_t> ChecksAt(std::string_view path) {
   std::vector<std::size_t> checks;
@@ -142,6 +144,7 @@ void HealthChecks::Health(const HttpRequest& request, const HttpRespond& respond
   const std::string alarm = AlarmReason(ValuesOf(request.query, "exclude"));
   if (!alarm.empty()) return respond(Json(alarm));
   if (Contains(ValuesOf(request.query, "serializable"), "true")) return respond(Json(""));
+  if (facts_->wal_is_behind()) return respond(Json(absl::StrCat("RANGE ERROR:", kWalIsBehind)));
   if (!facts_->has_leader()) return respond(Json("RAFT NO LEADER"));
   reader_->Linearizable([respond](const absl::StatusOr<Reader::View>& view) {
     respond(Json(view.ok() ? "" : "RANGE ERROR:" + std::string(view.status().message())));
@@ -155,6 +158,7 @@ void HealthChecks::RunCheck(std::string_view name, Verdict verdict) {
   }
   if (name == "non_learner") return verdict(facts_->is_learner() ? "this is a learner" : "");
   if (name == "linearizable_read") {
+    if (facts_->wal_is_behind()) return verdict(absl::StrCat("range error: ", kWalIsBehind));
     // A member that has not yet found the others would never answer.
     if (!facts_->has_leader()) return verdict("range error: etcdserver: no leader");
     return reader_->Linearizable(

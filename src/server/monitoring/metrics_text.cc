@@ -83,6 +83,13 @@ void AddProposals(const MetricValues& values, Families* families) {
   families->Counter("etcd_server_heartbeat_send_failures_total",
                     "Leader heartbeats that were late by more than the heartbeat interval.",
                     values.raft->late_ticks.value());
+  families->Gauge("stele_wal_sync_pending_seconds", "Age of the WAL write or sync in progress.",
+                  absl::ToDoubleSeconds(values.wal_pending));
+  families->Gauge("stele_wal_unsynced_bytes", "Bytes of log entries that the WAL has not synced.",
+                  values.raft->unsynced_bytes.load());
+  families->Counter("stele_slow_disk_handovers_total",
+                    "Leadership transfers that this member began because its disk did not keep up.",
+                    values.raft->slow_disk_handovers.value());
   families->Counter("etcd_server_read_indexes_failed_total", "Linearizable reads that timed out.",
                     values.reads_failed);
   families->Counter("etcd_server_slow_read_indexes_total",

@@ -61,6 +61,7 @@ struct MetricValues {
   std::uint64_t proposals_pending = 0;
   std::uint64_t proposals_failed = 0;
   std::uint64_t reads_failed = 0;
+  absl::Duration wal_pending;
   std::uint64_t slow_read_rounds = 0;
   std::int64_t current_revision = 0;
   std::int64_t compact_revision = 0;

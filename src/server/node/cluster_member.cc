@@ -106,6 +106,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   outputs.compacted = [this] { maintenance_->ReclaimIfDue(); };
   outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
   outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
+  outputs.may_lead = [this](raft::NodeId member) { return replacer_->MayLead(member); };
   outputs.leader_known = [this](bool known) {
     leadership_->OnLeaderKnown(known);
     if (known) replacer_->OnLeaderKnown();
@@ -126,13 +127,15 @@ void ClusterMember::OnSettingsChanged() {
 }
 
 void ClusterMember::AttachThreads() {
-  threads_.Attach({&replica_->raft_loop(), &replica_->apply_loop(), &replica_->reads(),
-                   &replica_->watch_hub(), &replica_->lease_keeper(), storage_.disk_space(),
-                   &maintenance_->scrub()});
+  threads_.Attach({&replica_->raft_loop(), &replica_->raft_loop().wal(), &replica_->apply_loop(),
+                   &replica_->reads(), &replica_->watch_hub(), &replica_->lease_keeper(),
+                   storage_.disk_space(), &maintenance_->scrub()});
   Threads::Pumps* const pumps = &threads_.pumps();
   storage_.store()->set_background(
       [files = &threads_.files()](auto task) { files->Post(std::move(task)); });
   replica_->raft_loop().set_wake([pumps] { pumps->raft->Wake(); });
+  replica_->raft_loop().wal().set_wakes([pumps] { pumps->wal->Wake(); },
+                                        [this] { replica_->raft_loop().Post(WalDoneInput{}); });
   replica_->apply_loop().set_wake([pumps] { pumps->apply->Wake(); });
   replica_->lease_keeper().set_wake([pumps] { pumps->lease->Wake(); });
   replica_->reads().set_wakes([pumps] { pumps->raft->Wake(); }, [pumps] { pumps->reads->Wake(); });
@@ -140,8 +143,7 @@ void ClusterMember::AttachThreads() {
 
 // On the peer loop, which no disk keeps waiting.
 void ClusterMember::EverySecond() {
-  // The raft thread does so, too, and sooner, but not while a disk hangs: clients shall hear of it
-  // and go elsewhere.
+  // The Raft loop does so, too, but in a single member it waits for the disk.
   replica_->proposals().ExpireOverdue();
   replica_->reads().OnTick();
   leadership_->LookForWayToLeader();
@@ -214,13 +216,14 @@ void ClusterMember::Stop(const std::function<void()>& close_client_ports,
   replica_->reads().Shutdown();
   close_other_ports();
   threads_.peer_loop().Stop();
-  threads_.Stop();
+  storage::LogEnd log_end;
+  threads_.Stop([&] { log_end = replica_->raft_loop().CloseLog(); });
   peers_->Close();
   if (absl::Status status = replica_->apply_loop().Flush(); !status.ok()) {
     spdlog::error("the store could not be flushed: {}; the next start replays the WAL",
                   std::string(status.message()));
   }
-  boot_.NoteStop(replica_->raft_loop().CloseLog());
+  boot_.NoteStop(log_end);
 }
 
 }  // namespace stele::server

@@ -200,6 +200,7 @@ MetricValues Node::Metrics() const {
   values.promotions = member_->peers().membership().promotions();
   values.peers = member_->peers().transport().Values();
   values.raft = &replica.raft_loop().meters();
+  values.wal_pending = values.raft->wal_job.Pending(common_.clock.Now());
   values.apply = &replica.apply_loop().meters();
   values.api = member_->maintenance().api_meters();
   values.watch = &replica.watch_hub().counters();

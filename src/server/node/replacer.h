@@ -31,6 +31,9 @@ class Replacer {
   // Any thread. Empty unless this member leads and the number of voters is set.
   std::optional<stelepb::SpareReport> report() const;
   std::uint64_t replacements() const { return replacements_; }
+  bool MayLead(raft::NodeId member) const {
+    return !settings()->PlacementOf(member.value).never_leads();
+  }
 
  private:
   std::shared_ptr<const ClusterSettings> settings() const;

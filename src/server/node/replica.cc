@@ -8,6 +8,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/replication/early_apply.h"
 #include "src/server/runtime/awaited.h"
 
 namespace stele::server {
@@ -15,6 +16,8 @@ namespace {
 
 // Four ticks to a heartbeat: fine enough that randomised election timeouts spread.
 constexpr int kTicksPerHeartbeat = 4;
+// A follower with a slow disk stays current only if all appends of two syncs may be unacknowledged.
+constexpr int kInflightAppendsMax = 16'384;
 
 absl::Duration TickInterval(const Options& options) {
   return absl::Milliseconds(options.heartbeat_interval_ms) / kTicksPerHeartbeat;
@@ -32,7 +35,8 @@ Replica::Replica(const Common* common, MemberStorage* storage)
           .hits = common_.limit_hits,
           .space_is_short =
               [this] { return storage_.disk_space()->level() != DiskSpace::Level::kEnough; },
-          .slow_after = SlowAfter(options_)},
+          .slow_after = SlowAfter(options_),
+          .wal_time = [this] { return raft_loop_->meters().wal_job.Latest(common_.clock.Now()); }},
       &common_.clock, common_.host.RandomBits());
   reads_ = std::make_unique<Reads>(Reads::Options{.request_timeout = RequestTimeout(options_),
                                                   .slow_after = SlowAfter(options_)},
@@ -58,6 +62,9 @@ std::unique_ptr<raft::RawNode> Replica::MakeRawNode() const {
   config.heartbeat_interval_ticks = kTicksPerHeartbeat;
   config.election_timeout_ticks = static_cast<int>(
       options_.election_timeout_ms * kTicksPerHeartbeat / options_.heartbeat_interval_ms);
+  config.inflight_appends_max = kInflightAppendsMax;
+  config.inflight_bytes_max = RaftLoop::Options().unsynced_bytes_max / 2;
+  config.applies_unsynced = AppliesUnsynced;
   auto generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits());
   return std::make_unique<raft::RawNode>(
       config, storage_.log(), storage_.log().hard_state(), storage_.log().base_conf_state(),
@@ -70,18 +77,20 @@ void Replica::MakeRaftLoop(Transport* transport) {
   RaftLoop::Options options;
   options.tick_interval = TickInterval(options_);
   options.heartbeat_interval = absl::Milliseconds(options_.heartbeat_interval_ms);
-  options.catch_up_entries = options_.snapshot_catchup_entries;
+  options.election_timeout = ElectionTimeout(options_);
+  options.may_lead = outputs_.may_lead;
+  options.retention.catch_up_entries = options_.snapshot_catchup_entries;
   // What may be under way when the next segment cannot be had: a pass of appends, and many votes.
-  options.log_room_min =
+  options.wal.room_min =
       std::min(std::uint64_t{16} << 20U, storage_.LogOptions().segment_bytes / 2);
   if (storage_.wal_location()->has_own_disk()) {
-    options.log_full_changed = [this](bool is_full) {
+    options.wal.full_changed = [this](bool is_full) {
       storage_.disk_space()->set_wal_disk_is_full(is_full);
     };
   } else {
-    options.log_lacks_room = [this] { storage_.disk_space()->MakeRoom(); };
+    options.wal.lacks_room = [this] { storage_.disk_space()->MakeRoom(); };
   }
-  options.log_wants_release = [this] { apply_loop().ReleaseLogSoon(); };
+  options.wal.wants_release = [this] { apply_loop().ReleaseLogSoon(); };
   options.disk_exhausted = [this] {
     return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;
   };
@@ -100,9 +109,9 @@ void Replica::MakeRaftLoop(Transport* transport) {
   outputs.superseded = outputs_.superseded;
   outputs.contradicted = outputs_.contradicted;
   outputs.fail_stop = outputs_.log_failed;
-  raft_loop_ = std::make_unique<RaftLoop>(options, std::move(raft_), storage_.TakeLog(), transport,
-                                          proposals_.get(), reads_.get(), &common_.clock,
-                                          std::move(outputs));
+  raft_loop_ = std::make_unique<RaftLoop>(options, std::move(raft_), storage_.TakeLog(),
+                                          storage_.flush_fence(), transport, proposals_.get(),
+                                          reads_.get(), &common_.clock, std::move(outputs));
 }
 
 ApplyStage::Options Replica::StageOptions() const {
@@ -119,6 +128,7 @@ ApplyStage::Options Replica::StageOptions() const {
   options.watch.memory = common_.answer_memory;
   options.watch.hits = common_.limit_hits;
   options.lease = {RequestTimeout(options_), ElectionTimeout(options_)};
+  options.lease.is_stalled = [this] { return facts().leader_is_stalled.load(); };
   return options;
 }
 

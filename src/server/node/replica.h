@@ -32,8 +32,9 @@ class Replica final : public NodeFacts {
     std::function<void()> store_replaced;  // likewise before watches and leases hear of it
     std::function<void()> compacted;
     std::function<void(const absl::Status&)> store_failed;
-    // On the raft thread.
-    std::function<void(const absl::Status&)> log_failed;
+    std::function<void(const absl::Status&)> log_failed;  // on the WAL's thread
+    // In a pass of the Raft loop, which may run on an event loop's thread.
+    LeaderPace::MayLead may_lead = [](raft::NodeId /*member*/) { return true; };
     std::function<void(bool known)> leader_known;
     std::function<void()> superseded;
     std::function<void(raft::Index committed)> contradicted;
@@ -83,6 +84,7 @@ class Replica final : public NodeFacts {
   bool has_leader() const override { return facts().leader != 0; }
   bool is_learner() const override { return is_learner_; }
   bool serves_clients() const override { return !is_learner_ || learners_are_spares_; }
+  bool wal_is_behind() const override { return facts().wal_is_behind; }
   NodeStatus Status() const override;
   std::uint64_t store_bytes() const override { return apply_loop().store_bytes(); }
 

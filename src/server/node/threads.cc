@@ -4,6 +4,7 @@ namespace stele::server {
 
 Threads::Pumps::Pumps(Host* host, const Rooms& rooms, Threads* threads)
     : raft(host->MakeRunner(rooms.raft, "raft")),
+      wal(host->MakeRunner(rooms.wal, "wal")),
       apply(host->MakeRunner(rooms.apply, "apply")),
       reads(host->MakeRunner(rooms.reads, "reads")),
       watch(host->MakeRunner(rooms.watch, "watch")),
@@ -31,20 +32,22 @@ void Threads::Attach(const Rooms& rooms) {
 
 void Threads::Start() {
   Pumps& all = *pumps_;
-  for (const auto* runner : {&all.raft, &all.apply, &all.reads, &all.watch, &all.lease, &all.disk,
-                             &all.files, &all.scans, &all.reclaim, &all.pages, &all.json,
+  for (const auto* runner : {&all.wal, &all.raft, &all.apply, &all.reads, &all.watch, &all.lease,
+                             &all.disk, &all.files, &all.scans, &all.reclaim, &all.pages, &all.json,
                              &all.hash_one, &all.hash_two, &all.scrub}) {
     (*runner)->Start();
   }
 }
 
-void Threads::Stop() {
+void Threads::Stop(const std::function<void()>& close_log) {
   Pumps& all = *pumps_;
   for (const auto* runner :
        {&all.scrub, &all.hash_two, &all.hash_one, &all.json, &all.pages, &all.scans, &all.reclaim,
-        &all.files, &all.lease, &all.disk, &all.raft, &all.apply, &all.reads, &all.watch}) {
+        &all.files, &all.lease, &all.disk, &all.raft, &all.wal}) {
     (*runner)->Stop();
   }
+  close_log();
+  for (const auto* runner : {&all.apply, &all.reads, &all.watch}) (*runner)->Stop();
   files_.set_wake([] {});  // what is posted from here on is destroyed with it
 }
 

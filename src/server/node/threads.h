@@ -1,6 +1,7 @@
 // The threads of a member, the queues of its background tasks, and the order in which they stop.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "src/server/auth/hash_pool.h"
@@ -16,6 +17,7 @@ class Threads {
   // They must live until Stop has returned.
   struct Rooms {
     Pump* raft;
+    Pump* wal;
     Pump* apply;
     Pump* reads;
     Pump* watch;
@@ -28,6 +30,7 @@ class Threads {
     Pumps(Host* host, const Rooms& rooms, Threads* threads);
 
     const std::unique_ptr<Runner> raft;
+    const std::unique_ptr<Runner> wal;
     const std::unique_ptr<Runner> apply;
     const std::unique_ptr<Runner> reads;
     const std::unique_ptr<Runner> watch;
@@ -50,7 +53,8 @@ class Threads {
   void Attach(const Rooms& rooms);
   // These two leave out the loop of the peers, which runs before Raft does.
   void Start();
-  void Stop();
+  // Calls `close_log` before it stops apply, which may be waiting for the WAL.
+  void Stop(const std::function<void()>& close_log);
 
   Pumps& pumps() { return *pumps_; }  // after Attach
   TaskLoop& peer_loop() { return peer_loop_; }

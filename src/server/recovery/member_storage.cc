@@ -110,6 +110,7 @@ absl::Status MemberStorage::OpenStore() {
   storage::RocksEngineOptions engine;
   engine.background_failed = outputs_.store_failed;
   engine.damaged = outputs_.damaged;
+  engine.fence = &flush_fence_;
   engine.room_for_others = [this] { return disk_space_->RoomBesideCompactions(); };
   engine.compaction_lacks_room = [this] { disk_space_->CompactionLacksRoom(); };
   engine.flush_lacks_room = [this] { disk_space_->MakeRoom(); };

@@ -20,6 +20,7 @@
 #include "src/server/recovery/kept_data.h"
 #include "src/server/recovery/lifecycle.h"
 #include "src/server/recovery/wal_location.h"
+#include "src/storage/engine/flush_fence.h"
 #include "src/storage/file_system.h"
 #include "src/storage/log_store.h"
 
@@ -64,6 +65,7 @@ class MemberStorage {
   Advice advice() const { return Advice::For(options_, data_dir_); }
   DiskSpace* disk_space() const { return disk_space_.get(); }
   KeptData* kept_data() { return &kept_data_; }
+  storage::FlushFence* flush_fence() { return &flush_fence_; }
 
   // These need a successful Recover.
   const PeerIdentity& identity() const { return identity_; }
@@ -91,6 +93,7 @@ class MemberStorage {
   BootState& boot_;
   Bootstrapper& bootstrapper_;
   const Outputs outputs_;
+  storage::FlushFence flush_fence_;  // outlives the store
   KeptData kept_data_;
   WalLocation wal_location_;
   std::unique_ptr<DiskSpace> disk_space_;

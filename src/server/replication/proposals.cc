@@ -116,15 +116,20 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
 }
 
 // The command itself is gone, and its key may be a secret.
-SlowRequest Proposals::Describe(const Waiter& waiter, raft::Index index, const BatchTimes& times) {
+SlowRequest Proposals::Describe(const Waiter& waiter, raft::Index index,
+                                const BatchTimes& times) const {
   const google::protobuf::FieldDescriptor* field =
       stelepb::Command::descriptor()->FindFieldByNumber(waiter.operation);
-  return {absl::StrCat(field == nullptr ? "a command" : field->name(), " of ", waiter.bytes,
-                       " bytes (entry ", index.value, ")"),
-          times.applied - waiter.proposed_at,
-          {{"until committed", times.committed - waiter.proposed_at},
-           {"until applying began", times.began - times.committed},
-           {"to apply its batch", times.applied - times.began}}};
+  SlowRequest slow{absl::StrCat(field == nullptr ? "a command" : field->name(), " of ",
+                                waiter.bytes, " bytes (entry ", index.value, ")"),
+                   times.applied - waiter.proposed_at,
+                   {{"until committed", times.committed - waiter.proposed_at},
+                    {"until applying began", times.began - times.committed},
+                    {"to apply its batch", times.applied - times.began}}};
+  slow.steps.push_back({"of the first before Raft accepted it", waiter.queued_for});
+  if (options_.wal_time)
+    slow.steps.push_back({"for this member's latest WAL sync", options_.wal_time()});
+  return slow;
 }
 
 void Proposals::Resolve(std::vector<storage::CommandResult> results, const BatchTimes& times) {
@@ -171,6 +176,14 @@ void Proposals::Refuse(std::uint64_t request_id, const absl::Status& status) {
 bool Proposals::IsAwaited(std::uint64_t request_id) const {
   const std::lock_guard lock(mutex_);
   return waiters_.contains(request_id);
+}
+
+bool Proposals::Take(std::uint64_t request_id, absl::Duration now) {
+  const std::lock_guard lock(mutex_);
+  const auto waiter = waiters_.find(request_id);
+  if (waiter == waiters_.end()) return false;
+  waiter->second.queued_for = now - waiter->second.proposed_at;
+  return true;
 }
 
 void Proposals::OnLeaderLost() {

@@ -41,6 +41,8 @@ class Proposals final : public Proposer {
     std::function<bool()> space_is_short = {};
     // What takes so long is warned of in the log, with its steps.
     absl::Duration slow_after = absl::InfiniteDuration();
+    // How long this member's latest WAL write took, for that warning. May be empty. Any thread.
+    std::function<absl::Duration()> wal_time = {};
   };
   // Takes an encoded command to the RaftLoop.
   using Submit = absl::AnyInvocable<void(std::uint64_t request_id, raft::Payload data)>;
@@ -67,6 +69,8 @@ class Proposals final : public Proposer {
   void Refuse(std::uint64_t request_id, const absl::Status& status);
   // Somebody still waits for its result.
   bool IsAwaited(std::uint64_t request_id) const;
+  // The same, and notes that it is offered to Raft at `now`.
+  bool Take(std::uint64_t request_id, absl::Duration now);
   // A leader was lost: timeouts of what was proposed before say so.
   void OnLeaderLost();
   void ExpireOverdue();
@@ -84,11 +88,12 @@ class Proposals final : public Proposer {
     absl::Duration proposed_at;
     int operation = 0;  // of the command
     std::size_t bytes = 0;
+    absl::Duration queued_for = {};  // until it was last offered to Raft
   };
 
   using Waiters = absl::flat_hash_map<std::uint64_t, Waiter>;
 
-  static SlowRequest Describe(const Waiter& waiter, raft::Index index, const BatchTimes& times);
+  SlowRequest Describe(const Waiter& waiter, raft::Index index, const BatchTimes& times) const;
   Done Forget(Waiters::iterator waiter);
   void Register(stelepb::Command* command, Done done, Submit* submit);
 

@@ -1,6 +1,6 @@
-// The room that owns the Raft core and its log. One pass: take all inputs, step them into the core,
-// take one Ready, send, persist, send what had to wait for the disk, hand on what is committed.
-// Everything that arrives while a pass syncs is taken together by the next one: group commit.
+// The stage that owns the Raft core and its log. One pass: take all inputs, step them into the
+// core, send, hand on what is committed, and give the WalStage its next batch if it is idle.
+// Everything that arrives during a sync goes into the next one: group commit.
 //
 // Inputs come from any thread through Post; all else belongs to the pump's thread.
 #pragma once
@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,12 +20,16 @@
 #include "absl/time/time.h"
 #include "src/raft/raw_node.h"
 #include "src/server/metrics/room_meters.h"
+#include "src/server/replication/leader_pace.h"
+#include "src/server/replication/log_retention.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/reads.h"
 #include "src/server/replication/transport.h"
+#include "src/server/replication/wal_stage.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/mailbox.h"
 #include "src/server/runtime/pump.h"
+#include "src/storage/engine/flush_fence.h"
 #include "src/storage/log_store.h"
 
 namespace stele::server {
@@ -39,6 +42,10 @@ struct RaftFacts {
   std::atomic<std::uint64_t> last_index{0};
   std::atomic<bool> is_leader{false};
   std::atomic<std::uint64_t> leader_changes{0};
+  // The WAL hangs, or has so much to sync that this member falls behind the others.
+  std::atomic<bool> wal_is_behind{false};
+  // This member leads, but has not got its entries committed and applied for an election timeout.
+  std::atomic<bool> leader_is_stalled{false};
 };
 
 // Inputs of the loop.
@@ -49,7 +56,8 @@ struct ProposalInput {
 struct PeerInput {
   std::vector<raft::Message> messages;
 };
-struct WakeInput {};  // a read wants a round
+struct WakeInput {};     // a read wants a round
+struct WalDoneInput {};  // the WalStage has done its job
 struct AppliedInput {
   raft::Index index;
 };
@@ -105,7 +113,7 @@ struct ArchiveHoldInput {
 using RaftInput = std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
                                SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
                                ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
-                               ArchiveHoldInput>;
+                               ArchiveHoldInput, WalDoneInput>;
 
 // What a pass hands on to apply: a snapshot to install before the entries, and the entries.
 struct ApplyWork {
@@ -124,29 +132,16 @@ class RaftLoop final : public Pump {
   struct Options {
     absl::Duration tick_interval = absl::Milliseconds(25);
     absl::Duration heartbeat_interval = absl::Milliseconds(100);
-    // Kept behind the released index for slow followers: at most so many entries and bytes.
-    std::uint64_t catch_up_entries = 5000;
-    std::uint64_t catch_up_bytes = std::uint64_t{32} << 20U;
-    // For a member that gets a snapshot, what follows the snapshot is kept until the member has
-    // nearly caught up, but not for longer than this after it has the snapshot, nor more than so
-    // many bytes: the log is in memory. If that was too little, twice as much the next time, up to
-    // the last bound.
-    absl::Duration snapshot_hold_max = absl::Minutes(10);
-    std::uint64_t snapshot_hold_bytes = std::uint64_t{256} << 20U;
-    std::uint64_t snapshot_hold_bytes_last = std::uint64_t{2} << 30U;
-    absl::Duration seal_after_idle = absl::Milliseconds(10);
-    // With less room in the log, or while the disk is said to be exhausted (may be empty), nothing
-    // new is taken: proposals are refused, appends of the leader are not heard. Votes and reads go
-    // on.
-    std::uint64_t log_room_min = 0;
-    // Called before it comes to that; the log goes on with what room is made before it returns.
-    std::function<void()> log_lacks_room = [] {};
-    // Called still earlier, once for a segment that cannot be reserved: whoever releases what is
-    // older than that makes room, too.
-    std::function<void()> log_wants_release = [] {};
+    absl::Duration election_timeout = absl::Seconds(1);
+    LogRetention::Options retention;
+    WalStage::Options wal;
+    // While the WAL is full, or this (may be empty) says so, nothing new is taken: proposals are
+    // refused, appends of the leader are not heard. Votes and reads go on.
     std::function<bool()> disk_exhausted = {};
-    // Called when the room in the log falls below `log_room_min`, and when it is back.
-    std::function<void(bool is_full)> log_full_changed = [](bool /*is_full*/) {};
+    // With so many bytes of entries unsynced, further ones wait.
+    std::uint64_t unsynced_bytes_max = std::uint64_t{64} << 20U;
+    LeaderPace::MayLead may_lead = [](raft::NodeId /*member*/) { return true; };
+    raft::Mutation mutation = raft::Mutation::kNone;  // a planted bug, for tests
   };
   struct RoleChange {
     raft::Role role;
@@ -169,8 +164,8 @@ class RaftLoop final : public Pump {
 
   // All pointers outlive the loop.
   RaftLoop(const Options& options, std::unique_ptr<raft::RawNode> node,
-           std::unique_ptr<storage::LogStore> log, Transport* transport, Proposals* proposals,
-           Reads* reads, const Clock* clock, Outputs outputs);
+           std::unique_ptr<storage::LogStore> log, storage::FlushFence* fence, Transport* transport,
+           Proposals* proposals, Reads* reads, const Clock* clock, Outputs outputs);
 
   void set_wake(Wake wake) { inputs_.set_wake(std::move(wake)); }
   void Post(RaftInput input) { inputs_.Post(std::move(input)); }
@@ -178,24 +173,19 @@ class RaftLoop final : public Pump {
   const RaftFacts& facts() const { return facts_; }
   const RaftMeters& meters() const { return meters_; }
   std::size_t inbox_size() const { return inputs_.size(); }
+  WalStage& wal() { return wal_; }
 
   bool RunOnce() override;
   absl::Duration IdleTime() override;
   BriefWork brief_work() const override { return BriefWork::kNeverBlocks; }
-  // A pass for inputs that need no disk: responses, commit notices, read rounds, and proposals that
-  // a follower forwards.
+  // An ordinary pass, if it is short and waits for no disk.
   bool RunBriefly() override;
 
-  // After the last RunOnce: closes the log so that the next start sees a sealed end; where that is.
+  // After the last RunOnce of this loop and of the WalStage: syncs all entries, and closes the log
+  // so that the next start sees a sealed end; where that is.
   storage::LogEnd CloseLog();
 
  private:
-  struct Hold {
-    raft::Index last;  // of the snapshot, later what the member has
-    absl::Duration until;
-    bool installed = false;
-  };
-
   void Handle(ProposalInput input);
   void Handle(PeerInput input);
   void Handle(WakeInput input);
@@ -209,77 +199,73 @@ class RaftLoop final : public Pump {
   void Handle(const ConfChangeInput& input);
   void Handle(const NodeInput& input);
   void Handle(const LogInput& input) { input.question(*log_); }
-  void Handle(ArchiveHoldInput input) { archive_hold_ = input; }
-  raft::Index HeldForArchive(raft::Index release_to) const;
+  void Handle(ArchiveHoldInput input) { retention_.HoldForArchive(input.last, input.bytes_max); }
   void Handle(ReturnedInput input);
+  void Handle(WalDoneInput input);
 
-  // Takes the inputs into `batch_`, unless a brief pass has left some there.
-  void TakeInputs();
-  bool NeedsDisk(const RaftInput& input) const;
-  void StepAll(PeerInput input);
-  bool HasConflict() const { return node_->is_superseded() || node_->is_contradicted(); }
+  // These return whether there was any work.
+  bool HandleInputs();
+  // `may_block`: the WAL is written, and a few entries are applied, on this thread.
+  bool Advance(bool may_block);
   void ReportConflict();
 
-  raft::Index CatchUpStart(raft::Index durable, std::uint64_t bytes_kept) const;
-  // `release_to`, or less if a member that gets a snapshot needs entries before it.
-  raft::Index HeldBack(raft::Index release_to);
-  bool IsOver(raft::NodeId peer, const Hold& hold, raft::Role role, raft::Index release_to);
+  // Whether new entries have to wait until the WAL has caught up.
+  bool HasBacklog() const;
+  bool IsFull() const;
+  bool IsWalHung() const;
+  // At each tick: publishes how the disk keeps up, and hands leadership over if it does not.
+  void WatchPace();
+
   bool TickIfDue();
   // Makes up the ticks that the thread slept through because they were quiet.
   void CountQuietTicks();
   // Whether anything waits that ticks drive, other than the core.
   bool NeedsEveryTick() const;
-  // Keeps the file of the log's next segment ready, and finds out whether more can be taken.
-  void ReserveLog();
   void StartReadRound();
   // Proposals that reached no leader wait here until there is one or their waiter gave up.
   void RetryParked();
   void ParkReturned(std::vector<raft::Payload> proposals);
-  // Those that had to wait for a disk that took its time.
-  void ParkForwarded(std::vector<raft::Message>* messages);
-  // Whether long has passed since the last look: then nobody waits for overdue proposals any more.
-  bool LookAtClock();
-  // Takes a Ready and sends the messages that need not wait for the disk.
-  raft::Ready BeginReady();
-  void FinishReady(raft::Ready ready, bool may_apply_here);
-  void Persist(const raft::Ready& ready);
-  // Proves the last batch of the log when there is no other work (docs/internals/wal_format.md).
-  void SealIfIdle();
-  void PublishFacts(const raft::Ready& ready);
+  // Expires overdue proposals if long has passed since the last look.
+  void LookAtClock();
+
+  // Does what `ready` asks for that needs no disk.
+  void Emit(raft::Ready* ready, bool may_apply_here);
+  // These two change the log in memory, for the WAL's next job.
+  void Stage(raft::Ready ready);
+  void StageRelease(const ReleaseInput& input);
+  void OnPersisted(raft::Ready ready);
+  void PublishFacts();
+  void PublishRole(const raft::SoftState& state);
 
   const Options options_;
   const std::unique_ptr<storage::LogStore> log_;
   const std::unique_ptr<raft::RawNode> node_;
+  storage::FlushFence* const fence_;
   Transport* const transport_;
   Proposals* const proposals_;
   Reads* const reads_;
   const Clock* const clock_;
   const Outputs outputs_;
+  RaftFacts facts_;
+  RaftMeters meters_;
+  WalStage wal_;
+  LogRetention retention_;
 
   Mailbox<RaftInput> inputs_;
-  std::vector<RaftInput> batch_;  // storage reused from pass to pass
-  // What a brief pass has left for the loop's own thread.
-  std::optional<raft::Ready> begun_ready_;
+  std::vector<RaftInput> batch_;         // storage reused from pass to pass
+  std::optional<raft::Ready> syncing_;   // in the WAL's current job
+  std::optional<ReleaseInput> release_;  // for its next job
   bool conflict_unreported_ = false;
   absl::Duration looked_at_ = -absl::InfiniteDuration();
   std::deque<ProposalInput> parked_;
   absl::Duration retry_parked_at_ = -absl::InfiniteDuration();
-  std::map<raft::NodeId, Hold> holds_;
-  std::map<raft::NodeId, std::uint64_t> hold_bytes_;  // of those that need more than one snapshot
   absl::Duration next_tick_;
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through
-  bool log_is_full_ = false;
-  ArchiveHoldInput archive_hold_;
-  bool full_ = false;  // see log_room_min
-  absl::Duration reserve_at_ = -absl::InfiniteDuration();
-  // What it takes for the next segment, the less room there is in this one.
-  enum class Need : std::uint8_t { kNothing, kRelease, kDiskSpace };
-  Need asked_for_ = Need::kNothing;  // since a segment was reserved
-  bool unsealed_ = false;
-  absl::Duration seal_at_;
-  RaftFacts facts_;
-  RaftMeters meters_;
-  storage::LogEnd counted_to_;
+  // The sum of all ticks. Unlike the clock, it leaves out pauses of the whole process.
+  absl::Duration ticked_;
+  absl::Duration wal_job_began_;  // by ticked_
+  bool told_of_hang_ = false;
+  std::optional<LeaderPace> pace_;  // while leading
 };
 
 }  // namespace stele::server

@@ -157,6 +157,8 @@ class NodeFacts {
   virtual bool is_learner() const { return false; }
   // A learner that is no spare serves little more than serializable reads.
   virtual bool serves_clients() const { return !is_learner(); }
+  // The WAL hangs, or has so much to sync that this member falls behind the others.
+  virtual bool wal_is_behind() const { return false; }
   virtual NodeStatus Status() const = 0;
   // The bytes in use of this member's store, a moment ago; cheap.
   virtual std::uint64_t store_bytes() const { return 0; }

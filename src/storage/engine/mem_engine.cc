@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
+#include "src/storage/engine/flush_fence.h"
 
 namespace stele::storage {
 
@@ -128,8 +129,12 @@ void MemDisk::Remove(const std::string& dir) {
 
 MemEngine::MemEngine() : MemEngine(std::make_shared<MemDisk>(), "engine") {}
 
-MemEngine::MemEngine(std::shared_ptr<MemDisk> disk, std::string dir)
-    : disk_(std::move(disk)), dir_(std::move(dir)), maps_(disk_->Load(dir_)), durable_(maps_) {}
+MemEngine::MemEngine(std::shared_ptr<MemDisk> disk, std::string dir, const FlushFence* fence)
+    : disk_(std::move(disk)),
+      dir_(std::move(dir)),
+      fence_(fence),
+      maps_(disk_->Load(dir_)),
+      durable_(maps_) {}
 
 std::unique_ptr<WriteBatch> MemEngine::NewBatch() { return std::make_unique<MemBatch>(); }
 
@@ -146,12 +151,8 @@ absl::Status MemEngine::Write(WriteBatch* batch) {
     }
   }
   bytes_written_ += batch->ByteSize();
-  unflushed_.push_back(maps_);
-  if (unflushed_.size() > kUnflushedMax) {
-    durable_ = std::move(unflushed_.front());
-    unflushed_.pop_front();
-    disk_->Save(dir_, durable_);
-  }
+  unflushed_.push_back({maps_, fence_ == nullptr ? 0 : fence_->applying()});
+  if (unflushed_.size() > kUnflushedMax && FlushableBatches() > 0) MakeDurable(1);
   return absl::OkStatus();
 }
 
@@ -160,16 +161,25 @@ std::shared_ptr<const EngineSnapshot> MemEngine::Snapshot() {
   return std::make_shared<const MemSnapshot>(maps_);
 }
 
-void MemEngine::MakeDurable(FamilyMaps maps) {
-  maps_ = std::move(maps);
-  durable_ = maps_;
-  unflushed_.clear();
+std::size_t MemEngine::FlushableBatches() const {
+  std::size_t batches = unflushed_.size();
+  while (fence_ != nullptr && batches > 0 &&
+         unflushed_[batches - 1].needs_synced > fence_->synced()) {
+    --batches;
+  }
+  return batches;
+}
+
+void MemEngine::MakeDurable(std::size_t batches) {
+  if (batches > 0) durable_ = std::move(unflushed_[batches - 1].maps);
+  unflushed_.erase(unflushed_.begin(), unflushed_.begin() + static_cast<std::ptrdiff_t>(batches));
   disk_->Save(dir_, durable_);
 }
 
 absl::Status MemEngine::Flush() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  MakeDurable(maps_);
+  MakeDurable(FlushableBatches());
+  is_flush_unfinished_ = !unflushed_.empty();
   return absl::OkStatus();
 }
 
@@ -178,12 +188,15 @@ absl::Status MemEngine::Checkpoint(const std::string& dir) {
     return absl::AlreadyExistsError(absl::StrCat("checkpoint directory exists: ", dir));
   }
   const std::lock_guard<std::mutex> lock(mutex_);
-  MakeDurable(maps_);
+  MakeDurable(FlushableBatches());
   disk_->Save(dir, maps_);
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::optional<std::string>> MemEngine::DurableMeta(std::string_view key) {
+  if (is_flush_unfinished_) {
+    if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
+  }
   const std::lock_guard<std::mutex> lock(mutex_);
   const PersistentMap::Node* node = durable_[Slot(Family::kMeta)].Find(key);
   if (node == nullptr) return std::optional<std::string>();
@@ -203,7 +216,9 @@ std::size_t MemEngine::UnflushedBatches() const {
 void MemEngine::CrashKeeping(std::size_t kept) {
   const std::lock_guard<std::mutex> lock(mutex_);
   STELE_CHECK(kept <= unflushed_.size());
-  MakeDurable(kept == 0 ? durable_ : unflushed_[kept - 1]);
+  MakeDurable(std::min(kept, FlushableBatches()));
+  maps_ = durable_;
+  unflushed_.clear();
 }
 
 void MemEngine::Crash(std::uint64_t seed) {

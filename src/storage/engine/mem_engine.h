@@ -16,6 +16,8 @@
 
 namespace stele::storage {
 
+class FlushFence;
+
 using FamilyMaps = std::array<PersistentMap, kFamilies>;
 
 // Directories of flushed stores and checkpoints. Outlives the engines on it. Any thread.
@@ -37,8 +39,9 @@ class MemEngine : public Engine {
  public:
   // On a disk of its own.
   MemEngine();
-  // Opens what was last flushed to `dir` of `disk`.
-  MemEngine(std::shared_ptr<MemDisk> disk, std::string dir);
+  // Opens what was last flushed to `dir` of `disk`. A simulator cannot block, so with a `fence` a
+  // flush makes durable what the fence allows, and a later DurableMeta does the rest.
+  MemEngine(std::shared_ptr<MemDisk> disk, std::string dir, const FlushFence* fence = nullptr);
 
   std::unique_ptr<WriteBatch> NewBatch() override;
   absl::Status Write(WriteBatch* batch) override;
@@ -62,15 +65,24 @@ class MemEngine : public Engine {
   static constexpr std::size_t kUnflushedMax = 4096;
 
  private:
-  void MakeDurable(FamilyMaps maps);  // REQUIRES: mutex_ is held
+  struct Unflushed {
+    FamilyMaps maps;
+    std::uint64_t needs_synced = 0;  // FlushFence::applying when it was written
+  };
+
+  // REQUIRES for both: mutex_ is held.
+  std::size_t FlushableBatches() const;
+  void MakeDurable(std::size_t batches);
 
   const std::shared_ptr<MemDisk> disk_;
   const std::string dir_;
+  const FlushFence* const fence_;
+  std::atomic<bool> is_flush_unfinished_ = false;
 
-  mutable std::mutex mutex_;          // guards what is below: snapshots come from any thread
-  FamilyMaps maps_;                   // what was written
-  FamilyMaps durable_;                // what was flushed
-  std::deque<FamilyMaps> unflushed_;  // the state after each batch since then
+  mutable std::mutex mutex_;         // guards what is below: snapshots come from any thread
+  FamilyMaps maps_;                  // what was written
+  FamilyMaps durable_;               // what was flushed
+  std::deque<Unflushed> unflushed_;  // the state after each batch since then
   std::uint64_t bytes_written_ = 0;
 };
 

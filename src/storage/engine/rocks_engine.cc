@@ -24,6 +24,7 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
 #include "src/raft/check.h"
+#include "src/storage/engine/flush_fence.h"
 #include "src/storage/engine/manifest_guard.h"
 #include "src/storage/engine/space_reclaimer.h"
 #include "src/storage/engine/table_files.h"
@@ -454,7 +455,15 @@ class BackgroundListener : public rocksdb::EventListener {
       : room_for_others_(options.room_for_others),
         lacks_room_(options.compaction_lacks_room),
         flush_lacks_room_(options.flush_lacks_room),
-        failed_(options.background_failed) {}
+        failed_(options.background_failed),
+        fence_(options.fence) {}
+
+  // The file is complete, and counts only once the MANIFEST names it. RocksDB holds no lock here.
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override {
+    if (fence_ != nullptr && file.reason == rocksdb::TableFileCreationReason::kFlush) {
+      fence_->Await();
+    }
+  }
 
   void OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo& /*job*/) override {
     WriteAsFlush(db, flush_lacks_room_);
@@ -483,6 +492,7 @@ class BackgroundListener : public rocksdb::EventListener {
   const std::function<void()> lacks_room_;
   const std::function<void()> flush_lacks_room_;
   const std::function<void(const absl::Status&)> failed_;
+  FlushFence* const fence_;
 };
 
 // RocksDB would write its log beside the files.

@@ -15,6 +15,8 @@
 
 namespace stele::storage {
 
+class FlushFence;
+
 struct RocksEngineOptions {
   std::size_t block_cache_bytes = std::size_t{128} << 20;
   // Unflushed batches of all families together; the log that must be replayed after a crash is of
@@ -51,6 +53,8 @@ struct RocksEngineOptions {
   std::function<void()> flush_lacks_room = {};
   // A read met bytes that are not what was written. Any thread; the read then fails, too.
   std::function<void(const absl::Status&)> damaged = {};
+  // Flushes wait for it. May be null; outlives the engine.
+  FlushFence* fence = nullptr;
 };
 
 const char* FamilyName(Family family);

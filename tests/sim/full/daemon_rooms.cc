@@ -22,8 +22,8 @@ constexpr char kStoreDir[] = "/store";
 class DaemonRooms::CrashingEngine final : public storage::MemEngine {
  public:
   CrashingEngine(std::shared_ptr<storage::MemDisk> disk, std::string dir,
-                 std::set<CrashingEngine*>* open)
-      : MemEngine(std::move(disk), std::move(dir)), open_(open) {
+                 std::set<CrashingEngine*>* open, const storage::FlushFence* fence)
+      : MemEngine(std::move(disk), std::move(dir), fence), open_(open) {
     open_->insert(this);
   }
   ~CrashingEngine() override { open_->erase(this); }
@@ -51,7 +51,7 @@ Micros DaemonRooms::WakeDelay() {
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> DaemonRooms::OpenEngine(const std::string& dir) {
   if (!member_->disk()->files()->Exists(dir)) return absl::NotFoundError(dir);
-  return std::make_unique<CrashingEngine>(mem_disk_, dir, &engines_);
+  return std::make_unique<CrashingEngine>(mem_disk_, dir, &engines_, member_->fence());
 }
 
 bool DaemonRooms::Recover(const storage::LogStore& log) {
@@ -95,6 +95,7 @@ server::ApplyStage::Options DaemonRooms::StageOptions() const {
   options.watch.pass_inputs = swarm.pass_inputs;
   options.watch.progress_interval = absl::Seconds(2);
   options.lease.election_timeout = ElectionTimeout();
+  options.lease.is_stalled = [this] { return member_->facts().leader_is_stalled.load(); };
   return options;
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/storage/engine/rocks_options.h"
 #include "src/storage/replace_file.h"
 
 namespace stele::sim {
@@ -17,8 +18,12 @@ constexpr char kImageFile[] = "IMAGE";
 class ImageEngine final : public storage::MemEngine {
  public:
   ImageEngine(const std::shared_ptr<storage::MemDisk>& flushed, storage::FileSystem* files,
-              StoreImages* images, const std::string& dir)
-      : MemEngine(flushed, dir), flushed_(flushed), files_(files), images_(images), dir_(dir) {}
+              StoreImages* images, const std::string& dir, const storage::FlushFence* fence)
+      : MemEngine(flushed, dir, fence),
+        flushed_(flushed),
+        files_(files),
+        images_(images),
+        dir_(dir) {}
 
   absl::Status Flush() override {
     const absl::Status status = MemEngine::Flush();
@@ -29,7 +34,10 @@ class ImageEngine final : public storage::MemEngine {
     if (files_->Exists(dir)) return absl::AlreadyExistsError(dir);
     absl::Status status = Flush();
     if (status.ok()) status = files_->CreateDir(dir);
-    return status.ok() ? images_->Save(files_, dir, flushed_->Load(dir_)) : status;
+    if (status.ok()) status = MemEngine::Checkpoint(dir);
+    if (status.ok()) status = images_->Save(files_, dir, flushed_->Load(dir));
+    flushed_->Remove(dir);
+    return status;
   }
 
  private:
@@ -59,22 +67,27 @@ absl::StatusOr<storage::FamilyMaps> StoreImages::Load(storage::FileSystem* files
 }
 
 server::Disk::OpenedEngine ImageDisk::OpenStore(const std::string& dir,
-                                                const storage::RocksEngineOptions& /*options*/) {
-  OpenedEngine engine = OpenStoreReadOnly(dir);
+                                                const storage::RocksEngineOptions& options) {
+  OpenedEngine engine = Load(dir, options.fence);
   if (!absl::IsDataLoss(engine.status())) return engine;
   absl::Status status = files_->CreateDir(dir);
   if (status.ok()) status = images_->Save(files_, dir, {});
   if (!status.ok()) return status;
-  return OpenStoreReadOnly(dir);
+  return Load(dir, options.fence);
 }
 
 server::Disk::OpenedEngine ImageDisk::OpenStoreReadOnly(const std::string& dir) {
+  return Load(dir, nullptr);
+}
+
+server::Disk::OpenedEngine ImageDisk::Load(const std::string& dir,
+                                           const storage::FlushFence* fence) {
   const absl::StatusOr<storage::FamilyMaps> maps = images_->Load(files_, dir);
   if (absl::IsNotFound(maps.status())) return absl::DataLossError(dir + ": holds no store");
   if (!maps.ok()) return maps.status();
   const auto flushed = std::make_shared<storage::MemDisk>();
   flushed->Save(dir, *maps);
-  return std::make_unique<ImageEngine>(flushed, files_, images_, dir);
+  return std::make_unique<ImageEngine>(flushed, files_, images_, dir, fence);
 }
 
 absl::StatusOr<server::DiskSize> ImageDisk::Measure(const std::string& /*path*/) {

@@ -37,6 +37,8 @@ class ImageDisk final : public server::Disk {
   storage::LogStoreOptions LogOptions(const std::string& dir) override;
 
  private:
+  OpenedEngine Load(const std::string& dir, const storage::FlushFence* fence);
+
   SimFileSystem* const files_;
   StoreImages* const images_;
 };

@@ -9,6 +9,8 @@ namespace stele::sim {
 namespace {
 
 constexpr Micros kWakeDelayMax = 400;
+// One process in four has a slow disk, so that it applies entries before it has synced them.
+constexpr Micros kSlowWalDelayMax = 30 * kMillisecond;
 
 // Rounded up, so that a timer is never early.
 Micros MicrosOf(absl::Duration time) {
@@ -17,14 +19,14 @@ Micros MicrosOf(absl::Duration time) {
 
 class SimRunner final : public server::Runner {
  public:
-  SimRunner(Scheduler* scheduler, server::Pump* pump, RandomStream* random)
-      : scheduler_(*scheduler), pump_(*pump), random_(*random) {}
+  SimRunner(Scheduler* scheduler, server::Pump* pump, RandomStream* random, Micros delay_max)
+      : scheduler_(*scheduler), pump_(*pump), random_(*random), delay_max_(delay_max) {}
 
   void Start() override {
     runs_ = true;
     Wake();
   }
-  void Wake() override { RunAfter(random_.Between(1, kWakeDelayMax)); }
+  void Wake() override { RunAfter(random_.Between(1, delay_max_)); }
   void RunHere() override { RunAfter(0); }
   void Stop() override {
     runs_ = false;
@@ -50,6 +52,7 @@ class SimRunner final : public server::Runner {
   Scheduler& scheduler_;
   server::Pump& pump_;
   RandomStream& random_;
+  const Micros delay_max_;
   bool runs_ = false;
   Micros due_ = kNever;
   std::uint64_t task_ = 0;
@@ -127,8 +130,10 @@ void SimHost::Sleep(absl::Duration time) {
   current_->fiber->Yield();
 }
 
-std::unique_ptr<server::Runner> SimHost::MakeRunner(server::Pump* pump, std::string /*name*/) {
-  return std::make_unique<SimRunner>(&scheduler_, pump, &random_);
+std::unique_ptr<server::Runner> SimHost::MakeRunner(server::Pump* pump, std::string name) {
+  const bool is_slow = name == "wal" && random_.Chance(0.25);
+  return std::make_unique<SimRunner>(&scheduler_, pump, &random_,
+                                     is_slow ? kSlowWalDelayMax : kWakeDelayMax);
 }
 
 void SimLoop::Start() {

@@ -1,0 +1,67 @@
+#include "src/server/replication/leader_pace.h"
+
+#include <algorithm>
+
+namespace stele::server {
+namespace {
+
+// In election timeouts.
+constexpr int kHarmlessLag = 5;  // the followers commit without the leader meanwhile
+constexpr int kHungLag = 7;
+constexpr int kHungApply = 10;
+constexpr int kFastFor = 30;  // of a successor, so that leadership does not move back and forth
+constexpr int kRetryAfter = 3;
+
+}  // namespace
+
+absl::Duration LeaderPace::LagOf(raft::Index index, absl::Duration now) const {
+  const auto first =
+      std::partition_point(samples_.begin(), samples_.end(),
+                           [index](const Sample& sample) { return sample.last_index <= index; });
+  return first == samples_.end() ? absl::ZeroDuration() : now - first->time;
+}
+
+void LeaderPace::Record(absl::Duration now, const raft::Status& status) {
+  if (samples_.empty() || samples_.back().last_index < status.last_entry.index) {
+    samples_.push_back({now, status.last_entry.index});
+  }
+  while (samples_.size() > 1 && now - samples_[1].time > kFastFor * timeout_) samples_.pop_front();
+  for (const raft::Status::Peer& peer : status.peers) {
+    if (LagOf(peer.match_index, now) > timeout_ / 2) last_slow_at_[peer.id] = now;
+  }
+  if (status.applied_index != applied_) {
+    applied_ = status.applied_index;
+    applied_at_ = now;
+  }
+}
+
+LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& status,
+                                        bool has_backlog, const MayLead& may_lead) {
+  Record(now, status);
+  const absl::Duration stall = std::min(now - applied_at_, LagOf(applied_, now));
+  Verdict verdict{.successor = raft::kNoNode, .is_stalled = stall > timeout_};
+  const auto self = std::ranges::find(status.peers, status.id, &raft::Status::Peer::id);
+  if (self == status.peers.end() || now < next_attempt_at_) return verdict;
+
+  const absl::Duration lag = LagOf(self->match_index, now);
+  const bool holds_clients_up = lag > timeout_ && (verdict.is_stalled || has_backlog);
+  const bool is_urgent = holds_clients_up || lag > kHungLag * timeout_ ||
+                         (stall > kHungApply * timeout_ && applied_ < status.hard_state.commit);
+  if (!is_urgent && lag <= kHarmlessLag * timeout_) return verdict;
+
+  const absl::Duration fast_since =
+      now - (is_urgent ? std::max(lag, timeout_) : kFastFor * timeout_);
+  raft::Index best_match;
+  for (const raft::Status::Peer& peer : status.peers) {
+    if (peer.id == status.id || peer.is_learner || !peer.recently_active) continue;
+    const auto slow = last_slow_at_.find(peer.id);
+    const bool is_fast = slow == last_slow_at_.end() || slow->second < fast_since;
+    if (!is_fast || peer.match_index <= best_match || !may_lead(peer.id)) continue;
+    verdict.successor = peer.id;
+    best_match = peer.match_index;
+  }
+  if (verdict.successor != raft::kNoNode) next_attempt_at_ = now + kRetryAfter * timeout_;
+  return verdict;
+}
+
+}  // namespace stele::server

@@ -1,0 +1,49 @@
+// Decides whether a leader's disk is so far behind that another member should lead. Pure: it sees
+// only the core's status and the time (docs/internals/member.md#slow-disks).
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "absl/time/time.h"
+#include "src/raft/raw_node.h"
+
+namespace stele::server {
+
+// For one term of leadership.
+class LeaderPace {
+ public:
+  struct Verdict {
+    raft::NodeId successor;  // kNoNode: keep leading
+    // Entries wait, and none was applied for an election timeout.
+    bool is_stalled = false;
+  };
+  using MayLead = std::function<bool(raft::NodeId)>;
+
+  explicit LeaderPace(absl::Duration election_timeout) : timeout_(election_timeout) {}
+
+  // Call it several times per election timeout. `has_backlog`: the unsynced entries approach the
+  // bound at which the leader accepts no more.
+  Verdict Observe(absl::Duration now, const raft::Status& status, bool has_backlog,
+                  const MayLead& may_lead);
+
+ private:
+  struct Sample {
+    absl::Duration time;
+    raft::Index last_index;
+  };
+
+  void Record(absl::Duration now, const raft::Status& status);
+  // The age of the first entry after `index`; zero if there is none.
+  absl::Duration LagOf(raft::Index index, absl::Duration now) const;
+
+  const absl::Duration timeout_;
+  std::deque<Sample> samples_;  // ascending
+  std::map<raft::NodeId, absl::Duration> last_slow_at_;
+  raft::Index applied_;
+  absl::Duration applied_at_;
+  absl::Duration next_attempt_at_ = -absl::InfiniteDuration();
+};
+
+}  // namespace stele::server
