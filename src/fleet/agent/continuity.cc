@@ -15,7 +15,8 @@ namespace {
 
 constexpr absl::Duration kMarkRetry = absl::Milliseconds(500);
 // A disk with volumes that goes back by more than this is noticed even if no record has changed.
-constexpr absl::Duration kMarkInterval = absl::Minutes(5);
+// Each mark is a revision, which a store without automatic compaction keeps.
+constexpr absl::Duration kMarkInterval = absl::Minutes(1);
 
 std::string SummaryOf(const FleetState& view) {
   std::string summary;

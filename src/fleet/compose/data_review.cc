@@ -37,6 +37,7 @@ class DataReview {
       }
       ListSharers(job);
       FindFormerNames(job);
+      WarnOfSameServiceElsewhere(job);
       WarnOfGapsInBackup(job);
       WarnOfDroppedAnonymousVolumes(job);
     }
@@ -127,6 +128,24 @@ class DataReview {
         result_.needs_prune = absl::StrCat(
             job.name, " would write to the volume ", mount.source, " beside ", orphan,
             ", which is no longer in the file; add --prune to stop ", orphan, " first");
+      }
+    }
+  }
+
+  // The project's directory may have been renamed without `down`.
+  void WarnOfSameServiceElsewhere(const JobRequest& job) {
+    const ContainerSpec& own = job.spec.container;
+    const Words written = WrittenVolumes(job.name, own);
+    for (const auto& [name, stored] : state_.jobs) {
+      if (!stored.job || name == job.name) continue;
+      const ContainerSpec& other = stored.job->current.spec.container;
+      if (other.project == own.project || other.service != own.service) continue;
+      for (const std::string& volume : WrittenVolumes(name, other)) {
+        if (!IsOwnVolume(volume) || !IsAmong(volume, written)) continue;
+        Warn(absl::StrCat(job.name, " writes to volume ", volume, " at the same time as ", name,
+                          " of project ", other.project,
+                          ", which damages a database; if both are one application, stop ",
+                          job.name, " and use -p ", other.project));
       }
     }
   }

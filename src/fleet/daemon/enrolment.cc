@@ -13,7 +13,7 @@
 #include "src/base/prefix.h"
 #include "src/command/interrupt.h"
 #include "src/command/join_calls.h"
-#include "src/fleet/daemon/log.h"
+#include "src/fleet/system/log.h"
 #include "src/pki/address.h"
 #include "src/pki/authorities.h"
 #include "src/pki/key_pair.h"

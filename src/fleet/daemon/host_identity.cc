@@ -9,11 +9,11 @@
 
 #include "absl/strings/str_join.h"
 #include "src/fleet/agent/copied_disk.h"
-#include "src/fleet/daemon/log.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/system/files.h"
+#include "src/fleet/system/log.h"
 
 namespace stele::fleet {
 namespace {
@@ -71,7 +71,12 @@ absl::Status RecordHostIdentity(const std::filesystem::path& state, const Host& 
   if (then == now) return absl::OkStatus();
   absl::Status status;
   if (then["name"] == host.name) {
-    if (!IsSameMachine(then, now, macs)) status = MarkAsCopy(state, host.address);
+    if (IsSameMachine(then, now, macs)) {
+      LogWarning(
+          "this host's IP or MAC address has changed; if it is a clone, its volumes may be stale");
+    } else {
+      status = MarkAsCopy(state, host.address);
+    }
   } else if (!then["name"].empty()) {
     LogWarning("this host was named " + then["name"] + "; taking over that name's containers");
     status = AddFormerName(state, then["name"]);

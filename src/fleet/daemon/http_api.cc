@@ -6,11 +6,11 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/fleet/daemon/log.h"
 #include "src/fleet/daemon/volume_api.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
+#include "src/fleet/system/log.h"
 
 namespace stele::fleet {
 namespace {

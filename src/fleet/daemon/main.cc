@@ -21,7 +21,6 @@
 #include "src/fleet/daemon/host_identity.h"
 #include "src/fleet/daemon/http_api.h"
 #include "src/fleet/daemon/local_machine.h"
-#include "src/fleet/daemon/log.h"
 #include "src/fleet/daemon/name_service.h"
 #include "src/fleet/daemon/own_certificate.h"
 #include "src/fleet/daemon/threaded_engine.h"
@@ -30,6 +29,7 @@
 #include "src/fleet/network/keeper.h"
 #include "src/fleet/network/removal.h"
 #include "src/fleet/runtime/client_store.h"
+#include "src/fleet/system/log.h"
 #include "src/fleet/transfer/chores.h"
 #include "src/fleet/update/updater.h"
 

@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
+#include "src/fleet/system/log.h"
 
 namespace stele::fleet {
 namespace {
@@ -40,11 +41,15 @@ absl::Status CheckWriters(const DockerApi& api, const std::string& host,
   // A listing that fails is no failure of the job.
   if (!containers.ok()) return absl::UnavailableError(containers.status().message());
   for (const Json& container : *containers) {
-    if (TextAt(container, "/Labels/stele.host") == host) continue;
+    const std::string owner = TextAt(container, "/Labels/stele.host");
+    if (owner == host) continue;
     const bool may_share = !job.empty() && TextAt(container, "/Labels/stele.job") != job;
     for (const Volume& volume : volumes) {
       if (may_share && !IsOwnVolume(volume.name)) continue;
-      if (IsWritingTo(container, volume)) return OtherWriterError(container, volume.name);
+      if (!IsWritingTo(container, volume)) continue;
+      absl::Status error = OtherWriterError(container, volume.name);
+      if (job.empty() || !owner.empty()) return error;
+      LogWarning(absl::StrCat("starting ", job, " although ", error.message()));
     }
   }
   return absl::OkStatus();

@@ -12,6 +12,7 @@
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/system/files.h"
+#include "src/fleet/system/log.h"
 
 namespace stele::fleet {
 namespace {
@@ -32,6 +33,18 @@ void RecoverEntry(const std::string& place, const std::string& name, const std::
 
 std::string AccessText(const std::optional<File>& file) {
   return file ? absl::StrCat(file->mode, " ", file->uid, ":", file->gid) : "";
+}
+
+StringMap ParseSentList(const std::string& text) {
+  StringMap sent;
+  FromJson(Json::parse(text, nullptr, /*allow_exceptions=*/false), sent);
+  return sent;
+}
+
+std::string KeptFileWarning(const std::string& path) {
+  return path +
+         " differs from the project's file and counts as data, so apply does not update it; to get "
+         "the project's, delete it in the container and restart the job";
 }
 
 class Seeder {
@@ -94,6 +107,8 @@ class Seeder {
       sent_[key] = AccessText(file);
       tree_.SetAttribute(path, kSentAttribute,
                          absl::StrCat(ShortHash(path), ",", sent_[file.path], ",", sent_[key]));
+    } else if (!sent_.contains(file.path)) {
+      LogWarning(KeptFileWarning(path));
     }
     return absl::OkStatus();
   }
@@ -120,8 +135,7 @@ absl::Status SeedVolume(const FileTree& tree, const std::string& name, const Fil
   if (set.files.empty() && set.directories.empty()) {
     return tree.Has(name) ? absl::OkStatus() : tree.MakeDirectory(name);
   }
-  StringMap sent;
-  FromJson(Json::parse(tree.Read(name + kSentSuffix).value_or("{}"), nullptr, false), sent);
+  StringMap sent = ParseSentList(tree.Read(name + kSentSuffix).value_or("{}"));
   const StringMap before = sent;
   Seeder seeder(tree, name, sent);
   absl::Status status = seeder.RemoveUnsent(set);
@@ -143,6 +157,21 @@ absl::Status RecoverSentList(const std::filesystem::path& place, const std::stri
     RecoverEntry(place, name, next->path().lexically_relative(place), sent);
   }
   return sent.empty() ? absl::OkStatus() : WriteDurably(list, JsonText(ToJson(sent)));
+}
+
+Words KeptFileWarnings(const std::filesystem::path& place, const std::filesystem::path& copy) {
+  const absl::StatusOr<FileTree> tree = FileTree::Open(copy.parent_path());
+  if (!tree.ok()) return {};
+  const StringMap recovered = ParseSentList(ContentOf(copy.string() + kSentSuffix));
+  Words warnings;
+  for (const auto& [path, hash] : ParseSentList(ContentOf(place.string() + kSentSuffix))) {
+    if (path.starts_with('/') || recovered.contains(path)) continue;
+    const std::optional<std::string> content = tree->Read(Below(copy.filename(), path));
+    if (content && Sha256Hex(*content) != hash) {
+      warnings.push_back(KeptFileWarning(Below(place.filename(), path)));
+    }
+  }
+  return warnings;
 }
 
 }  // namespace stele::fleet

@@ -25,5 +25,8 @@ absl::Status SeedVolume(const FileTree& tree, const std::string& name, const Fil
 // Archives and backups lack the list of what was sent, but each such file has its entry in an
 // extended attribute. Writes the list for `place`, a copy of volume `name` that no container has.
 absl::Status RecoverSentList(const std::filesystem::path& place, const std::string& name);
+// A warning for each file that was sent to the volume at `place`, and that no longer follows the
+// project once `copy` replaces that volume.
+Words KeptFileWarnings(const std::filesystem::path& place, const std::filesystem::path& copy);
 
 }  // namespace stele::fleet

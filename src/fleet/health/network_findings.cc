@@ -68,15 +68,17 @@ std::map<std::string, const Host*> JobsOffNetwork(const FleetState& state) {
   return jobs;
 }
 
+bool WantsDomains(const FleetState& state, const std::string& job) {
+  const auto stored = state.jobs.find(job);
+  return stored != state.jobs.end() && stored->second.job &&
+         !stored->second.job->current.spec.domains.empty();
+}
+
 Findings AboutJobsOffNetwork(const FleetState& state) {
   Findings findings;
   for (const auto& [job, host] : JobsOffNetwork(state)) {
     std::set<std::string> missed = NeighborsOf(state, job);
-    const auto stored = state.jobs.find(job);
-    if (stored != state.jobs.end() && stored->second.job &&
-        !stored->second.job->current.spec.domains.empty()) {
-      missed.insert("its domains");
-    }
+    if (WantsDomains(state, job)) missed.insert("its domains");
     if (missed.empty()) continue;
     findings.push_back(
         {kOffNetwork,
@@ -258,7 +260,10 @@ Reach ReachOf(const FleetState& state, const std::string& job) {
     for (const Attachment& each : spec.networks) networks.insert(each.network);
     is_published = is_published || std::ranges::any_of(spec.ports, IsEntrance);
   }
-  if (reach.own.empty()) return reach;
+  if (reach.own.empty()) {
+    reach.has_domains = WantsDomains(state, job);
+    return reach;
+  }
   for (const auto& [name, instance] : state.instances) {
     if (!UsesNetwork(instance)) continue;
     for (const Attachment& each : instance.assignment->container.networks) {
@@ -277,7 +282,9 @@ Reach ReachOf(const FleetState& state, const std::string& job) {
 Impact ImpactOf(const Finding& finding, const Reach& reach) {
   if (finding.kind == kOffNetwork) {
     if (finding.job != reach.job && !reach.neighbors.contains(finding.job)) return Impact::kNone;
-    return finding.is_problem ? Impact::kBroken : Impact::kWarning;
+    // Services may never call each other, but a domain cannot work without the network.
+    const bool loses_domains = finding.job == reach.job && reach.has_domains;
+    return finding.is_problem && loses_domains ? Impact::kBroken : Impact::kWarning;
   }
   if (finding.hosts.empty() || reach.own.empty()) return Impact::kNone;
   if (finding.kind == fault::kPort) {

@@ -17,6 +17,7 @@ bool ListsSharer(const Assignment& assignment, const Assignment& other, const st
 }
 
 // A project whose directory was renamed looks like a second project with the same services.
+// Two projects may also share the volume on purpose, so a service only waits for one that stops.
 bool IsSameServiceTwice(const ContainerSpec& first, const ContainerSpec& second,
                         const std::string& volume) {
   return first.service == second.service &&
@@ -122,7 +123,8 @@ std::string ContestedVolume(const Assignment& first, const Assignment& second) {
   for (const std::string& name : WrittenVolumes(first.job, first.container)) {
     if (!IsAmong(name, theirs)) continue;
     if (is_one_project ? !ListsSharer(first, second, name) && !ListsSharer(second, first, name)
-                       : IsSameServiceTwice(first.container, second.container, name)) {
+                       : (first.stop || second.stop) &&
+                             IsSameServiceTwice(first.container, second.container, name)) {
       return name;
     }
   }

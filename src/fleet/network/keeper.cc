@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/network/engine_network.h"
+#include "src/fleet/network/logins.h"
 #include "src/fleet/network/overlap.h"
 #include "src/fleet/network/ruleset.h"
 #include "src/fleet/network/tool.h"
@@ -192,6 +193,10 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
   }
   applicant.claim.probe = self_test_.name();
   applicant.vital = surroundings_.Find(view, found, applicant.former_subnet, thorough);
+  // Only to choose a new fleet's range: later, a login may have come from a container.
+  if (!view.settings && !applicant.former_settings && !applicant.range) {
+    applicant.vital.merge(PastLogins());
+  }
   // A route that appears later does not end a network that is in use. It is reported as a fault.
   const bool is_in_use =
       view.settings && std::ranges::any_of(found.routes, [&](const Route& route) {

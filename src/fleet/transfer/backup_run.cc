@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
@@ -19,6 +20,7 @@
 #include "src/fleet/engine/exec_session.h"
 #include "src/fleet/engine/file_tree.h"
 #include "src/fleet/model/cron.h"
+#include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/store/client_calls.h"
@@ -129,6 +131,7 @@ class BackupRun {
   }
 
   absl::Status Create() const {
+    if (absl::Status mounted = CheckPlaceOfNewRepository(site_); !mounted.ok()) return mounted;
     if (absl::Status created = restic_.Init(); !created.ok()) return created;
     const absl::StatusOr<std::string> id = restic_.Id();
     return id.ok() ? RememberRepository(site_, *id) : id.status();
@@ -285,20 +288,41 @@ class BackupRun {
   Uptime pause_ends_at_ = kNever;
 };
 
+// A copy that replaces the volume has another file, because the backup is not of its data.
+fs::path BackupTimeFile(const Site& site, const Volume& volume) {
+  return fs::path(site.state_directory) / "backup-times" /
+         Sha256Hex(absl::StrCat(volume.name, "/", volume.origin, "/", volume.content));
+}
+
 }  // namespace
+
+void RecoverBackupTime(const Site& site, const Volume& volume) {
+  int64_t seconds = 0;
+  if (!absl::SimpleAtoi(ContentOf(BackupTimeFile(site, volume)), &seconds)) return;
+  const absl::Time saved = absl::FromUnixSeconds(seconds);
+  if (saved <= volume.backup_at) return;
+  const auto note = [&](Volume& record) {
+    if (record.content == volume.content) record.backup_at = std::max(record.backup_at, saved);
+  };
+  site.EditRecord(volume.name, note).IgnoreError();
+}
 
 absl::StatusOr<int64_t> BackUpVolumes(const Site& site, const std::vector<Volume>& volumes,
                                       bool is_by_command, const OnProgress& progress) {
   BackupRun run(site, volumes, progress);
   absl::StatusOr<int64_t> number = run.Run(is_by_command);
   const std::string problem(number.status().message().substr(0, 500));
+  const int64_t seconds = absl::ToUnixSeconds(absl::Now());
   for (const Volume& volume : volumes) {
+    if (number.ok()) {
+      WriteAtomically(BackupTimeFile(site, volume), absl::StrCat(seconds)).IgnoreError();
+    }
     number.ok() ? site.info(absl::StrCat("made backup ", *number, " of ", volume.name))
                 : site.warn(absl::StrCat("cannot back up ", volume.name, ": ", problem));
     const auto note = [&](Volume& record) {
       if (record.backup) record.backup_problem = problem;
       if (!number.ok()) return;
-      record.backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(absl::Now()));
+      record.backup_at = absl::FromUnixSeconds(seconds);
       if (!record.backup) return;
       record.backup_due =
           NextRun(record.backup->schedule, absl::Now()).value_or(absl::InfiniteFuture());

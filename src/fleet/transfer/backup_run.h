@@ -14,4 +14,8 @@ namespace stele::fleet {
 absl::StatusOr<int64_t> BackUpVolumes(const Site& site, const std::vector<Volume>& volumes,
                                       bool is_by_command, const OnProgress& progress);
 
+// Brings the time of the last backup from the host's disk into a record that lacks it, as after a
+// restore of the store or a rename of the host.
+void RecoverBackupTime(const Site& site, const Volume& volume);
+
 }  // namespace stele::fleet

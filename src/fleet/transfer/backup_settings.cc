@@ -16,9 +16,6 @@
 namespace stele::fleet {
 namespace {
 
-// Beside the archives of `stele backup`, which may have the same URL.
-constexpr char kRepositoryFolder[] = "/volumes";
-
 std::string Variable(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;

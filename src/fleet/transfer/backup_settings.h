@@ -9,6 +9,9 @@
 
 namespace stele::fleet {
 
+// Beside the archives of `stele backup`, which may have the same URL.
+inline constexpr char kRepositoryFolder[] = "/volumes";
+
 struct BackupSettings {
   std::string url = {};
   std::string key_file = {};

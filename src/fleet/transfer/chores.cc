@@ -118,6 +118,7 @@ void KeepVolumesTidy(const Site& site) {
     }
     for (const Volume& volume : FollowedVolumes(site)) {
       if (volume.origin.empty() || volume.pending || volume.remove) continue;
+      RecoverBackupTime(site, volume);
       const Uptime start = client::BootTime();
       Uptime& due = measure_at.try_emplace(volume.name + volume.content, start + 2 * kChoreInterval)
                         .first->second;

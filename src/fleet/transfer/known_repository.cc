@@ -1,5 +1,9 @@
 #include "src/fleet/transfer/known_repository.h"
 
+#include <sys/stat.h>
+
+#include <filesystem>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/fleet/model/data.h"
@@ -19,7 +23,30 @@ std::string RepositoryFile(const Site& site) {
   return site.state_directory + "/" + RepositoryRecord(site);
 }
 
+bool IsOnSameDevice(const std::string& first, const std::string& second) {
+  struct stat one = {};
+  struct stat other = {};
+  return stat(first.c_str(), &one) == 0 && stat(second.c_str(), &other) == 0 &&
+         one.st_dev == other.st_dev;
+}
+
 }  // namespace
+
+absl::Status CheckPlaceOfNewRepository(const Site& site) {
+  absl::string_view url = site.backups.url;
+  if (!absl::ConsumePrefix(&url, "file://")) return absl::OkStatus();
+  const std::string directory(absl::StripSuffix(url, "/"));
+  const std::string folder = directory + kRepositoryFolder;
+  const bool is_local =
+      IsOnSameDevice(directory, "/") || IsOnSameDevice(directory, site.state_directory);
+  std::error_code ignored;
+  if (!is_local || std::filesystem::is_directory(folder, ignored)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(directory,
+                   " is on the host's own disk, so the backups would be lost with it; mount the "
+                   "storage, or if that is intended, run `mkdir ",
+                   folder, "` on ", site.host));
+}
 
 absl::Status CheckRepository(const Site& site, const std::string& id) {
   const std::string key = kRoot + RepositoryRecord(site);

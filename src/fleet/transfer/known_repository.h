@@ -9,6 +9,10 @@
 
 namespace stele::fleet {
 
+// The first backup has no ID to compare, so a directory on the host's own disk counts as a missing
+// mount, unless an operator has made the repository's folder in it.
+absl::Status CheckPlaceOfNewRepository(const Site& site);
+
 // `id` is empty if there is no repository.
 absl::Status CheckRepository(const Site& site, const std::string& id);
 absl::Status RememberRepository(const Site& site, const std::string& id);

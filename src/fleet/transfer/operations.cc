@@ -140,6 +140,14 @@ class Operation {
     return absl::OkStatus();
   }
 
+  void WarnOfKeptFiles(const std::string& volume, const fs::path& copy) {
+    const absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(volume);
+    if (!place.ok()) return;
+    for (const std::string& warning : KeptFileWarnings(*place, copy)) {
+      progress_("warning: " + warning, 0, 0).IgnoreError();
+    }
+  }
+
   absl::Status Staged(const std::function<absl::Status()>& fill) {
     for (const std::string& name : volumes_) {
       absl::Status plain = site_.docker.volumes().PlaceOf(name).status();
@@ -151,6 +159,7 @@ class Operation {
     for (size_t i = 0; i < stages_.size() && status.ok(); ++i) {
       if (transfer_.action == Transfer::Action::kReceive || !IsStandIn(volumes_[i])) continue;
       status = RecoverSentList(stages_[i] / "data", volumes_[i]);
+      WarnOfKeptFiles(volumes_[i], stages_[i] / "data");
     }
     for (const fs::path& stage : stages_) {
       if (status.ok()) status = VolumeDisk::Complete(stage);

@@ -1,6 +1,7 @@
 // stele fleet hosts accept and rm.
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
@@ -68,13 +69,23 @@ absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const Fl
   return status;
 }
 
+// A renamed host lists its released copies again under the new name. The name of a replaced copy
+// is unique to the transfer that replaced it.
+bool IsListedAgain(const Volume& copy, const Volume& other) {
+  const bool is_identified = !copy.origin.empty() || absl::StrContains(copy.name, "-replaced-");
+  return is_identified && other.host != copy.host && !other.remove && !other.pending &&
+         other.origin == copy.origin && other.generation == copy.generation;
+}
+
 absl::Status CheckNoLastCopy(const FleetState& state, const std::string& host) {
   Words last;
   for (const auto& [name, stored] : state.volumes) {
     if (name.second != host || stored.volume.remove) continue;
-    const auto is_successor = [](const Volume& each) { return IsInForce(each) && !each.pending; };
-    if (stored.volume.released &&
-        std::ranges::any_of(CopiesCalled(state, name.first, ""), is_successor)) {
+    const Volume& copy = stored.volume;
+    const auto is_successor = [&copy](const Volume& each) {
+      return (IsInForce(each) && !each.pending) || IsListedAgain(copy, each);
+    };
+    if (copy.released && std::ranges::any_of(CopiesCalled(state, name.first, ""), is_successor)) {
       continue;
     }
     last.push_back(name.first);

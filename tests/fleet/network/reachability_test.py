@@ -182,6 +182,22 @@ class NewAddressTest(ProjectCase):
         self.assertEqual(self.containers(), before)
 
 
+class PastLoginTest(ProjectCase):
+    ADMINISTRATOR = "10.80.0.78"
+
+    @classmethod
+    def prepare_store(cls):
+        login = (f"[7] [00100] [ts/0] [root] [pts/0] [desk] [{cls.ADMINISTRATOR}] "
+                 "[2026-01-01T00:00:00,000000+00:00]")
+        cls.lab.on_boot = lambda host: shell(
+            host, f"ip route add default via {fleet_lab.CALLER_ADDRESS} && "
+                  f"mount -t tmpfs none /var/log && echo '{login}' | utmpdump -r >/var/log/wtmp")
+
+    def test_an_administrator_who_has_logged_out_can_return(self):
+        fleet_lab.run(["ip", "address", "add", self.ADMINISTRATOR, "dev", "lo"])
+        socket.create_connection((self.one.address, 2390), 20, (self.ADMINISTRATOR, 0)).close()
+
+
 class UfwTest(ProjectCase):
     def test_ufw_is_enabled_and_reloaded_later(self):
         if not host_ufw.PACKAGE.exists():

@@ -20,7 +20,7 @@ class VolumeCase(LabCase):
     @classmethod
     def prepare_bucket(cls):
         cls.bucket = cls.lab.directory / "bucket"
-        cls.bucket.mkdir()
+        (cls.bucket / "volumes").mkdir(parents=True)  # consent to a repository on the same disk
         return [f"--backup-url=file://{cls.bucket}"]
 
     def write(self, path, text=""):

@@ -58,6 +58,43 @@ class RenameTest(IdentityCase):
         self.assertEqual(self.shell("db", "cat /d/rows"), "kept\n")
 
 
+class RecordsTest(IdentityCase):
+    def test_a_first_backup_and_what_is_left_of_it_after_a_rename(self):
+        home, _ = self.deploy("db")
+        self.shell("db", "echo rows >/d/rows")
+        self.fleet("volumes", "import", "db/data", self.write("other/rows").parent, "--yes")
+        (self.bucket / "volumes").rmdir()
+        with self.subTest("a missing mount"):
+            self.assertIn("own disk", self.fleet("volumes", "backup", "db/data", code=1))
+        fleet_lab.run([*home.namespaces.enter, "mount", "-t", "tmpfs", "none", str(self.bucket)])
+        self.fleet("volumes", "backup", "db/data")
+        backed_up = re.search(r"backed up \S+ \S+", self.fleet("volumes"))[0]
+        self.restart(home, "--name=second")
+        self.await_text("hosts", "hosts accept second")
+        self.fleet("hosts", "accept", "second")
+        self.await_text("volumes", r"-replaced-\w+ +second")
+        self.fleet("volumes", "use", "db/data", "--host", "second")
+        self.await_ready("db", "second")
+        wait_until("the old name is down",
+                   lambda: not self.stele("get", f"/stele/fleet/hosts/{home.name}/agent").stdout)
+        with self.subTest("a replaced copy"):
+            self.fleet("hosts", "rm", home.name)
+        self.await_text("volumes", f"stele.db.data +second.*{backed_up}")
+
+
+class RollbackTest(IdentityCase):
+    def test_a_disk_that_goes_back_by_a_minute_is_noticed(self):
+        home, _ = self.deploy("db")
+        file = home.directory / "agent/mark"
+        image = file.read_text()
+        wait_until("the mark has risen",
+                   lambda: json.loads(file.read_text())["low"] > json.loads(image)["high"])
+        home.kill()
+        file.write_text(image)
+        home.boot()
+        self.await_text("hosts", "disk is older")
+
+
 class CloneTest(IdentityCase):
     def boot_clone(self, original, disk):
         clone = copy.copy(original)
@@ -128,6 +165,7 @@ class CopyTest(IdentityCase):
         self.assertIn("no repository", self.fleet("volumes", "backup", "one/data", code=1))
         self.assertEqual(list(self.bucket.iterdir()), [])
         self.stele("put", key, "new")
+        (self.bucket / "volumes").mkdir()
         self.fleet("volumes", "backup", "two/data")
         self.bucket.rename(self.lab.directory / "local")
         real.rename(self.bucket)
@@ -141,10 +179,11 @@ class NoNetworkTest(IdentityCase):
         cls.agent_flags = []
         cls.host_flags = [["--dns-listen=127.0.0.1:5353"]]
 
-    def test_apply_fails_unless_the_network_is_off_on_purpose(self):
+    def test_a_domain_fails_unless_the_network_is_off_on_purpose(self):
         service = {"image": fleet_lab.IMAGE, "deploy": {"update_config": {"monitor": "1s"}}}
         self.apply("pair", json.dumps({"services": {"db": service}}))
-        both = json.dumps({"services": {"db": service, "web": service}})
+        web = {**service, "expose": ["8000"], "x-stele": {"domains": ["shop.example"]}}
+        both = json.dumps({"services": {"db": service, "web": web}})
         self.assertIn("web is cut off from db", self.apply("pair", both, code=1))
         self.assertIn("unreachable", self.fleet("ps"))
         self.restart(self.hosts[0], "--network=off")

@@ -95,6 +95,19 @@ class VolumeRestoreTest(VolumeCase):
         self.deploy("sent", ["./cfg:/c"])
         self.assertEqual(self.shell("sent", "cat /c/*"), "3live")
 
+    def test_an_import_names_the_files_that_no_longer_follow_the_project(self):
+        for directory, text in ("kept/cfg", "new"), ("repacked", "old"):
+            self.write(f"{directory}/equal", "same")
+            file = self.write(f"{directory}/conf", text)
+        self.deploy("kept", ["./cfg:/c"])
+        said = self.fleet("volumes", "import", "kept/./cfg", file.parent, "--yes")
+        for text in said, self.home_and_other("kept")[0].agent.log_path.read_text():
+            self.assertIn("/conf differs", text)
+            self.assertNotIn("/equal", text)
+        self.assertEqual(self.shell("kept", "cat /c/conf; rm /c/conf"), "old")
+        self.fleet("restart", "kept")
+        self.assertEqual(self.shell("kept", "cat /c/conf"), "new")
+
     def test_a_name_does_not_mean_the_volume_of_a_former_project(self):
         self.deploy("reused", ["data:/d"], "former")
         self.back_up("former/data")

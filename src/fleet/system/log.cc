@@ -1,9 +1,9 @@
-#include "src/fleet/daemon/log.h"
+#include "src/fleet/system/log.h"
 
 #include <cstdio>
 
 #include "absl/time/clock.h"
-#include "src/fleet/model/text.h"
+#include "src/text/printable.h"
 
 namespace stele::fleet {
 namespace {
@@ -11,7 +11,7 @@ namespace {
 void LogLine(const char* level, const std::string& message) {
   const std::string time =
       absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
-  std::fprintf(stderr, "%s %s %s\n", time.c_str(), level, Printable(message).c_str());
+  std::fprintf(stderr, "%s %s %s\n", time.c_str(), level, text::Printable(message).c_str());
 }
 
 }  // namespace
