@@ -5,7 +5,8 @@ drill() {
   if [[ " $* " != *" --help "* ]]; then
     bootstrap_with_references
     install_listed packages-fleet.txt
-    build steled stele stele_clock_offset
+    [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_engine
+    build steled stele stele-agent stele_clock_offset
   fi
   PYTHONPATH=tests/process/harness/python /usr/bin/python3 -B tests/drill/drill.py \
     --server "build/$preset/bin/steled" --clock-library "build/$preset/lib/libstele_clock_offset.so" "$@"

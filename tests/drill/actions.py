@@ -255,19 +255,19 @@ def change_the_backup_key(_drill, site):
                                "/drill/before-the-key", f"--at={revision}")
 
 
-def lose_everything(drill, site, report):
-    """Restores the latest point. Only writes after the reported one may be lost."""
+def lose_everything(drill, site, report, point="latest"):
+    """Restores the point. Only writes after the reported one may be lost."""
     for member in site.members:
         member.wipe()
     drill.load.stop()
-    site.bootstrap(site.restore(f"--archive-id={report['archive_id']}", "--to=latest"))
+    site.bootstrap(site.restore(f"--archive-id={report['archive_id']}", f"--to={point}"))
     drill.load.acknowledged = {key: at for key, at in drill.load.acknowledged.items()
                                if at <= report["newest_revision"]}
 
 
 @action
-def restore_after_total_loss(drill, site, report=None):
-    lose_everything(drill, site, report or site.restorable())
+def restore_after_total_loss(drill, site, report=None, point="latest"):
+    lose_everything(drill, site, report or site.restorable(), point)
     for user in USERS:
         shutil.rmtree(site.root / user)
         site.as_root("cert", "forget", user)  # the CAs are back, so a rotation would wait for it

@@ -14,13 +14,15 @@ import time
 
 from actions import ACTIONS, KNOWN_FAILURES
 from checks import CHECKS
+from fleet_actions import FLEET_ACTIONS
 from hosts import make_network
 from site_under_test import Site
 from workload import Workload
 
+ALL_ACTIONS = ACTIONS | FLEET_ACTIONS
 SKIPPED = 77
 ISOLATED = ["unshare", "--net", "--mount-proc", "--pid", "--kill-child"]
-FAILURES = (AssertionError, OSError, ValueError, subprocess.SubprocessError)
+FAILURES = (AssertionError, OSError, ValueError, RuntimeError, subprocess.SubprocessError)
 
 
 class Drill:
@@ -94,12 +96,15 @@ class Drill:
         try:
             if self.site is None:
                 self.open_site()
-            ACTIONS[name](self, self.site)
+            ALL_ACTIONS[name](self, self.site)
             self.site.await_health()
             errors = self.failed_checks()
             assert not errors, f"status says healthy, but {errors}"
+            if self.load.fleet:
+                self.load.fleet.check()
+            rows = f" and {len(self.load.fleet.acknowledged)} rows" if self.load.fleet else ""
             print(f"ok {name}: {time.monotonic() - began:.0f} s, "
-                  f"{len(self.load.acknowledged)} writes checked")
+                  f"{len(self.load.acknowledged)} writes{rows} checked")
         except FAILURES as error:
             if name in KNOWN_FAILURES and KNOWN_FAILURES[name] in str(error):
                 print(f"known failure {name}: {KNOWN_FAILURES[name]}")
@@ -110,7 +115,8 @@ class Drill:
 
 def draw(options):
     """Every action once in a random order, and then again."""
-    names = [name for name in ACTIONS if not (options.skip_known and name in KNOWN_FAILURES)]
+    names = [name for name in (ACTIONS if options.skip_fleet else ALL_ACTIONS)
+             if not (options.skip_known and name in KNOWN_FAILURES)]
     order = random.Random(options.seed)
     while True:
         yield from order.sample(names, len(names))
@@ -121,13 +127,14 @@ def parse_options():
         return pathlib.Path(text).resolve(strict=True)
 
     parser = argparse.ArgumentParser(prog="./dev drill", description=__doc__,
-                                     epilog="actions: " + ", ".join(ACTIONS))
+                                     epilog="actions: " + ", ".join(ALL_ACTIONS))
     add = parser.add_argument
     add("--seed", type=int, default=random.randrange(1_000_000))
     add("--minutes", type=float, default=10, help="start no action after this time (10)")
     add("--count", type=int, help="end after so many actions")
     add("--actions", type=lambda text: text.split(","), help="these, separated by commas")
     add("--skip-known", action="store_true", help="leave out the known failures")
+    add("--skip-fleet", action="store_true", help="leave out the actions that need containers")
     add("--keep-going", action="store_true", help="continue with a new cluster after a failure")
     add("--server", type=path, required=True, help="the steled to test, with stele beside it")
     add("--previous", type=path, help="the steled of the previous release, to upgrade from")
@@ -136,7 +143,7 @@ def parse_options():
         options = parser.parse_args()
     except OSError as error:
         parser.error(str(error))
-    if unknown := set(options.actions or []) - ACTIONS.keys():
+    if unknown := set(options.actions or []) - ALL_ACTIONS.keys():
         parser.error(f"there is no action {', '.join(unknown)}; --help lists them")
     return options
 

@@ -9,6 +9,7 @@ import subprocess
 from etcdctl_cluster import dying_with_parent
 
 NUMBERS = itertools.count(1)
+FLEET_HOSTS = "10.77.0.0/24"  # of tools/fleet_lab.py
 
 
 def system(command):
@@ -40,6 +41,7 @@ class Host:
         self.address = "10.79.{}.{}".format(*divmod(next(NUMBERS), 256))
         system(f"ip -n {self.name} address flush dev eth0")
         system(f"ip -n {self.name} address add {self.address}/16 dev eth0")
+        system(f"ip -n {self.name} route replace {FLEET_HOSTS} via 10.79.255.1")
 
     def wrap(self, command):
         hide = ["sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', self.unmounted]

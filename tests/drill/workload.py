@@ -22,10 +22,13 @@ class Workload:
         self.numbers = itertools.count()
         self.running = contextlib.ExitStack()
         self.programs, self.watches = {}, []
+        self.fleet = None
 
     def start(self):
         """Also after the clients were given new endpoints or certificates."""
         self.stop()
+        if self.fleet:
+            self.fleet.reconnect()
         self.journal.write_text("")
         self.watches = []
         template = self.site.root / "template"
