@@ -31,6 +31,11 @@
 #include "src/storage/engine/table_sizes.h"
 #include "src/storage/file_system.h"
 
+// Since RocksDB 8, cache.h only declares the class Cache.
+#if __has_include("rocksdb/advanced_cache.h")
+#include "rocksdb/advanced_cache.h"
+#endif
+
 namespace stele::storage {
 
 namespace {
