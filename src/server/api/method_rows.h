@@ -106,7 +106,8 @@ class MethodRows final : public MethodTable {
         return call->Finish(refused);
       }
       if (guard == nullptr || guard->open()) {
-        const bool is_limited = quotas != nullptr && quotas->has_quotas();
+        const bool is_limited =
+            quotas != nullptr && (quotas->has_quotas() || quotas->delays_writes());
         if (!is_limited) return (*handler)(std::move(call), std::move(request));
         return ServeInTurn(quotas.get(), handler, std::move(call), std::move(request));
       }

@@ -1,5 +1,7 @@
 #include "src/server/flags/memory_budget.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -21,7 +23,7 @@ constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
 // cgroup v1 reports "no limit" as a number near 2^63.
 constexpr std::uint64_t kNoLimit = std::uint64_t{1} << 62U;
 
-// The default sizes. Other totals are divided in the same proportions.
+// The sizes on a small machine. Other totals are divided in the same proportions.
 constexpr std::uint64_t kBlockCacheMiB = 128;
 constexpr std::uint64_t kMemtableMiB = 24;
 constexpr std::uint64_t kMetaCacheMiB = 32;
@@ -29,6 +31,8 @@ constexpr std::uint64_t kValueCacheMiB = 16;
 constexpr std::uint64_t kListCacheMiB = 16;
 constexpr std::uint64_t kTotalMiB =
     kBlockCacheMiB + kMemtableMiB + kMetaCacheMiB + kValueCacheMiB + kListCacheMiB;
+constexpr std::uint64_t kDefaultTotalMaxMiB = 2048;
+constexpr std::uint64_t kMemtableMaxMiB = 64;
 
 Words LinesOf(const std::filesystem::path& path) {
   Words lines;
@@ -105,20 +109,28 @@ std::optional<std::uint64_t> CgroupMemoryLimit(const std::string& root) {
   return limit;
 }
 
+std::uint64_t MachineMemory() {
+  const std::int64_t pages = ::sysconf(_SC_PHYS_PAGES);
+  return pages < 0 ? 0 : static_cast<std::uint64_t>(pages * ::sysconf(_SC_PAGESIZE));
+}
+
 std::size_t MemoryBudget::cache_bytes() const {
   return block_cache_bytes + memtable_bytes + state_machine.meta_cache_bytes +
          state_machine.value_cache_bytes + state_machine.repeated_lists.bytes_max;
 }
 
 MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_bytes,
-                        std::optional<std::uint64_t> limit) {
+                        std::optional<std::uint64_t> limit, std::uint64_t machine_bytes) {
   const std::uint64_t available = limit.value_or(kNoLimit);
-  if (cache_bytes == 0) cache_bytes = std::clamp(available / 4, kCacheBytesMin, kTotalMiB * kMiB);
+  // A cgroup's memory is meant for this process, but the machine's is shared with other programs.
+  const std::uint64_t share =
+      std::clamp(machine_bytes / 32, kTotalMiB * kMiB, kDefaultTotalMaxMiB * kMiB);
+  if (cache_bytes == 0) cache_bytes = std::clamp(available / 4, kCacheBytesMin, share);
   const std::uint64_t unit = cache_bytes / kTotalMiB;
   MemoryBudget budget;
   // Larger memtables would lengthen the replay after a crash, and much smaller ones flush too
   // often.
-  budget.memtable_bytes = std::clamp(kMemtableMiB * unit, 4 * kMiB, kMemtableMiB * kMiB);
+  budget.memtable_bytes = std::clamp(kMemtableMiB * unit, 4 * kMiB, kMemtableMaxMiB * kMiB);
   budget.state_machine.meta_cache_bytes = kMetaCacheMiB * unit;
   budget.state_machine.value_cache_bytes = kValueCacheMiB * unit;
   budget.state_machine.repeated_lists.bytes_max = kListCacheMiB * unit;
@@ -129,7 +141,18 @@ MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_
   budget.large_response_bytes = large_response_bytes != 0
                                     ? large_response_bytes
                                     : std::min<std::uint64_t>(available / 8 * 3, kMessageBytesMax);
+  budget.fast_stream_bytes = std::min(cache_bytes / 16, 64 * kMiB);
   return budget;
+}
+
+Memtables PlanMemtables(const MemoryBudget& budget, std::int64_t quota_bytes,
+                        std::uint64_t free_disk_bytes) {
+  const std::uint64_t quota = quota_bytes < 0 ? kNoLimit : static_cast<std::uint64_t>(quota_bytes);
+  const std::uint64_t fits = std::min(quota, free_disk_bytes) / 32;
+  const std::uint64_t usual = kMemtableMiB * kMiB;
+  if (fits < usual) return {std::min<std::uint64_t>(budget.memtable_bytes, usual), 2};
+  return {std::min<std::uint64_t>(budget.memtable_bytes, fits),
+          budget.memtable_bytes < usual ? 3 : 5};
 }
 
 }  // namespace stele::server

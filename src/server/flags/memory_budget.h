@@ -1,4 +1,4 @@
-// Sizes the caches, the memtables and the largest responses by the memory limit of the process.
+// Sizes the caches, the memtables and the largest responses by the memory that is available.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,9 @@ namespace stele::server {
 // None if there is no limit or it cannot be read. `root` is put before every path, for tests.
 std::optional<std::uint64_t> CgroupMemoryLimit(const std::string& root = "");
 
+// The physical memory in bytes; 0 if it is unknown.
+std::uint64_t MachineMemory();
+
 inline constexpr std::uint64_t kCacheBytesMin = std::uint64_t{16} << 20U;
 
 struct MemoryBudget {
@@ -21,13 +24,24 @@ struct MemoryBudget {
   std::size_t memtable_bytes = 0;
   storage::StateMachineOptions state_machine;
   std::size_t large_response_bytes = 0;
+  std::size_t fast_stream_bytes = 0;  // of live events that a fast watch stream may queue
 
   // Of all caches and the memtables.
   std::size_t cache_bytes() const;
 };
 
-// `cache_bytes` and `large_response_bytes` are the flags; 0 derives the value from `limit`.
+// `cache_bytes` and `large_response_bytes` are the flags; 0 derives the value from the cgroup's
+// `limit` and the machine's memory.
 MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_bytes,
-                        std::optional<std::uint64_t> limit);
+                        std::optional<std::uint64_t> limit, std::uint64_t machine_bytes = 0);
+
+struct Memtables {
+  std::size_t bytes = 0;
+  int count = 0;  // writes wait while so many are full
+};
+// Memtables count against the quota uncompressed, and flushing them needs free space, so a small
+// quota or disk gets less than the budget allows. A negative quota is none.
+Memtables PlanMemtables(const MemoryBudget& budget, std::int64_t quota_bytes,
+                        std::uint64_t free_disk_bytes);
 
 }  // namespace stele::server

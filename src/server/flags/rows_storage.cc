@@ -32,8 +32,9 @@ FlagGroup StorageFlags() {
                 "Size of the reserve file that is released when the disk is full, at most 1/8 of "
                 "the disk. 0: none."),
           Works("stele-cache-bytes", FlagKind::kUint, "0", &Options::cache_bytes,
-                "Memory for the store's caches and memtables, at least 16 MiB. 0: a quarter of the "
-                "cgroup's memory limit, at most 216 MiB."),
+                "Memory for the store's caches and memtables, at least 16 MiB. 0: a 32nd of the "
+                "machine's memory, between 216 MiB and 2 GiB, and at most a quarter of the "
+                "cgroup's limit."),
           Works("backup-bandwidth", FlagKind::kUint, "268435456", &Options::backup_bandwidth,
                 "Bytes per second at which a backup is sent to a client. 0: no limit."),
           Works("scrub-interval", FlagKind::kUint, "86400", &Options::scrub_interval_s,

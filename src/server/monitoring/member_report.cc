@@ -4,6 +4,22 @@
 #include <cstdint>
 
 namespace stele::server {
+namespace {
+
+void FillTimings(const MetricValues& values, stelepb::TimingReport* report) {
+  report->set_wal_sync_us(absl::ToInt64Microseconds(values.timings.wal_sync));
+  report->set_wal_pending_us(absl::ToInt64Microseconds(values.wal_pending));
+  report->set_cpu_wait_percent(static_cast<int>(100 * values.timings.cpu_wait));
+  report->set_cpu_use_percent(static_cast<int>(100 * values.timings.cpu_use));
+  report->set_write_delay_us(1000 * values.watch->write_delay_ms);
+  for (const auto& [peer, time] : values.timings.round_trips) {
+    stelepb::TimingReport::RoundTrip* trip = report->add_round_trips();
+    trip->set_member_id(peer);
+    trip->set_time_us(absl::ToInt64Microseconds(time));
+  }
+}
+
+}  // namespace
 
 void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   const auto as_signed = [](std::uint64_t number) { return static_cast<std::int64_t>(number); };
@@ -45,6 +61,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
     *report->mutable_backup() = *values.backup;
   }
   report->set_slow_watchers(values.watch->slow_watchers);
+  FillTimings(values, report->mutable_timings());
 }
 
 }  // namespace stele::server

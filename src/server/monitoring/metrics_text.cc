@@ -353,12 +353,30 @@ void AddOwn(const MetricValues& values, Families* families) {
   families->Counter("stele_scrub_read_bytes_total", "Bytes read by scrubs.", values.scrub_bytes);
 }
 
+void AddTimings(const MetricValues& values, Families* families) {
+  const Timings& timings = values.timings;
+  families->Gauge("stele_wal_sync_recent_seconds", "A typical WAL write and sync of the last 10 s.",
+                  absl::ToDoubleSeconds(timings.wal_sync));
+  families->Gauge("stele_thread_cpu_wait_ratio",
+                  "The largest share of the time that a request thread waits for a CPU.",
+                  timings.cpu_wait);
+  families->Gauge("stele_thread_cpu_use_ratio",
+                  "The largest share of the time that a request thread runs.", timings.cpu_use);
+  families->Gauge("stele_compaction_slowdown",
+                  "How much compactions yield to requests, from 1 to 4.",
+                  values.compaction_slowdown);
+  families->Gauge("stele_watch_write_delay_seconds",
+                  "How long writes wait so that watchers can keep up.",
+                  static_cast<double>(values.watch->write_delay_ms) / 1000);
+}
+
 }  // namespace
 
 std::string MetricsText(const MetricValues& values) {
   Families families;
   AddServer(values, &families);
   AddProposals(values, &families);
+  AddTimings(values, &families);
   AddStore(values, &families);
   AddWatches(values, &families);
   AddLeases(values, &families);

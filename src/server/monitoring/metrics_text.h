@@ -15,6 +15,7 @@
 #include "src/server/metrics/limit_hits.h"
 #include "src/server/metrics/peer_values.h"
 #include "src/server/metrics/room_meters.h"
+#include "src/server/monitoring/recent_timings.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watcher_table.h"
 
@@ -97,6 +98,8 @@ struct MetricValues {
   const LimitHits* limit_hits = nullptr;
   PromotionCounts promotions;
   std::vector<PeerValues> peers;
+  Timings timings;
+  int compaction_slowdown = 1;
   const RaftMeters* raft = nullptr;
   const ApplyMeters* apply = nullptr;
   const ApiMeters* api = nullptr;

@@ -36,7 +36,8 @@ ClientServices::ClientServices(const Surroundings& around)
           [common = around.common] { return common->clock.Now(); },
           [threads = around.threads](absl::Duration delay, std::function<void()> task) {
             threads->peer_loop().RunAfter(delay, std::move(task));
-          }})) {
+          },
+          &around.replica->watch_hub().counters().write_delay_ms})) {
   quotas_->OnSettings(*around.replica->View());
   MakeWatchService(around);
   http_ = std::make_unique<HttpEndpoints>(around.replica, &around.replica->reads(), around.metrics);

@@ -16,8 +16,8 @@ struct Common {
   const Options& options;
   Host& host;
   const Clock& clock = host;
-  const MemoryBudget memory_budget =
-      PlanMemory(options.cache_bytes, options.large_response_bytes, CgroupMemoryLimit());
+  const MemoryBudget memory_budget = PlanMemory(options.cache_bytes, options.large_response_bytes,
+                                                CgroupMemoryLimit(), MachineMemory());
   const std::shared_ptr<LimitHits> limit_hits = std::make_shared<LimitHits>();
   const std::shared_ptr<AnswerMemory> answer_memory =
       std::make_shared<AnswerMemory>(options.client_memory_bytes);

@@ -10,6 +10,7 @@
 #include "src/server/flags/tls_options.h"
 #include "src/server/node/backup.h"
 #include "src/server/node/etcd_import.h"
+#include "src/server/node/latency_monitor.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/state_machine/apply_rules.h"
 
@@ -42,6 +43,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   status = member_->Recover(give_up);
   if (!status.ok()) return status;
   security_.MakeAuth(&member_->replica());
+  latency_ = std::make_unique<LatencyMonitor>(&common_, member_.get());
   backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
   services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
       &common_, &member_->threads(), &member_->replica(), &security_,
@@ -105,7 +107,9 @@ absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
   }
   protection_->Watch();
   if (join_port_ != nullptr) status = join_port_->Serve();
-  return status.ok() ? listeners_->ServeClients() : status;
+  if (status.ok()) status = listeners_->ServeClients();
+  if (status.ok()) latency_->Start();
+  return status;
 }
 
 BlockingReplica Node::Blocking() const {
@@ -199,6 +203,8 @@ MetricValues Node::Metrics() const {
   AddClusterValues(*view, &values);
   values.promotions = member_->peers().membership().promotions();
   values.peers = member_->peers().transport().Values();
+  values.timings = latency_->timings();
+  values.compaction_slowdown = member_->storage().compaction_slowdown();
   values.raft = &replica.raft_loop().meters();
   values.wal_pending = values.raft->wal_job.Pending(common_.clock.Now());
   values.apply = &replica.apply_loop().meters();

@@ -25,6 +25,7 @@
 namespace stele::server {
 
 class Backup;
+class LatencyMonitor;
 
 class Node {
  public:
@@ -75,6 +76,7 @@ class Node {
   Security security_;  // its audit log outlives every call
   std::unique_ptr<GrpcPeerNetwork> network_;
   std::unique_ptr<ClusterMember> member_;
+  std::unique_ptr<LatencyMonitor> latency_;
   std::unique_ptr<Backup> backup_;
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;

@@ -119,6 +119,9 @@ ApplyStage::Options Replica::StageOptions() const {
   options.apply.snapshot_count = options_.snapshot_count;
   options.apply.unflushed_max = 5 * options_.snapshot_count;
   options.apply.slow_batch = options_.warning_apply_duration;
+  options.apply.compaction_slowdown = [this] { return storage_.compaction_slowdown(); };
+  options.watch.slows_writers = true;
+  options.watch.fast_stream_bytes_max = common_.memory_budget.fast_stream_bytes;
   options.watch.ids = {identity().cluster_id, identity().self.value};
   options.watch.max_fragment_bytes = options_.max_request_bytes + (std::size_t{512} << 10U);
   options.watch.progress_interval = options_.watch_progress_interval;

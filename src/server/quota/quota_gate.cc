@@ -182,6 +182,10 @@ void QuotaGate::Admit(std::shared_ptr<Call> call, const google::protobuf::Messag
     for (auto& [setting, quota] : state_->quotas) AddCharges(cost, user, &quota, &charges);
     delay = Pay(charges, around_.now());
   }
+  // A write that cannot step aside would hold up the reads and lease renewals of all clients.
+  if (delay.ok() && delays_writes() && !cost.puts.empty() && aside_bytes_ <= kAsideBytesMax) {
+    delay = std::max(*delay, absl::Milliseconds(around_.write_delay_ms->load()));
+  }
   if (delay.ok() && *delay == absl::ZeroDuration()) {
     return cost.is_write ? TakeTurn(std::move(call), bytes, std::move(serve))
                          : serve(std::move(call));

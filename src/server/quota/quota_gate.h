@@ -30,6 +30,8 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
   struct Surroundings {
     std::function<absl::Duration()> now;
     std::function<void(absl::Duration, std::function<void()>)> after;
+    // How long puts must wait for the watchers. May be null; outlives the calls.
+    const std::atomic<std::int64_t>* write_delay_ms = nullptr;
   };
   // Gets the call to answer, which may stand in for the one that was admitted.
   using Serve = absl::AnyInvocable<void(std::shared_ptr<Call>)>;
@@ -41,6 +43,9 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
 
   void OnSettings(const storage::ReadView& view);
   bool has_quotas() const { return has_quotas_.load(std::memory_order_relaxed); }
+  bool delays_writes() const {
+    return around_.write_delay_ms != nullptr && *around_.write_delay_ms > 0;
+  }
 
   // Calls `serve` now or later, or refuses the call. `serve` owns `request`.
   void Admit(std::shared_ptr<Call> call, const google::protobuf::Message& request, Serve serve);

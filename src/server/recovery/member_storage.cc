@@ -117,7 +117,11 @@ absl::Status MemberStorage::OpenStore() {
   engine.open_files_max = StoreFiles(OpenFileLimit());
   engine.table_file_bytes = disk_.LogOptions(data_dir_.member()).segment_bytes / 2;
   engine.block_cache_bytes = memory_budget_.block_cache_bytes;
-  engine.memtable_bytes = memory_budget_.memtable_bytes;
+  const Memtables memtables =
+      PlanMemtables(memory_budget_, QuotaBytes(options_), disk_space_->available());
+  engine.memtable_bytes = memtables.bytes;
+  engine.memtables_max = memtables.count;
+  engine.compaction_slowdown = [this] { return compaction_slowdown(); };
   if (QuotaBytes(options_) > 0) {
     const auto quota = static_cast<std::uint64_t>(QuotaBytes(options_));
     engine.slow_writes_from_bytes = quota + std::max<std::uint64_t>(quota / 3, 64U << 20U);

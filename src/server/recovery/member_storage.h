@@ -3,6 +3,7 @@
 // Of the thread that starts the node. Once Raft runs, the accessors may be used by any thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -57,6 +58,10 @@ class MemberStorage {
   absl::Status ForceNewCluster(const std::function<bool()>& give_up);
   void Close();
 
+  // See storage::CompactionPace. Any thread.
+  int compaction_slowdown() const { return compaction_slowdown_; }
+  void set_compaction_slowdown(int slowdown) { compaction_slowdown_ = slowdown; }
+
   storage::LogStoreOptions LogOptions() const { return wal_location_.LogOptions(); }
   WalLocation* wal_location() { return &wal_location_; }
   Disk* disk() const { return &disk_; }
@@ -94,6 +99,7 @@ class MemberStorage {
   Bootstrapper& bootstrapper_;
   const Outputs outputs_;
   storage::FlushFence flush_fence_;  // outlives the store
+  std::atomic<int> compaction_slowdown_ = 1;
   KeptData kept_data_;
   WalLocation wal_location_;
   std::unique_ptr<DiskSpace> disk_space_;

@@ -227,7 +227,8 @@ void ApplyLoop::Count(std::size_t entries, absl::Duration took,
 }
 
 void ApplyLoop::BeginCompaction() {
-  if (compaction_began_ == absl::ZeroDuration()) compaction_began_ = clock_->Now();
+  compaction_is_behind_ = compaction_began_ != absl::ZeroDuration();
+  if (!compaction_is_behind_) compaction_began_ = clock_->Now();
   compacting_ = true;
   meters_.compacting = true;
 }
@@ -269,9 +270,10 @@ void ApplyLoop::Compact() {
   if (!more.ok()) return outputs_.fail_stop(more.status());
   CountCompaction(began, *more);
   compacting_ = *more;
-  // It rests for as long as it worked, so that half of the time is for those who wait.
+  // At least half of the time is left for requests.
+  const bool is_urgent = compaction_is_behind_ || !compaction_waits_.empty();
   const absl::Duration now = clock_->Now();
-  compact_at_ = now + (now - began);
+  compact_at_ = now + (now - began) * (is_urgent ? 1 : options_.compaction_slowdown());
   for (auto wait = compaction_waits_.begin(); wait != compaction_waits_.end();) {
     if (!store_->state_machine().CompactionFinished(wait->revision)) {
       ++wait;

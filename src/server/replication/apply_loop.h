@@ -42,6 +42,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
     std::uint64_t unflushed_max = 50'000;
     std::size_t entries_per_pass = 2'000;                 // bounds the latency of what waits behind
     absl::Duration slow_batch = absl::Milliseconds(100);  // is warned of
+    // After a step, compaction pauses for so many times as long as the step took.
+    std::function<int()> compaction_slowdown = [] { return 1; };
   };
   struct Outputs {
     std::function<void(storage::ApplyOutput*)> publish;  // events and lease facts may be moved out
@@ -159,6 +161,7 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   absl::Duration compaction_began_;      // zero: none that is counted
   std::atomic<bool> compacting_ = true;  // finish what an earlier life began
   absl::Duration compact_at_;            // the next step is not before
+  bool compaction_is_behind_ = false;    // the next one was requested before it had ended
   bool counting_keys_ = true;            // of a store that was just opened
   absl::Duration count_keys_at_;         // the next step is not before
   std::atomic<std::uint64_t> applied_index_;

@@ -9,7 +9,9 @@ stele_library(stele_watch
     watch_hub.cc
     watch_hub_feed.cc
     watch_hub_large.cc
+    watch_hub_pressure.cc
     watch_inbox.cc
+    watch_pressure.cc
     watch_requests.cc
     watch_response.cc
     watch_service.cc

@@ -147,6 +147,7 @@ bool WatchHub::RunOnce() {
   const bool told_progress = TellProgress();
   const bool caught_up = CatchUp();
   EndDoneStreams();
+  MeasurePressure(surroundings_.now());
   return had_inputs || told_progress || caught_up;
 }
 
@@ -157,7 +158,7 @@ bool WatchHub::RunBriefly() {
   inbox_->TakeAll(&inputs_);
   if (inputs_.empty() || !IsSmallFanOut(inputs_, table_.synced())) return true;
   HandleInputs();
-  return next_input_ < inputs_.size() || table_.HasAnyToFeed();
+  return next_input_ < inputs_.size() || table_.HasAnyToFeed() || counters_.write_delay_ms > 0;
 }
 
 absl::Duration WatchHub::IdleTime() {
@@ -165,6 +166,7 @@ absl::Duration WatchHub::IdleTime() {
   if (!progress_due_.empty()) {
     idle = std::max(absl::ZeroDuration(), progress_due_.begin()->first - surroundings_.now());
   }
+  if (counters_.write_delay_ms > 0) idle = std::min(idle, kPressureInterval);
   return view_was_stale_ || memory_was_short_ ? std::min(idle, kStaleViewDelay) : idle;
 }
 

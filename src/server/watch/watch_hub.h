@@ -44,7 +44,11 @@ struct WatchOptions {
 
   // A stream with more than this queued is fed no further until half of it is drained.
   std::size_t stream_bytes_max = std::size_t{4} << 20U;
-  // Such a stream is still answered (created, canceled), but a client that asks for more than this
+  // Whether the hub measures how fast streams are read, and sets WatchCounters::write_delay_ms.
+  bool slows_writers = false;
+  // A stream that is then found to be fast may queue up to this much of live events.
+  std::size_t fast_stream_bytes_max = 0;
+  // A full stream is still answered (created, canceled), but a client that asks for more than this
   // without reading loses its stream.
   std::size_t control_bytes_max = std::size_t{1} << 20U;
   // Events waiting in the inbox beyond this are dropped and read from history instead.
@@ -194,6 +198,12 @@ class WatchHub : public Pump {
                    bool is_fragment);
   void MovePastLargeRevision(Watcher* watcher);
 
+  // In watch_hub_pressure.cc.
+  static constexpr absl::Duration kPressureInterval = absl::Milliseconds(100);
+  void CountWritten(WatchStream* stream, std::size_t bytes);
+  std::size_t QueueLimit(const WatchStream& stream) const;
+  void MeasurePressure(absl::Time now);
+
   const Call::Bytes& HeaderOf(std::int64_t revision);
   bool HasRoom(WatchStream* stream);
   bool HasQueueRoom(WatchStream* stream);
@@ -228,6 +238,10 @@ class WatchHub : public Pump {
   const std::shared_ptr<AnswerMemory> large_memory_;
   std::unique_ptr<LargeRevision> whole_revision_;  // the one response being built, or null
   absl::Time whole_revision_read_at_;
+
+  RevisionAges revision_ages_;
+  std::vector<WatchStreamId> measured_streams_;
+  absl::Time pressure_measured_at_ = absl::InfinitePast();
 
   std::uint64_t pass_ = 0;  // tells whether a stream's queued_bytes is fresh
   Call::Bytes header_;      // for header_revision_ and header_term_

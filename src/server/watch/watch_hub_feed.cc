@@ -48,6 +48,7 @@ void WatchHub::Handle(Publication& publication) {
   ++pass_;
   const absl::Time began = surroundings_.now();
   const std::int64_t sent_before = counters_.events_sent;
+  MeasurePressure(began);
   std::int64_t revision = published_revision_;
   std::int64_t events = 0;
   for (const storage::EventBatch& batch : publication.batches) {
@@ -304,7 +305,7 @@ bool WatchHub::HasQueueRoom(WatchStream* stream) {
     stream->measured_pass = pass_;
     stream->queued_bytes = stream->call->queued_bytes();
   }
-  if (stream->queued_bytes <= options_.stream_bytes_max) return true;
+  if (stream->queued_bytes <= QueueLimit(*stream)) return true;
   table_.SetCongested(stream, true);
   stream->call->NotifyDrained(options_.stream_bytes_max / 2, [inbox = inbox_, id = stream->id] {
     inbox->Post(StreamDrained{id});
@@ -317,6 +318,7 @@ void WatchHub::WriteEvents(Watcher* watcher, const std::vector<Call::Bytes>& par
   const std::size_t lead_parts = LeadPartCount(*watcher);
   WatchStream* stream = watcher->stream;
   watcher->idle = false;
+  CountWritten(stream, bytes);
   stream->queued_bytes += bytes;
   counters_.events_sent.fetch_add(static_cast<std::int64_t>(parts.size() - lead_parts),
                                   std::memory_order_relaxed);

@@ -14,6 +14,7 @@
 #include "src/server/rpc/call.h"
 #include "src/server/watch/key_range_map.h"
 #include "src/server/watch/large_revision.h"
+#include "src/server/watch/watch_pressure.h"
 
 namespace stele::server {
 
@@ -99,6 +100,9 @@ struct WatchStream {
   // Answers to requests written while congested.
   std::size_t control_bytes = 0;
   std::unique_ptr<FragmentedRevision> fragmented;  // null: none is being sent
+
+  ReadRate read_rate;
+  bool is_measured = false;  // in WatchHub's list of streams that lately had events
 
   // When progress is due next; infinite while no watcher wants it.
   absl::Time progress_at = absl::InfiniteFuture();

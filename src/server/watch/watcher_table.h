@@ -32,6 +32,7 @@ struct WatchCounters {
   std::atomic<std::int64_t> pending_events{0};  // published, not yet looked at by the hub
   std::atomic<std::int64_t> events_sent{0};     // ever
   std::atomic<std::int64_t> lag{0};  // revisions, the most among watchers fed last from history
+  std::atomic<std::int64_t> write_delay_ms{0};  // that the watchers need to keep up
   // etcd's send loop. Events are timed by the pass, since a clock reading for each watcher would
   // slow a large fan-out.
   Histogram event_pass_seconds{kWatchSendSeconds};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -13,6 +14,7 @@
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "src/raft/check.h"
+#include "src/storage/engine/compaction_pace.h"
 #include "src/storage/engine/table_cuts.h"
 #include "src/storage/transfer_pace.h"
 #include "src/storage/wal/crc32c.h"
@@ -24,6 +26,7 @@ namespace {
 constexpr double kFilterBitsPerKey = 10;
 constexpr double kMemtableFilterRatio = 0.02;  // of the memtable's size
 constexpr std::size_t kBlockBytes = 8 << 10;
+constexpr double kFlushRateSeconds = 10;  // over which it is averaged
 constexpr char kFileChecksumName[] = "FileChecksumCrc32c";
 
 // Holds back only what nobody waits for: compactions, until writes are held up because of them
@@ -33,19 +36,28 @@ constexpr char kFileChecksumName[] = "FileChecksumCrc32c";
 // compactions back for an hour, and then the writes.
 class CompactionLimiter : public rocksdb::RateLimiter {
  public:
-  explicit CompactionLimiter(std::int64_t bytes_per_second)
-      : bytes_per_second_(bytes_per_second),
-        pace_(static_cast<std::uint64_t>(bytes_per_second), Now()) {}
+  explicit CompactionLimiter(const RocksEngineOptions& options)
+      : bytes_per_second_(options.compaction_bytes_per_second),
+        slowdown_(options.compaction_slowdown),
+        pace_(static_cast<std::uint64_t>(bytes_per_second_), Now()) {}
 
   using RateLimiter::Request;
   void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
                rocksdb::Statistics* /*statistics*/) override {
-    if (priority != rocksdb::Env::IO_LOW) return;
     absl::Duration wait;
     {
       const std::lock_guard lock(mutex_);
-      wait = pace_.Wait(Now());
-      pace_.OnTaken(static_cast<std::uint64_t>(bytes));
+      const absl::Duration now = Now();
+      flush_rate_ *= std::exp(absl::ToDoubleSeconds(asked_at_ - now) / kFlushRateSeconds);
+      asked_at_ = now;
+      if (priority != rocksdb::Env::IO_LOW) {
+        flush_rate_ += static_cast<double>(bytes) / kFlushRateSeconds;
+        return;
+      }
+      const std::int64_t rate =
+          CompactionRate(bytes_per_second_, slowdown_(), static_cast<std::int64_t>(flush_rate_));
+      wait = pace_.Wait(now);
+      pace_.OnTaken(static_cast<std::uint64_t>(bytes * bytes_per_second_ / rate));
     }
     std::this_thread::sleep_for(absl::ToChronoNanoseconds(wait));
   }
@@ -64,8 +76,11 @@ class CompactionLimiter : public rocksdb::RateLimiter {
   }
 
   const std::int64_t bytes_per_second_;
-  std::mutex mutex_;
-  TransferPace pace_;  // guarded by mutex_
+  const std::function<int()> slowdown_;
+  std::mutex mutex_;  // guards what follows
+  TransferPace pace_;
+  double flush_rate_ = 0;  // bytes a second, as of `asked_at_`
+  absl::Duration asked_at_;
 };
 
 // RocksDB's own checksum of a file, under its names. Debian's build computes that without the
@@ -132,7 +147,7 @@ rocksdb::DBOptions MakeDbOptions(const RocksEngineOptions& options) {
   db.strict_bytes_per_sync = true;
   db.max_open_files = options.open_files_max;
   db.db_write_buffer_size = options.memtable_bytes;
-  db.rate_limiter = std::make_shared<CompactionLimiter>(options.compaction_bytes_per_second);
+  db.rate_limiter = std::make_shared<CompactionLimiter>(options);
   db.allow_mmap_reads = false;
   db.allow_mmap_writes = false;
   db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
@@ -146,9 +161,8 @@ rocksdb::DBOptions MakeDbOptions(const RocksEngineOptions& options) {
 rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options, Family family,
                                                const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::ColumnFamilyOptions result;
-  // One active and one being flushed; with more than that, writes wait.
   result.write_buffer_size = options.memtable_bytes;
-  result.max_write_buffer_number = 2;
+  result.max_write_buffer_number = options.memtables_max;
   result.target_file_size_base = options.table_file_bytes;
   // A compaction holds its inputs and its outputs on the disk until it ends.
   result.max_compaction_bytes = 8 * options.table_file_bytes;

@@ -22,11 +22,15 @@ struct RocksEngineOptions {
   // Unflushed batches of all families together; the log that must be replayed after a crash is of
   // this order.
   std::size_t memtable_bytes = std::size_t{24} << 20;
+  // Writes wait while so many are full. Those that fill during a flush have half the size.
+  int memtables_max = 2;
   // A compaction gives back the space of a whole table only once its successor is written: on a
   // small disk tables must be small.
   std::size_t table_file_bytes = std::size_t{32} << 20;
   // Of compactions in the background, as long as no write waits for them.
   std::int64_t compaction_bytes_per_second = std::int64_t{128} << 20;
+  // Lowers that rate (compaction_pace.h). Any thread.
+  std::function<int()> compaction_slowdown = [] { return 1; };
   // Tables kept open. A read of any other opens it first, which costs more than the read.
   int open_files_max = 512;
   int background_threads_max = 2;

@@ -78,8 +78,31 @@ TEST(MemoryBudgetTest, FollowsTheLimitUnlessAFlagIsGiven) {
   EXPECT_LT(PlanMemory(0, 0, kMiB).block_cache_bytes, kCacheBytesMin);
   const MemoryBudget given = PlanMemory(1024 * kMiB, kMiB, 256 * kMiB);
   EXPECT_EQ(given.cache_bytes(), 1024 * kMiB);
-  EXPECT_EQ(given.memtable_bytes, 24 * kMiB);
+  EXPECT_EQ(given.memtable_bytes, 64 * kMiB);
   EXPECT_EQ(given.large_response_bytes, kMiB);
+}
+
+TEST(MemoryBudgetTest, GrowsWithTheMachine) {
+  constexpr std::uint64_t kGiB = 1024 * kMiB;
+  EXPECT_EQ(PlanMemory(0, 0, std::nullopt, 2 * kGiB).cache_bytes(), 216 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, std::nullopt, 16 * kGiB).cache_bytes(), 512 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, std::nullopt, 512 * kGiB).cache_bytes(), 2 * kGiB);
+  EXPECT_EQ(PlanMemory(0, 0, kGiB, 512 * kGiB).cache_bytes(), 256 * kMiB);
+  EXPECT_EQ(PlanMemory(32 * kMiB, 0, std::nullopt, 512 * kGiB).cache_bytes(), 32 * kMiB);
+}
+
+TEST(MemoryBudgetTest, MemtablesFitTheQuotaAndTheDisk) {
+  const auto plan = [](std::uint64_t cache_mib, std::int64_t quota_mib, std::uint64_t disk_mib) {
+    const Memtables memtables = PlanMemtables(PlanMemory(cache_mib * kMiB, 0, std::nullopt),
+                                              quota_mib * (1 << 20), disk_mib * kMiB);
+    return std::to_string(memtables.count) + " of " + std::to_string(memtables.bytes / kMiB);
+  };
+  EXPECT_EQ(plan(1024, -1, 50'000), "5 of 64");
+  EXPECT_EQ(plan(1024, 1024, 50'000), "5 of 32");
+  EXPECT_EQ(plan(1024, 100, 50'000), "2 of 24");
+  EXPECT_EQ(plan(1024, 2048, 200), "2 of 24");
+  EXPECT_EQ(plan(216, 2048, 50'000), "5 of 24");
+  EXPECT_EQ(plan(16, 2048, 50'000), "3 of 4");
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ stele_test(stele_watch_test
     watch_guarantees_test.cc
     watch_inbox_test.cc
     watch_large_revision_test.cc
+    watch_pressure_test.cc
     watch_progress_test.cc
     watch_random_test.cc
     watch_response_test.cc

@@ -45,5 +45,12 @@ TEST(CompactionLimiter, HoldsBackByItsRateWhateverTheWallClockSays) {
   EXPECT_LT(took.count(), 10);
 }
 
+TEST(CompactionLimiter, ASlowdownLowersTheRate) {
+  const auto limiter = MakeDbOptions({.compaction_slowdown = [] { return 4; }}).rate_limiter;
+  const auto began = std::chrono::steady_clock::now();
+  for (int i = 0; i < 3; ++i) limiter->Request(1 << 20, rocksdb::Env::IO_LOW, /*stats=*/nullptr);
+  EXPECT_GT(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(200));
+}
+
 }  // namespace
 }  // namespace stele::storage

@@ -1,0 +1,59 @@
+// What a member's disk, CPU and network have been like lately, from readings of its meters that are
+// a second apart. It has no clock and no lock.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+
+#include "absl/time/time.h"
+#include "src/server/metrics/meter.h"
+
+namespace stele::server {
+
+struct ThreadTime {
+  absl::Duration running;
+  absl::Duration waiting;  // for a CPU
+};
+
+// Totals since the member started.
+struct TimingTotals {
+  absl::Duration at;
+  HistogramReading wal_writes;
+  HistogramReading wal_syncs;
+  HistogramReading applies;
+  std::map<int, ThreadTime> threads;                      // by thread ID
+  std::map<std::uint64_t, HistogramReading> round_trips;  // by connected peer
+};
+
+// The medians of the last ten seconds, so that a single stall does not show.
+struct Timings {
+  absl::Duration wal_sync;  // with its write; zero if there was none
+  // Shares of the time, each of the thread for which it is largest.
+  double cpu_wait = 0;
+  double cpu_use = 0;
+  std::map<std::uint64_t, absl::Duration> round_trips;  // the faster of each peer's last two pings
+};
+
+class RecentTimings {
+ public:
+  // Returns about the longest that the WAL and apply took since the last call.
+  absl::Duration Add(TimingTotals totals);
+  Timings Get() const;
+
+ private:
+  struct Second {
+    std::optional<double> wal_sync_seconds;
+    double cpu_wait = 0;
+    double cpu_use = 0;
+  };
+
+  void AddRoundTrips(const TimingTotals& before);
+
+  TimingTotals totals_;
+  std::deque<Second> seconds_;
+  std::map<std::uint64_t, std::deque<double>> pings_;
+};
+
+}  // namespace stele::server

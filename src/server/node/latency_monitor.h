@@ -1,0 +1,38 @@
+// Reads a member's meters once a second, for `stele status` and for the pace of compactions.
+#pragma once
+
+#include <mutex>
+#include <vector>
+
+#include "src/server/monitoring/recent_timings.h"
+#include "src/server/node/cluster_member.h"
+#include "src/server/node/common.h"
+#include "src/storage/engine/compaction_pace.h"
+
+namespace stele::server {
+
+class LatencyMonitor {
+ public:
+  // Both outlive this object, and the member is stopped before it is destroyed.
+  LatencyMonitor(const Common* common, ClusterMember* member)
+      : common_(*common), member_(*member) {}
+
+  // REQUIRES: the member serves clients, so that all its threads exist.
+  void Start();
+  // Any thread.
+  Timings timings() const;
+
+ private:
+  void Tick();
+  TimingTotals ReadTotals() const;
+  bool IsCompactionUrgent() const;
+
+  const Common& common_;
+  ClusterMember& member_;
+  std::vector<int> threads_;
+  storage::CompactionPace pace_;
+  mutable std::mutex mutex_;
+  RecentTimings recent_;  // guarded by mutex_
+};
+
+}  // namespace stele::server
