@@ -14,6 +14,8 @@ set_property(TEST stele_npm_etcd3_test APPEND PROPERTY LABELS npm)
 stele_python_test(stele_patroni_test patroni_test.py TIMEOUT 600 LONG)
 stele_python_test(stele_patroni_and_kubernetes_test patroni_and_kubernetes_test.py TIMEOUT 900
   WEIGHT 4 LONG)
+stele_python_test(stele_patroni_and_kubernetes_slow_disk_test slow_member_clients_test.py TIMEOUT 600
+  WEIGHT 4 LONG)
 stele_python_test(stele_kubernetes_test kubernetes_test.py TIMEOUT 600 WEIGHT 4 LONG)
 stele_python_test(stele_go_clientv3_test go_clientv3_test.py TIMEOUT 600 WEIGHT 2 LONG
   ARGS ${CMAKE_CURRENT_BINARY_DIR}/go_clientv3)
