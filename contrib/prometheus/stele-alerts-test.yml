@@ -181,6 +181,114 @@ tests:
   - eval_time: 80m
     alertname: SteleSlowLogSync
     exp_alerts: []
+- name: SteleSlowDisk, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_wal_sync_recent_seconds{instance="a:2379",job="stele"}
+    values: 0.3x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleSlowDisk
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: 'a:2379: its disk is slow; a WAL sync takes 300ms'
+- name: SteleSlowDisk, without
+  interval: 1m
+  input_series:
+  - series: stele_wal_sync_recent_seconds{instance="a:2379",job="stele"}
+    values: 0.002x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleSlowDisk
+    exp_alerts: []
+- name: SteleDiskHangs, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_wal_sync_pending_seconds{instance="a:2379",job="stele"}
+    values: 40x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleDiskHangs
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: critical
+      exp_annotations:
+        summary: 'a:2379: its disk hangs; a WAL sync has not returned for 40s'
+- name: SteleDiskHangs, without
+  interval: 1m
+  input_series:
+  - series: stele_wal_sync_pending_seconds{instance="a:2379",job="stele"}
+    values: 0.3x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleDiskHangs
+    exp_alerts: []
+- name: SteleCpuOverloaded, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_thread_cpu_wait_ratio{instance="a:2379",job="stele"}
+    values: 0.7x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleCpuOverloaded
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: 'a:2379: its CPU is overloaded'
+- name: SteleCpuOverloaded, without
+  interval: 1m
+  input_series:
+  - series: stele_thread_cpu_wait_ratio{instance="a:2379",job="stele"}
+    values: 0.1x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleCpuOverloaded
+    exp_alerts: []
+- name: SteleSlowNetwork, with its cause
+  interval: 1m
+  input_series:
+  - series: etcd_network_peer_round_trip_time_seconds_sum{instance="a:2379",job="stele"}
+    values: 0+0.6x20
+  - series: etcd_network_peer_round_trip_time_seconds_count{instance="a:2379",job="stele"}
+    values: 0+6x20
+  - series: etcd_network_peer_round_trip_time_seconds_sum{instance="b:2379",job="stele"}
+    values: 0+0.006x20
+  - series: etcd_network_peer_round_trip_time_seconds_count{instance="b:2379",job="stele"}
+    values: 0+6x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleSlowNetwork
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: 'a:2379: its network is slow; a round trip to the nearest member takes 100ms'
+- name: SteleSlowNetwork, without
+  interval: 1m
+  input_series:
+  - series: etcd_network_peer_round_trip_time_seconds_sum{instance="a:2379",job="stele"}
+    values: 0+0.6x20
+  - series: etcd_network_peer_round_trip_time_seconds_count{instance="a:2379",job="stele"}
+    values: 0+6x20
+  - series: etcd_network_peer_round_trip_time_seconds_sum{instance="b:2379",job="stele"}
+    values: 0+0.5x20
+  - series: etcd_network_peer_round_trip_time_seconds_count{instance="b:2379",job="stele"}
+    values: 0+6x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleSlowNetwork
+    exp_alerts: []
 - name: SteleSlowApply, with its cause
   interval: 1m
   input_series:

@@ -53,6 +53,42 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a WAL sync takes {{ $value | humanizeDuration }} (p99)"
 
+      - alert: SteleSlowDisk
+        expr: stele_wal_sync_recent_seconds >= 0.05
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: its disk is slow; a WAL sync takes {{ $value | humanizeDuration }}"
+
+      - alert: SteleDiskHangs
+        expr: stele_wal_sync_pending_seconds >= 30
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: its disk hangs; a WAL sync has not returned for {{ $value | humanizeDuration }}"
+
+      - alert: SteleCpuOverloaded
+        expr: stele_thread_cpu_wait_ratio >= 0.5 or stele_thread_cpu_use_ratio >= 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: its CPU is overloaded"
+
+      - alert: SteleSlowNetwork
+        expr: >-
+          min by (job, instance) (rate(etcd_network_peer_round_trip_time_seconds_sum[2m])
+          / rate(etcd_network_peer_round_trip_time_seconds_count[2m])) >= 0.05
+          > on (job) group_left () 2 * min by (job) (rate(etcd_network_peer_round_trip_time_seconds_sum[2m])
+          / rate(etcd_network_peer_round_trip_time_seconds_count[2m]))
+          unless on (job, instance) stele_thread_cpu_wait_ratio >= 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: its network is slow; a round trip to the nearest member takes {{ $value | humanizeDuration }}"
+
       - alert: SteleSlowApply
         expr: histogram_quantile(0.99, rate(etcd_disk_backend_commit_duration_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -11,6 +11,7 @@
 #include "src/command/go_text.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/protection_findings.h"
+#include "src/stele/status/slow_findings.h"
 #include "src/stele/status/spare_findings.h"
 #include "src/text/printable.h"
 
@@ -42,6 +43,7 @@ bool IsConnectedToLeader(const Survey& survey, const MemberState& member) {
 bool Votes(const Survey& survey, const MemberState& member) {
   if (member.is_learner) return false;
   if (!member.report) return IsConnectedToLeader(survey, member);
+  if (HasHungDisk(*member.report)) return false;
   return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
 }
 
@@ -58,6 +60,7 @@ class Findings {
     for (const etcdserverpb::AlarmMember& alarm : survey_.alarms) CheckAlarm(alarm);
     for (Finding& finding : SpareFindings(survey_)) findings_.push_back(std::move(finding));
     for (Finding& each : IssuedCertificateFindings(survey_)) findings_.push_back(std::move(each));
+    for (Finding& finding : SlowFindings(survey_)) findings_.push_back(std::move(finding));
     std::set<std::string> versions;
     for (const MemberState& member : survey_.members) {
       if (!member.report) {
