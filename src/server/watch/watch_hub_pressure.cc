@@ -44,7 +44,9 @@ void WatchHub::MeasurePressure(absl::Time now) {
   const absl::Duration delay =
       lags.empty() ? absl::ZeroDuration()
                    : WriteDelay(revision_ages_.Of(published_revision_ + 1, now), lags);
-  counters_.write_delay_ms = absl::ToInt64Milliseconds(delay);
+  // The delay fades, or the writers would undo it with one burst as soon as the watchers caught up.
+  const std::int64_t faded_ms = counters_.write_delay_ms * 7 / 8;
+  counters_.write_delay_ms = std::max(absl::ToInt64Milliseconds(delay), faded_ms);
 }
 
 }  // namespace stele::server

@@ -67,6 +67,7 @@ class Member(MemberProcess):
                      f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}",
                      f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=m={peer}",
                      f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
+                     f"--stele-cache-bytes={216 << 20}",  # whatever memory the machine has
                      f"--cert-file={pair.certificate}", f"--key-file={pair.key}"]).ready()
 
     def memory(self):

@@ -107,10 +107,13 @@ TEST_F(WatchPressureTest, WritesWaitUntilTheHubHasCaughtUp) {
   }
   EXPECT_EQ(hub_->counters().write_delay_ms, 300);
   Run();
-  ASSERT_LE(hub_->IdleTime(), absl::Milliseconds(100));
-  now_ += hub_->IdleTime();
-  Run();
-  EXPECT_EQ(hub_->counters().write_delay_ms, 0);
+  const absl::Time caught_up = now_;
+  while (hub_->counters().write_delay_ms > 0) {
+    now_ += hub_->IdleTime();
+    ASSERT_LT(now_ - caught_up, absl::Seconds(4));
+    Run();
+  }
+  EXPECT_GT(now_ - caught_up, absl::Seconds(1));
 }
 
 }  // namespace
