@@ -1,6 +1,6 @@
 """stele status names a member with a slow disk, network or CPU.
 
-usage: slow_member_test.py --server STELED [TEST...]
+usage: slow_member_test.py [TEST...] --server STELED
 """
 
 import os
@@ -65,5 +65,5 @@ class NetworkAndCpuTest(SlowMemberCase):
 
 
 if __name__ == "__main__":
-    MembersTest.server = os.path.abspath(sys.argv[2])
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)
+    MembersTest.server = os.path.abspath(sys.argv[-1])
+    unittest.main(argv=sys.argv[:-2], verbosity=2)
