@@ -11,6 +11,7 @@ import signal
 import subprocess
 import time
 
+import slow_syncs
 from checks import expect_one_holder, expect_state
 from secure_members import Repeater
 from site_under_test import USERS, wait_until
@@ -54,6 +55,36 @@ def pause(drill, _site):
 def partition(drill, _site):
     with drill.any_member().host.cut_off():
         drill.endure()
+
+
+@contextlib.contextmanager
+def delayed_syncs(site, members, seconds):
+    for member in members:
+        slow_syncs.set_delay(site.root, member.process.pid, seconds)
+    yield
+    for member in members:
+        slow_syncs.set_delay(site.root, member.process.pid, 0)
+
+
+@action
+def slow_disks(drill, site):
+    with delayed_syncs(site, drill.random.choice([[drill.any_member()], site.members]), 0.3):
+        drill.endure()
+
+
+@action
+def hang_a_disk(drill, site):
+    member = drill.any_member("leader", "follower")
+    with delayed_syncs(site, [member], 1000):
+        member.wait_for_log("out of service", member.log().count("out of service") + 1)
+        drill.endure()
+
+
+@action
+def kill_all_with_a_slow_disk(drill, site):
+    with delayed_syncs(site, [drill.any_member("leader", "follower")], 2):
+        drill.endure()
+        kill_all(drill, site)
 
 
 @action

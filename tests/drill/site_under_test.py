@@ -7,6 +7,7 @@ import secrets
 import subprocess
 import time
 
+import slow_syncs
 from hosts import Host
 from secure_members import SecureMember, plain_environment, variables_in
 
@@ -68,7 +69,8 @@ class Site(contextlib.ExitStack):
     def new_member(self, binary=None):
         host = self.new_host()
         member = SecureMember(binary or self.server, host.disk, host.name, FLAGS)
-        member.host, member.wrap, member.address = host, host.wrap, f"{host.address}:2379"
+        member.host, member.address = host, f"{host.address}:2379"
+        member.wrap = lambda command: host.wrap([*slow_syncs.prefix(self.root), *command])
         member.log_path = self.root / f"{host.name}.log"
         self.callback(member.end)
         return member

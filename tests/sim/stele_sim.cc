@@ -20,6 +20,7 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/strings/str_cat.h"
+#include "spdlog/spdlog.h"
 #include "tests/sim/disk_sweep.h"
 #include "tests/sim/mutant_hunt.h"
 #include "tests/sim/schedule.h"
@@ -262,6 +263,7 @@ int Main(int argc, char** argv) {
 }  // namespace stele::sim
 
 int main(int argc, char** argv) try {
+  spdlog::set_level(spdlog::level::off);
   return stele::sim::Main(argc, argv);
 } catch (const std::exception& thrown) {  // the flag parser's, for flags that contradict themselves
   std::fprintf(stderr, "stele_sim: %s\n", thrown.what());

@@ -58,6 +58,7 @@ class World {
   EventQueue queue_;
   Journal journal_;
   ClusterHistory history_;
+  raft::NodeId last_leader_;
   SimNetwork network_;
   SnapshotCourier courier_;
   ClientLoad clients_;
@@ -145,11 +146,10 @@ Member::Surroundings World::SurroundingsOfMembers() {
     clients_.OnDeath(member);
   };
   around.leads = [this](raft::NodeId member) {
-    for (Member* other : LiveMembers()) {
-      const bool leads = other->id() != member && other->is_up() && other->facts().is_leader;
-      if (leads && other->disk()->is_disturbed(queue_.now())) {
-        journal_.Reach(Mark::kStalledLeaderReplaced);
-      }
+    const raft::NodeId former = std::exchange(last_leader_, member);
+    if (former != raft::kNoNode && former != member && Find(former)->is_up() &&
+        Find(former)->disk()->is_disturbed(queue_.now())) {
+      journal_.Reach(Mark::kStalledLeaderReplaced);
     }
     nemesis_.OnLeader(Find(member));
   };

@@ -100,9 +100,14 @@ void Replica::MakeRaftLoop(Transport* transport) {
     apply_loop().PostWithoutWaking(std::move(work));
     outputs_.apply_here();
   };
-  outputs.role_changed = [this](const RaftLoop::RoleChange& change) {
-    lease_keeper().OnRoleChange(change);
-    outputs_.leader_known(change.leader != raft::kNoNode);
+  outputs.role_changed = [this, was_follower = false](const RaftLoop::RoleChange& change) mutable {
+    // Renewals need no disk, so a follower whose disk hangs keeps passing them to its last leader.
+    const bool has_leader = change.leader != raft::kNoNode;
+    if (has_leader || !was_follower || !facts().wal_is_behind) {
+      lease_keeper().OnRoleChange(change);
+      was_follower = has_leader && change.role == raft::Role::kFollower;
+    }
+    outputs_.leader_known(has_leader);
     spdlog::info("{} in term {}, leader {:x}", RoleName(change.role), change.term.value,
                  change.leader.value);
   };

@@ -23,6 +23,8 @@ stele_python_test(stele_follower_write_test follower_write_test.py TIMEOUT 180)
 stele_python_test(stele_one_way_test one_way_test.py TIMEOUT 120)
 stele_python_test(stele_history_conflict_test history_conflict_test.py TIMEOUT 400 SHARDS 2)
 stele_python_test(stele_set_aside_test set_aside_test.py TIMEOUT 400 SHARDS 2)
+stele_python_test(stele_slow_disk_test slow_disk_test.py TIMEOUT 400 SHORT_ARGS --short
+  ARGS --release ${previous_release})
 add_library(stele_exec_gate SHARED exec_gate.cc)
 set_target_properties(stele_exec_gate PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

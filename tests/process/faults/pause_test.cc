@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "tests/process/harness/experiment.h"
 #include "tests/process/harness/load_keys.h"
 
@@ -80,8 +81,8 @@ TEST(PauseTest, AStoppedLeaderGivesNoStaleReads) {
   std::cout << "linearizable reads that waited at the stopped leader: " << answered << "\n";
 }
 
-// Its port is open and its pings are answered, so only an error makes clients go elsewhere: before
-// their leases are over.
+// It serves until it has handed over. Its port stays open and its pings are answered, so only an
+// error makes clients go elsewhere after that. It still passes their renewals on.
 TEST(PauseTest, ALeaderWhoseDiskHangsSaysSo) {
   STELE_REQUIRE_LOOP_DISKS();
   constexpr absl::Duration kPatience = absl::Seconds(15);
@@ -91,6 +92,12 @@ TEST(PauseTest, ALeaderWhoseDiskHangsSaysSo) {
   const auto lease = client.LeaseGrant(60, kPatience);
   ASSERT_TRUE(lease.ok()) << lease.status();
   cluster.disk(leader).Freeze();
+  etcdserverpb::PutRequest put;
+  put.set_key("a");
+  client.Put(put, kPatience).IgnoreError();
+  EXPECT_TRUE(WaitFor(4 * kPatience, [&] {
+    return absl::StrContains(cluster.process(leader).Output(), "out of service");
+  }));
   const absl::Time frozen_at = absl::Now();
   absl::Status read;
   absl::Status renewal;
@@ -100,14 +107,13 @@ TEST(PauseTest, ALeaderWhoseDiskHangsSaysSo) {
     read = client.Range(range, kPatience).status();
   });
   std::thread keeper([&] { renewal = client.KeepAliveOnce(lease->id(), kPatience).status(); });
-  etcdserverpb::PutRequest put;
-  put.set_key("a");
   const absl::Status written = client.Put(put, kPatience).status();
   reader.join();
   keeper.join();
   const absl::Duration took = absl::Now() - frozen_at;
   cluster.disk(leader).Thaw();
-  for (const absl::Status& status : {written, read, renewal}) {
+  EXPECT_TRUE(renewal.ok()) << renewal;
+  for (const absl::Status& status : {written, read}) {
     EXPECT_TRUE(absl::IsUnavailable(status)) << status;
   }
   EXPECT_LT(took, SpeedLimit(absl::Seconds(10)));

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "CLI/CLI.hpp"
+#include "spdlog/spdlog.h"
 #include "tests/sim/disk_sweep.h"
 #include "tests/sim/full/full_mutants.h"
 #include "tests/sim/full/full_sweep.h"
@@ -296,6 +297,7 @@ int Main(int argc, char** argv) {
 }  // namespace stele::sim
 
 int main(int argc, char** argv) try {
+  spdlog::set_level(spdlog::level::off);
   return stele::sim::Main(argc, argv);
 } catch (const std::exception& thrown) {  // the flag parser's, for flags that contradict themselves
   std::fprintf(stderr, "stele_sim_full: %s\n", thrown.what());

@@ -34,10 +34,11 @@ def prefix(directory: str) -> list[str]:
     return [sys.executable, "-BS", __file__, str(directory)]
 
 
-def set_delay(directory: str, pid: int, seconds: float) -> None:
-    """Also applies to the syncs that are waiting, so 0 releases a hung disk."""
+def set_delay(directory: str, pid: int, seconds: float, thread: str = "") -> None:
+    """Also applies to the syncs that are waiting, so 0 releases a hung disk. With `thread`, only
+    the threads of that name are delayed."""
     new = pathlib.Path(directory, f"{pid}.new")
-    new.write_text(str(seconds))
+    new.write_text(f"{seconds} {thread}")
     new.replace(new.with_suffix(""))
 
 
@@ -59,11 +60,16 @@ def _delay_syncs(listener: int, program: int, delay_file: pathlib.Path) -> None:
     waiting: list[tuple[float, bytes]] = []  # the start and the ID of each sync
     timeout = None
     while program not in (ready := select.select([listener, program], [], [], timeout)[0]):
+        seconds, *threads = delay_file.read_text().split() if delay_file.exists() else ["0"]
+        delay = float(seconds)
         if ready:
-            with contextlib.suppress(FileNotFoundError):  # a signal has interrupted the call
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it was interrupted
                 notification = fcntl.ioctl(listener, RECEIVE, bytes(NOTIFICATION_BYTES))
-                waiting.append((time.monotonic(), notification[:8]))
-        delay = float(delay_file.read_text()) if delay_file.exists() else 0
+                name = pathlib.Path(f"/proc/{struct.unpack_from('I', notification, 8)[0]}/comm")
+                if threads and name.read_text().strip() not in threads:
+                    waiting.insert(0, (-delay, notification[:8]))
+                else:
+                    waiting.append((time.monotonic(), notification[:8]))
         now = time.monotonic()
         while waiting and waiting[0][0] + delay <= now:
             with contextlib.suppress(FileNotFoundError):

@@ -1,0 +1,154 @@
+"""Members whose syncs are slow or hang. A hung sync shows that nothing waits for it, without a
+measurement. usage: slow_disk_test.py [--short] [--release STELED] --server STELED"""
+
+import argparse
+import signal
+import time
+import unittest
+
+import slow_syncs
+from gateway_client import b64
+from members import MembersTest, start_all
+from secure_members import Repeater
+from shards import ShardLoader
+
+HANG_S = 10_000
+PATIENT = ["--election-timeout=10000"]  # so that a hang has no consequence during the test
+OPTIONS = None
+
+
+def identity(member):
+    return member.call("maintenance/status")["header"]["member_id"]
+
+
+def term(member):
+    return int(member.call("maintenance/status")["raftTerm"])
+
+
+def is_ready(member):
+    return member.client.request("GET", "/readyz").status == 200
+
+
+def tables(member):
+    return set(member.data_dir.glob("member/store/*/*.sst"))
+
+
+class SlowDiskTest(MembersTest):
+    def cluster(self, flags=(), first_binary=None):
+        """Three members, the leader first."""
+        members = self.prepare(3, flags, first_binary)
+        for member in members:
+            member.wrap = lambda command: [*slow_syncs.prefix(self.root), *command]
+        start_all(members)
+        for member in members:
+            member.ready()
+            if first_binary:
+                member.stop()
+                member.binary = self.server
+                member.start().ready()
+        for member in members:
+            member.fill("start", 1)  # a member's start is applied only when it is synced
+        return sorted(members, key=lambda member: not member.leads())
+
+    def delay(self, member, seconds, thread=""):
+        slow_syncs.set_delay(self.root, member.process.pid, seconds, thread)
+
+    def only_in_the_full_form(self):
+        if OPTIONS.short:
+            self.skipTest("only in the full form")
+
+    def test_a_member_serves_while_its_sync_hangs(self):
+        members = self.cluster(PATIENT)
+        before = term(members[0])
+        for slow in members[:2]:
+            self.delay(slow, HANG_S)
+            slow.fill(slow.name, 300)
+            self.assertEqual([each.count(slow.name) for each in members], [300] * 3)
+            self.assertGreater(slow.metric("stele_wal_unsynced_bytes"), 3000)
+            self.assertGreater(slow.metric("stele_wal_sync_pending_seconds"), 0)
+            self.delay(slow, 0)
+        self.assertEqual(term(members[0]), before)
+
+    def kill_during_a_flush(self, binary):
+        members = self.cluster([*PATIENT, "--snapshot-count=20"], binary)
+        slow = members[1]
+        own, before = identity(slow), tables(slow)
+        self.delay(slow, HANG_S, thread="wal")
+        slow.fill("k", 150)
+        slow.wait_until("began a flush", lambda: tables(slow) - before)
+        slow.fill("later", 100)
+        slow.end()
+        slow.binary = binary or self.server
+        slow.start().ready()
+        self.assertEqual((identity(slow), slow.set_aside()), (own, []), slow.log())
+        self.assertEqual((slow.count("k"), slow.count("later")), (150, 100))
+
+    def test_the_store_on_disk_is_never_ahead_of_the_wal(self):
+        self.kill_during_a_flush(None)
+
+    def test_the_previous_release_opens_such_a_directory(self):
+        self.only_in_the_full_form()
+        self.kill_during_a_flush(OPTIONS.release)
+
+    def test_a_stop_syncs_what_was_applied(self):
+        slow = self.cluster(PATIENT)[1]
+        self.delay(slow, HANG_S, thread="wal")
+        slow.fill("k", 50)
+        slow.process.send_signal(signal.SIGTERM)
+        slow.wait_until("closed its port", lambda: slow.try_call("maintenance/status") is None)
+        self.delay(slow, 0)
+        self.assertEqual(slow.wait_for_exit(), -signal.SIGTERM)
+        self.assertEqual(self.recover(slow.data_dir).count("k"), 50)
+
+    def test_a_hung_leader_hands_over_and_keeps_its_leases(self):
+        self.only_in_the_full_form()
+        hung, other, _ = self.cluster()
+        before = term(hung)
+        lease = hung.call("lease/grant", TTL=5)["ID"]
+        hung.call("kv/put", key=b64("held/k"), lease=lease)
+        with Repeater(lambda _: hung.try_call("lease/keepalive", ID=lease), pause=1):
+            self.delay(hung, HANG_S)
+            other.fill("k", 1)
+            hung.wait_for_log("does not keep up: transferring leadership")
+            hung.wait_for_log("out of service")
+            self.assertFalse(is_ready(hung))
+            time.sleep(10)  # two lifetimes of the lease
+            self.assertEqual(other.count("held"), 1)
+        self.delay(hung, 0)
+        hung.wait_until("became ready", lambda: is_ready(hung))
+        self.assertEqual(term(hung), before + 1)
+
+    def test_without_a_synced_majority_nothing_is_acknowledged_or_revoked(self):
+        self.only_in_the_full_form()
+        leader, *followers = self.cluster()
+        lease = leader.call("lease/grant", TTL=5)["ID"]
+        leader.call("kv/put", key=b64("held/k"), lease=lease)
+        for follower in followers:
+            self.delay(follower, HANG_S)
+        self.assertIsNone(leader.try_call("kv/put", key=b64("k/0")))
+        self.assertEqual(leader.count("k"), 0)
+        for follower in followers:
+            self.delay(follower, 0)
+        leader.fill("after", 1)
+        self.assertEqual(leader.count("held"), 1)
+        leader.wait_until("revoked the lease", lambda: leader.count("held") == 0)
+
+    def test_disks_slower_than_the_election_timeout_elect_a_leader(self):
+        self.only_in_the_full_form()
+        leader, *followers = self.cluster()
+        for follower in followers:
+            self.delay(follower, 1.5)
+        leader.end()
+        followers[0].fill("k", 1)
+        leader.start().ready()
+        self.assertEqual(leader.count("k"), 1)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--server", required=True)
+    parser.add_argument("--release")
+    parser.add_argument("--short", action="store_true")
+    OPTIONS, rest = parser.parse_known_args()
+    MembersTest.server = OPTIONS.server
+    unittest.main(argv=[parser.prog, *rest], verbosity=2, testLoader=ShardLoader())
