@@ -72,8 +72,6 @@ TEST(WorldTest, StillPassesSeedsThatFailedOnce) {
   }
 }
 
-// The loop that syncs is the loop that sends heartbeats: a leader whose disk stalls falls silent,
-// and the others do without it.
 TEST(WorldTest, ReplacesALeaderWhoseDiskStalls) {
   RunOptions options = Options(7, 20 * kSecond);
   options.swarm.emplace();

@@ -126,7 +126,7 @@ SlowRequest Proposals::Describe(const Waiter& waiter, raft::Index index,
                    {{"until committed", times.committed - waiter.proposed_at},
                     {"until applying began", times.began - times.committed},
                     {"to apply its batch", times.applied - times.began}}};
-  slow.steps.push_back({"of the first before Raft accepted it", waiter.queued_for});
+  slow.steps.push_back({"before Raft accepted it", waiter.queued_for});
   if (options_.wal_time)
     slow.steps.push_back({"for this member's latest WAL sync", options_.wal_time()});
   return slow;
