@@ -129,12 +129,27 @@ bool ClusterPace::ReachesLeader(raft::NodeId id, const std::vector<Member*>& ste
   });
 }
 
+// A member that the quorum needs may be far behind, and get one entry per round trip.
+bool ClusterPace::IsCatchingUp(const std::vector<Member*>& steady) {
+  std::uint64_t shortest = UINT64_MAX;
+  std::uint64_t longest = 0;
+  for (const Member* member : steady) {
+    shortest = std::min(shortest, member->facts().last_index.load());
+    longest = std::max(longest, member->facts().last_index.load());
+  }
+  const bool gains = shortest > shortest_log_ && shortest < longest_log_;
+  shortest_log_ = shortest;
+  longest_log_ = longest;
+  return gains;
+}
+
 void ClusterPace::CheckProgress(const std::vector<Member*>& members) {
   const Micros now = cluster_.queue->now();
   const Micros window = 10 * timeout_ + kSecond;
   const std::vector<Member*> steady = SteadyMembers(members);
   if (steady.empty()) return;
   cluster_.journal->Reach(Mark::kSteadyMajority);
+  if (IsCatchingUp(steady)) committed_at_ = std::max(committed_at_, now - window / 2);
   if (committed_at_ >= now - window) return;
   const auto is_steady = [&](raft::NodeId id) {
     const auto is_it = [id](const Member* member) { return member->id() == id; };

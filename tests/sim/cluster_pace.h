@@ -43,6 +43,7 @@ class ClusterPace {
   void Look();
   void CountDown(const std::vector<Member*>& members) const;
   void CheckMessages();
+  bool IsCatchingUp(const std::vector<Member*>& steady);
   void CheckProgress(const std::vector<Member*>& members);
   void CheckChurn(const std::vector<Member*>& members);
   std::vector<Member*> SteadyMembers(const std::vector<Member*>& members) const;
@@ -62,6 +63,8 @@ class ClusterPace {
   };
   Traffic traffic_;
   std::uint64_t committed_ = 0;
+  std::uint64_t shortest_log_ = 0;  // of the steady members, at the last look
+  std::uint64_t longest_log_ = 0;
   Micros committed_at_ = 0;  // when that was seen first
   raft::Index conf_;
   Micros conf_at_ = 0;
