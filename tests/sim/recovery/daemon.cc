@@ -43,7 +43,7 @@ Daemon::~Daemon() {
   if (!has_parts_) return;
   member_->replica().proposals().Shutdown();
   member_->replica().reads().Shutdown();
-  member_->threads().Stop();
+  member_->threads().Stop([] {});
   member_->peers().Close();
 }
 
