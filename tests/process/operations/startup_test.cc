@@ -256,8 +256,9 @@ TEST_F(SteledStartupTest, AMemberThatIsAloneMayMove) {
 
 // What the flag allows must also pass between members.
 TEST_F(SteledStartupTest, RequestsAsLargeAsAllowedAreReplicated) {
-  // A member's request timeout grows with its election timeout.
-  const std::int64_t election_ms = absl::ToInt64Milliseconds(TimeLimit(absl::Seconds(5)));
+  // Each copy of the value can take seconds on a busy machine, and heartbeats queue behind it. A
+  // member's request timeout grows with its election timeout.
+  const std::int64_t election_ms = 25'000;
   Cluster cluster(
       {.flags = {"--max-request-bytes=80000000", "--stele-client-memory-bytes=1000000000",
                  "--heartbeat-interval=500", absl::StrCat("--election-timeout=", election_ms)}});
@@ -269,11 +270,7 @@ TEST_F(SteledStartupTest, RequestsAsLargeAsAllowedAreReplicated) {
   small.set_key("small");
   // Passed on to the leader, and from there to both.
   MemberClient& follower = cluster.client((leader + 1) % cluster.size());
-  auto put = follower.Put(large, TimeLimit(absl::Seconds(30)));
-  // The leader sends no heartbeat while it syncs, so a slow disk can cost it its leadership.
-  if (absl::IsUnavailable(put.status()) && cluster.Leader() != leader) {
-    put = follower.Put(large, TimeLimit(absl::Seconds(30)));
-  }
+  const auto put = follower.Put(large, TimeLimit(absl::Seconds(60)));
   EXPECT_TRUE(put.ok()) << put.status();
   EXPECT_TRUE(follower.Put(small, TimeLimit(absl::Seconds(10))).ok());
 }
