@@ -134,6 +134,13 @@ absl::Status CurrentStore::ReclaimSpace(std::atomic<bool>* given_up) {
   return Hold()->engine->ReclaimSpace(given_up);
 }
 
+void CurrentStore::CheckpointFlushed(std::string dir, absl::AnyInvocable<void(bool)> done) {
+  auto task = [opened = Hold(), dir = std::move(dir), done = std::move(done)]() mutable {
+    done(opened->engine->CheckpointFlushed(dir).ok());
+  };
+  background_ ? background_(std::move(task)) : task();
+}
+
 std::vector<storage::StoredFile> CurrentStore::Files() { return Hold()->engine->Files(); }
 
 absl::Status CurrentStore::SwitchTo(const std::string& name) {

@@ -47,6 +47,9 @@ class CurrentStore {
   absl::Status ReclaimSpace(std::atomic<bool>* given_up);
   // Of the store in force. Any thread.
   std::vector<storage::StoredFile> Files();
+  // Runs Engine::CheckpointFlushed in the background, and calls `done` there.
+  void CheckpointFlushed(std::string dir, absl::AnyInvocable<void(bool is_made)> done);
+  absl::Status RemoveCheckpoint(const std::string& dir) { return fs_->RemoveTree(dir); }
 
   // Puts the complete and durable store in <dir>/<name> in force. The former goes with its last
   // view, and so do received stores that nobody needs any more.

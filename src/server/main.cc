@@ -223,13 +223,16 @@ int ReportRemoval(const stele::server::Node& node, const stele::server::Options&
 }
 
 // Whatever a thread hangs on or is busy with: what was acknowledged is in the log.
-void EndAtTheLatest(absl::Duration patience, int signal_number, const std::atomic<bool>* is_off) {
-  std::thread([patience, signal_number, is_off] {
+void EndAtTheLatest(absl::Duration patience, int signal_number, bool is_removed,
+                    const std::atomic<bool>* is_off) {
+  std::thread([patience, signal_number, is_removed, is_off] {
     absl::SleepFor(patience);
     if (*is_off) return;
     spdlog::critical("shutdown did not finish in {}: exiting now; the next start replays the WAL",
                      absl::FormatDuration(patience));
     stele::server::StopLogging();
+    // Nobody asked a removed member to stop, and at its next start it may return as a spare.
+    if (is_removed) std::_Exit(1);
     DieOf(signal_number);
   }).detach();
 }
@@ -358,7 +361,7 @@ int main(int argc, char** argv) {
     stele::server::NotifyServiceManager("STOPPING=1");
   }
   static std::atomic<bool> may_return = false;
-  EndAtTheLatest(kStopPatience, signal_number, &may_return);
+  EndAtTheLatest(kStopPatience, signal_number, node.lifecycle().removed(), &may_return);
   node.Stop();
   spdlog::info("stopped");
   may_return = !is_asked_to_stop;

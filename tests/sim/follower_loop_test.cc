@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "gtest/gtest.h"
 #include "src/raft/raw_node.h"
-#include "src/server/replication/early_apply.h"
+#include "src/server/replication/entry_effects.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"

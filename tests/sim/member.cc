@@ -10,7 +10,7 @@
 #include "src/raft/conf_change.h"
 #include "src/raft/describe.h"
 #include "src/raft/raft_log.h"
-#include "src/server/replication/early_apply.h"
+#include "src/server/replication/entry_effects.h"
 
 namespace stele::sim {
 namespace {

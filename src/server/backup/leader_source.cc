@@ -85,14 +85,12 @@ absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
   }
   const std::string dir = absl::StrCat(member_.store_dir, "/archive-", NewId());
   absl::StatusOr<archive::LocalCheckpoint> made = Await<archive::LocalCheckpoint>([&](auto done) {
-    // The callback runs on the apply thread, so the view is the checkpoint's.
-    member_.apply->MakeSnapshot(dir, [done, dir, reader = member_.reader, host = member_.host](
-                                         const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
+    member_.apply->MakeSnapshot(dir, [done, dir](const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
       if (!copy.ok()) return done(copy.status());
-      const Reader::View view = reader->Serializable();
+      const Reader::View& view = copy->view;
       archive::LocalCheckpoint local;
       local.dir = dir;
-      local.checkpoint = {{copy->last.index.value, host->UnixMilliseconds(), copy->revision},
+      local.checkpoint = {{copy->last.index.value, copy->unix_ms, copy->revision},
                           std::max<std::int64_t>(view->compact_revision(), 0)};
       local.digest = view->digest();
       for (const stelepb::MemberRecord& each : view->Members()) {

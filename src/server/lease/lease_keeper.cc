@@ -104,10 +104,13 @@ void LeaseKeeper::Handle(Question question) {
       deadlines_.Renew(question.lease_id, now);
     }
     auto shared = std::make_shared<Question>(std::move(question));
-    reader_->Linearizable([this, shared](const absl::StatusOr<Reader::View>& view) {
+    auto confirmed = [this, shared](const absl::StatusOr<Reader::View>& view) {
       inputs_.Post(Input(Confirmed{std::move(*shared), view.status()}));
-    });
-    return;
+    };
+    if (shared->renew && in_time && options_.confirm_renewal) {
+      return options_.confirm_renewal(shared->lease_id, std::move(confirmed));
+    }
+    return reader_->Linearizable(std::move(confirmed));
   }
   if (question.from_peer) return question.done(NotLeaderError());
   if (leader_ == raft::kNoNode) {

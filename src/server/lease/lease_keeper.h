@@ -60,6 +60,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     // Whether this leader gets nothing committed and applied. Holders may then be waiting for it,
     // so leases do not age.
     std::function<bool()> is_stalled = [] { return false; };
+    // Reads::ConfirmRenewal. If it is empty, a renewal is an ordinary linearizable read.
+    std::function<void(std::int64_t lease_id, Reader::Done)> confirm_renewal = {};
   };
 
   LeaseKeeper(const Options& options, const Clock* clock, Proposer* proposer, Reader* reader,

@@ -9,6 +9,7 @@ namespace {
 void FillTimings(const MetricValues& values, stelepb::TimingReport* report) {
   report->set_wal_sync_us(absl::ToInt64Microseconds(values.timings.wal_sync));
   report->set_wal_pending_us(absl::ToInt64Microseconds(values.wal_pending));
+  report->set_apply_stall_us(absl::ToInt64Microseconds(values.timings.apply_stall));
   report->set_cpu_wait_percent(static_cast<int>(100 * values.timings.cpu_wait));
   report->set_cpu_use_percent(static_cast<int>(100 * values.timings.cpu_use));
   report->set_write_delay_us(1000 * values.watch->write_delay_ms);

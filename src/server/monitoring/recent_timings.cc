@@ -51,6 +51,9 @@ absl::Duration RecentTimings::Add(TimingTotals totals) {
     second.cpu_wait = std::max(second.cpu_wait, share(time.waiting - earlier->second.waiting));
     second.cpu_use = std::max(second.cpu_use, share(time.running - earlier->second.running));
   }
+  const bool is_stalled =
+      totals_.applied_index == before.applied_index && before.applied_index < before.commit_index;
+  apply_stall_ = is_stalled ? apply_stall_ + absl::Seconds(1) : absl::ZeroDuration();
   AddRoundTrips(before);
   return LongestSince(before.wal_writes, totals_.wal_writes) +
          LongestSince(before.wal_syncs, totals_.wal_syncs) +
@@ -81,6 +84,7 @@ Timings RecentTimings::Get() const {
     uses.push_back(second.cpu_use);
   }
   Timings timings{absl::Seconds(LowerMedian(syncs)), LowerMedian(waits), LowerMedian(uses), {}};
+  timings.apply_stall = apply_stall_;
   for (const auto& [peer, pings] : pings_) {
     if (pings.size() < kRecentPings) continue;
     timings.round_trips[peer] = absl::Seconds(std::ranges::min(pings));

@@ -25,6 +25,8 @@ struct TimingTotals {
   HistogramReading applies;
   std::map<int, ThreadTime> threads;                      // by thread ID
   std::map<std::uint64_t, HistogramReading> round_trips;  // by connected peer
+  std::uint64_t commit_index = 0;
+  std::uint64_t applied_index = 0;
 };
 
 // The medians of the last ten seconds, so that a single stall does not show.
@@ -34,6 +36,7 @@ struct Timings {
   double cpu_wait = 0;
   double cpu_use = 0;
   std::map<std::uint64_t, absl::Duration> round_trips;  // the faster of each peer's last two pings
+  absl::Duration apply_stall = {};  // committed entries have waited so long, and none was applied
 };
 
 class RecentTimings {
@@ -52,6 +55,7 @@ class RecentTimings {
   void AddRoundTrips(const TimingTotals& before);
 
   TimingTotals totals_;
+  absl::Duration apply_stall_;
   std::deque<Second> seconds_;
   std::map<std::uint64_t, std::deque<double>> pings_;
 };

@@ -7,6 +7,9 @@ namespace stele::server {
 ApplyStage::ApplyStage(Options options, Surroundings around, Outputs outputs)
     : around_(std::move(around)), outputs_(std::move(outputs)) {
   MakeWatchHub(std::move(options.watch));
+  options.lease.confirm_renewal = [this](std::int64_t lease_id, Reader::Done done) {
+    around_.reads->ConfirmRenewal(lease_id, std::move(done));
+  };
   lease_keeper_ = std::make_unique<LeaseKeeper>(options.lease, around_.clock, around_.proposals,
                                                 around_.reads, around_.forwarder);
   MakeApplyLoop(options.apply);

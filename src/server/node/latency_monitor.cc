@@ -40,6 +40,8 @@ TimingTotals LatencyMonitor::ReadTotals() const {
   totals.wal_writes = replica.raft_loop().meters().write_seconds.Read();
   totals.wal_syncs = replica.raft_loop().meters().sync_seconds.Read();
   totals.applies = replica.apply_loop().meters().apply_seconds.Read();
+  totals.commit_index = replica.facts().commit_index;
+  totals.applied_index = replica.apply_loop().applied_index();
   totals.threads = ReadThreadTimes(threads_);
   for (PeerValues& peer : member_.peers().transport().Values()) {
     if (peer.connected) totals.round_trips[peer.member_id] = std::move(peer.round_trip_seconds);

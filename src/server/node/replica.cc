@@ -8,7 +8,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/recovery/node_parts.h"
-#include "src/server/replication/early_apply.h"
+#include "src/server/replication/entry_effects.h"
 #include "src/server/runtime/awaited.h"
 
 namespace stele::server {

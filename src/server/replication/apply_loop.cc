@@ -21,7 +21,7 @@ constexpr std::size_t kAnsweredHereMax = 8;
 constexpr std::uint64_t kCheckEntries = 1000;
 // Well below what the core hands out before it waits (raft::Config::applying_bytes_max).
 constexpr std::uint64_t kTellBytes = std::uint64_t{1} << 20U;
-// A snapshot waits so long for a flush in the background; then it flushes the rest itself.
+// RocksDB may refuse to start a flush. After so long, a wish waits only while one runs.
 constexpr absl::Duration kFlushPatience = absl::Seconds(5);
 constexpr absl::Duration kFlushCheckInterval = absl::Milliseconds(10);
 constexpr absl::Duration kStatsInterval = absl::Seconds(1);
@@ -45,11 +45,42 @@ void ApplyLoop::WhenCompacted(std::int64_t revision, absl::AnyInvocable<void()> 
 }
 
 void ApplyLoop::MakeSnapshot(std::string dir, SnapshotDone done) {
-  inputs_.Post(Input(FlushWish{[this, dir = std::move(dir), done = std::move(done)](
-                                   const absl::StatusOr<raft::EntryId>& durable) mutable {
-    if (!durable.ok()) return done(durable.status());
+  Ask([this, dir = std::move(dir), done = std::move(done)]() mutable {
+    BeginSnapshot(std::move(dir), std::move(done));
+  });
+}
+
+ApplyLoop::StoreCopy ApplyLoop::DescribeStore() {
+  const storage::StateMachine& machine = store_->state_machine();
+  const Reader::View view = store_->View();
+  return {{machine.applied_index(), machine.applied_term()},
+          view->current_revision(),
+          view,
+          clock_->UnixMilliseconds()};
+}
+
+// The flushed state only moves forward. If it is the same before and after the checkpoint, that is
+// what the checkpoint holds.
+void ApplyLoop::BeginSnapshot(std::string dir, SnapshotDone done) {
+  ApplyPending();
+  StoreCopy copy = DescribeStore();
+  const auto is_flushed_state = [this, last = copy.last, spills = spills_] {
+    const absl::StatusOr<raft::EntryId> durable = store_->state_machine().DurableApplied();
+    return durable.ok() && *durable == last && spills == spills_;
+  };
+  auto conclude = [this, dir, is_flushed_state, copy = std::move(copy),
+                   done = std::move(done)](bool is_made) mutable {
+    if (is_made && is_flushed_state()) return done(std::move(copy));
+    if (is_made) store_->RemoveCheckpoint(dir).IgnoreError();
     MakeSnapshotNow(dir, std::move(done));
-  }}));
+  };
+  Handle(FlushWish{[this, dir = std::move(dir), is_flushed_state,
+                    conclude = std::move(conclude)](const auto& /*durable*/) mutable {
+    if (!is_flushed_state()) return conclude(false);
+    store_->CheckpointFlushed(dir, [this, conclude = std::move(conclude)](bool is_made) mutable {
+      Ask([is_made, conclude = std::move(conclude)]() mutable { conclude(is_made); });
+    });
+  }});
 }
 
 void ApplyLoop::ReleaseLogSoon() {
@@ -112,7 +143,8 @@ void ApplyLoop::FulfilFlushWishes() {
   if (!durable.ok()) return outputs_.fail_stop(durable.status());
   std::vector<FlushWish> wishes = std::exchange(flush_wishes_, {});
   for (FlushWish& wish : wishes) {
-    if (durable->index.value >= wish.flush_to || clock_->Now() >= wish.flush_until) {
+    if (durable->index.value >= wish.flush_to ||
+        (clock_->Now() >= wish.flush_until && !store_->engine().IsFlushing())) {
       wish.then(*durable);
     } else {
       flush_wishes_.push_back(std::move(wish));
@@ -133,9 +165,7 @@ absl::Duration ApplyLoop::IdleTime() {
 void ApplyLoop::MakeSnapshotNow(const std::string& dir, SnapshotDone done) {
   absl::Status status = store_->engine().Checkpoint(dir);
   if (!status.ok()) return done(status);
-  const storage::StateMachine& copied = store_->state_machine();
-  done(StoreCopy{{copied.applied_index(), copied.applied_term()},
-                 copied.View()->current_revision()});
+  done(DescribeStore());
 }
 
 void ApplyLoop::ApplyPending() {
@@ -148,6 +178,7 @@ bool ApplyLoop::ApplyBatch() {
   const std::uint64_t kept_before = storage::UncompressedBytes(store_->state_machine().kept_data());
   times_.began = clock_->Now();
   absl::Status status = store_->state_machine().ApplyPrefix(pending_, &output);
+  if (output.spilled) ++spills_;
   if (status.ok() && output.spilled) status = store_->engine().StartFlush();
   if (!status.ok()) {
     outputs_.fail_stop(status);

@@ -68,11 +68,13 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   void WhenCompacted(std::int64_t revision, absl::AnyInvocable<void()> done) override;
 
   // Calls `done` once a copy of the store is complete in the new directory `dir`, or with what went
-  // wrong. Most of what is not yet flushed is flushed in the background first, so that applying
-  // stands still only for what came meanwhile.
+  // wrong. The flush and the checkpoint run in the background. Applying stands still only if
+  // another flush overtakes them.
   struct StoreCopy {
     raft::EntryId last;  // the last entry in it
     std::int64_t revision = 0;
+    Reader::View view;         // of the same state
+    std::int64_t unix_ms = 0;  // when that was the current one
   };
   using SnapshotDone = absl::AnyInvocable<void(absl::StatusOr<StoreCopy>)>;
   void MakeSnapshot(std::string dir, SnapshotDone done);
@@ -110,7 +112,7 @@ class ApplyLoop final : public Pump, public CompactionWatch {
     std::int64_t revision;
     absl::AnyInvocable<void()> done;
   };
-  // Calls `then` once what is applied when the loop takes the wish is durable, or that takes long.
+  // Calls `then` once what is applied when the loop takes the wish is durable, or no flush runs.
   struct FlushWish {
     absl::AnyInvocable<void(absl::StatusOr<raft::EntryId> durable)> then;
     std::uint64_t flush_to = 0;
@@ -134,6 +136,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   void RefreshStatsIfDue();
   void TakeStats();
   void FulfilFlushWishes();
+  StoreCopy DescribeStore();
+  void BeginSnapshot(std::string dir, SnapshotDone done);
   void MakeSnapshotNow(const std::string& dir, SnapshotDone done);
   void ApplyPending();
   // Applies and publishes the first of `pending_`. False: the engine failed.
@@ -165,6 +169,7 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   bool counting_keys_ = true;            // of a store that was just opened
   absl::Duration count_keys_at_;         // the next step is not before
   std::atomic<std::uint64_t> applied_index_;
+  std::uint64_t spills_ = 0;  // batches that wrote an entry in parts
   std::uint64_t released_index_ = 0;
   std::uint64_t flush_checked_at_ = 0;
   std::uint64_t bytes_since_check_ = 0;

@@ -120,11 +120,13 @@ SlowRequest Proposals::Describe(const Waiter& waiter, raft::Index index,
                                 const BatchTimes& times) const {
   const google::protobuf::FieldDescriptor* field =
       stelepb::Command::descriptor()->FindFieldByNumber(waiter.operation);
+  // The time is that of the batch's first entry.
+  const absl::Duration committed = std::max(times.committed, waiter.proposed_at);
   SlowRequest slow{absl::StrCat(field == nullptr ? "a command" : field->name(), " of ",
                                 waiter.bytes, " bytes (entry ", index.value, ")"),
                    times.applied - waiter.proposed_at,
-                   {{"until committed", times.committed - waiter.proposed_at},
-                    {"until applying began", times.began - times.committed},
+                   {{"until committed", committed - waiter.proposed_at},
+                    {"until applying began", times.began - committed},
                     {"to apply its batch", times.applied - times.began}}};
   slow.steps.push_back({"before Raft accepted it", waiter.queued_for});
   if (options_.wal_time)

@@ -9,6 +9,7 @@
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
 #include "src/raft/raft_log.h"
+#include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -314,6 +315,8 @@ bool RaftLoop::TickIfDue() {
   WatchPace();
   proposals_->ExpireOverdue();
   proposals_->OnTaken();
+  reads_->ReleaseRenewals(
+      [this](raft::Index applied) { return LeasesRevokedAfter(node_->log(), applied); });
   reads_->OnTick();
   return true;
 }

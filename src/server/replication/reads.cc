@@ -1,5 +1,6 @@
 #include "src/server/replication/reads.h"
 
+#include <algorithm>
 #include <iterator>
 #include <mutex>
 #include <optional>
@@ -10,6 +11,9 @@
 
 namespace stele::server {
 namespace {
+
+// Apply is usually faster than a search of the log.
+constexpr absl::Duration kRenewalAwaitsApply = absl::Milliseconds(100);
 
 template <class T>
 void MoveAll(std::vector<T>* from, std::vector<T>* to) {
@@ -32,15 +36,19 @@ void Reads::set_wakes(Wake raft, Wake self) {
   wake_self_ = std::move(self);
 }
 
-void Reads::Linearizable(Done done) {
+void Reads::Linearizable(Done done) { ConfirmRenewal(0, std::move(done)); }
+
+void Reads::ConfirmRenewal(std::int64_t lease_id, Done done) {
   // Who decides alone has nothing to confirm.
-  alone_.load(std::memory_order_acquire) ? Enqueue(std::move(done), &ready_, wake_self_)
-                                         : Enqueue(std::move(done), &wanting_, wake_raft_);
+  alone_.load(std::memory_order_acquire)
+      ? Enqueue(std::move(done), &ready_, wake_self_)
+      : Enqueue(std::move(done), &wanting_, wake_raft_, lease_id);
 }
 
 void Reads::SerializableLater(Done done) { Enqueue(std::move(done), &ready_, wake_self_); }
 
-void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake) {
+void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
+                    std::int64_t renewed_lease) {
   std::unique_lock lock(mutex_);
   if (stopped_) {
     lock.unlock();
@@ -48,7 +56,7 @@ void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake) {
   }
   const bool first = queue->empty();
   const absl::Duration now = clock_->Now();
-  queue->push_back({std::move(done), now, now, now});
+  queue->push_back({std::move(done), now, now, now, renewed_lease});
   lock.unlock();
   if (first && wake) wake();
 }
@@ -138,6 +146,31 @@ void Reads::OnTick() {
   failed_.Add(overdue.size());
   for (Read& read : overdue) read.done(TimeoutError());
   if (wanting && wake_raft_) wake_raft_();
+}
+
+void Reads::ReleaseRenewals(const RevokedAfter& revoked) {
+  std::unique_lock lock(mutex_);
+  const auto is_overdue = [due = clock_->Now() - kRenewalAwaitsApply](const Read& read) {
+    return read.renewed_lease != 0 && read.confirmed <= due;
+  };
+  if (std::ranges::none_of(confirmed_, [&](const auto& group) {
+        return std::ranges::any_of(group.second, is_overdue);
+      })) {
+    return;
+  }
+  const raft::Index applied = applied_index_;
+  lock.unlock();
+  const std::optional<std::set<std::int64_t>> leases = revoked(applied);
+  if (!leases) return;
+  lock.lock();
+  std::vector<Read> released;
+  for (auto& [index, reads] : confirmed_) {
+    for (Read& read : std::exchange(reads, {})) {
+      const std::int64_t lease = std::exchange(read.renewed_lease, 0);
+      (lease != 0 && !leases->contains(lease) ? released : reads).push_back(std::move(read));
+    }
+  }
+  MakeReady(std::move(released));
 }
 
 void Reads::OnApplied(raft::Index applied_index) {

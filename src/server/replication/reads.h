@@ -12,6 +12,8 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -47,6 +49,9 @@ class Reads final : public Reader, public Pump {
   View LinearizableNow() override;
   View Serializable() override { return take_view_(); }
   void SerializableLater(Done done) override;
+  // As Linearizable, for the renewal of a lease that this member has applied. If apply is slow, the
+  // view may lack entries, but none that revokes this lease.
+  void ConfirmRenewal(std::int64_t lease_id, Done done);
 
   // RaftLoop's thread, before it sends anything: whether what is applied here is all that was ever
   // acknowledged (RawNode::DecidesAlone). Then reads need no round.
@@ -61,6 +66,9 @@ class Reads final : public Reader, public Pump {
   bool waiting() const;
   // Every tick, while any waits: asks lost rounds again and fails reads that waited too long.
   void OnTick();
+  // Every tick. `revoked` returns the leases that the entries after an index revoke, if it knows.
+  using RevokedAfter = std::function<std::optional<std::set<std::int64_t>>(raft::Index)>;
+  void ReleaseRenewals(const RevokedAfter& revoked);
 
   // ApplyLoop's thread.
   void OnApplied(raft::Index applied_index);
@@ -80,6 +88,7 @@ class Reads final : public Reader, public Pump {
     absl::Duration since;
     absl::Duration asked = {};      // of the core
     absl::Duration confirmed = {};  // the index by the core
+    std::int64_t renewed_lease = 0;
   };
   static SlowRequest Describe(const Read& read, absl::Duration now);
   struct Round {
@@ -87,7 +96,8 @@ class Reads final : public Reader, public Pump {
     absl::Duration asked_at;
     bool is_repeated = false;  // by a later round
   };
-  void Enqueue(Done done, std::vector<Read>* queue, const Wake& wake);
+  void Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
+               std::int64_t renewed_lease = 0);
   void MakeReady(std::vector<Read> reads);
 
   const Options options_;

@@ -15,6 +15,8 @@ namespace {
 constexpr std::int64_t kSlowSyncUs = 50'000;
 constexpr std::int64_t kStalledSyncUs = 1'000'000;
 constexpr std::int64_t kHungSyncUs = 30'000'000;
+// After a request timeout, the member's clients get errors.
+constexpr std::int64_t kFailingAfterUs = 7'000'000;
 constexpr std::int64_t kSlowRoundTripUs = 50'000;
 constexpr int kCpuWaitPercentMax = 50;
 constexpr int kCpuUsePercentMax = 90;
@@ -40,6 +42,15 @@ std::optional<Finding> AboutDisk(const std::string& name, const stelepb::ReportR
                  absl::StrCat("the disk of ", name, " is slow: a WAL sync takes ",
                               LatencyText(timings.wal_sync_us())),
                  "on its host, look for other writers with iostat -x 1, or give it a faster disk"};
+}
+
+std::optional<Finding> AboutApply(const std::string& name, const stelepb::TimingReport& timings) {
+  if (timings.apply_stall_us() < kFailingAfterUs) return std::nullopt;
+  return Finding{
+      true,
+      absl::StrCat(name, " has applied no entry for ", LatencyText(timings.apply_stall_us()),
+                   ", so its clients' requests time out"),
+      "check the disk of its data directory, and look for a large delete in its log"};
 }
 
 std::optional<Finding> AboutCpu(const std::string& name, const stelepb::TimingReport& timings) {
@@ -118,7 +129,8 @@ void AddNetworkFindings(const Survey& survey, std::vector<Finding>* findings) {
 }  // namespace
 
 bool HasHungDisk(const stelepb::ReportResponse& report) {
-  return report.timings().wal_pending_us() >= kHungSyncUs;
+  return report.timings().wal_pending_us() >=
+         (report.leader() == 0 ? kFailingAfterUs : kHungSyncUs);
 }
 
 std::vector<Finding> SlowFindings(const Survey& survey) {
@@ -128,6 +140,7 @@ std::vector<Finding> SlowFindings(const Survey& survey) {
     const std::string name = NameOf(member);
     const stelepb::TimingReport& timings = member.report->timings();
     if (const auto disk = AboutDisk(name, *member.report)) findings.push_back(*disk);
+    if (const auto apply = AboutApply(name, timings)) findings.push_back(*apply);
     if (const auto cpu = AboutCpu(name, timings)) findings.push_back(*cpu);
     if (timings.write_delay_us() == 0) continue;
     findings.push_back(

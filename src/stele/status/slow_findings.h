@@ -11,7 +11,7 @@ namespace stele::status {
 // Such a member answers, but cannot help to commit a write.
 bool HasHungDisk(const stelepb::ReportResponse& report);
 
-// Only a hung disk is a problem. A slow member still counts for the quorum, and a script that waits
+// Only a hang is a problem. A slow member still counts for the quorum, and a script that waits
 // for a healthy cluster must not fail because the hardware is modest or busy.
 std::vector<Finding> SlowFindings(const Survey& survey);
 

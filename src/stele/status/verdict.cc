@@ -154,7 +154,7 @@ class Findings {
     if (report.in_quarantine()) {
       Problem(name + " is being repaired, and does not vote until it has caught up",
               "wait; to follow it, " + read_log);
-    } else if (survey_.has_quorum && report.leader() == 0) {
+    } else if (survey_.has_quorum && report.leader() == 0 && !HasHungDisk(report)) {
       Problem(name + " is cut off from the leader", "check its peer URL and network; " + read_log);
     } else if (const std::uint64_t lag = LagOf(survey_, member); lag > kLagEntriesMax) {
       Problem(absl::StrCat(name, " is ", lag, " entries behind"),

@@ -127,6 +127,10 @@ class Engine {
   // A consistent, openable copy of all that is written, in the new directory `dir` (which must not
   // exist); flushes first. Hard links where the file system can.
   virtual absl::Status Checkpoint(const std::string& dir) = 0;
+  // The same of what is flushed. Any thread; writes go on meanwhile.
+  virtual absl::Status CheckpointFlushed(const std::string& /*dir*/) {
+    return absl::UnimplementedError("this engine makes checkpoints only on the writing thread");
+  }
 
   // The value of the key (Family::kMeta, `key`) as of the last durable flush; nullopt if none.
   // This is how far the log may be released.

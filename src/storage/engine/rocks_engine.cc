@@ -329,11 +329,14 @@ class RocksEngine : public Engine {
 
   absl::Status Checkpoint(const std::string& dir) override {
     absl::Status flushed = Flush();
-    if (!flushed.ok()) return flushed;
+    return flushed.ok() ? CheckpointFlushed(dir) : flushed;
+  }
+
+  absl::Status CheckpointFlushed(const std::string& dir) override {
     rocksdb::Checkpoint* checkpoint = nullptr;
     rocksdb::Status status = rocksdb::Checkpoint::Create(db_.get(), &checkpoint);
     const std::unique_ptr<rocksdb::Checkpoint> owned(checkpoint);
-    if (status.ok()) status = checkpoint->CreateCheckpoint(dir);
+    if (status.ok()) status = checkpoint->CreateCheckpoint(dir, /*log_size_for_flush=*/UINT64_MAX);
     return ToStatus(status, "checkpoint");
   }
 

@@ -5,6 +5,7 @@ import argparse
 import signal
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import slow_syncs
 from gateway_client import b64
@@ -99,6 +100,33 @@ class SlowDiskTest(MembersTest):
         self.delay(slow, 0)
         self.assertEqual(slow.wait_for_exit(), -signal.SIGTERM)
         self.assertEqual(self.recover(slow.data_dir).count("k"), 50)
+
+    def test_a_snapshot_holds_up_no_write(self):
+        leader = self.cluster(PATIENT)[0]
+        revision = leader.fill("before", 5)
+        backup = self.root / "snapshot"
+        with ThreadPoolExecutor() as pool:
+            self.delay(leader, HANG_S, thread="apply files")
+            saved = pool.submit(self.stele, f"--endpoints={leader.address}", "snapshot", "save",
+                                backup)
+            leader.wait_until("began a checkpoint",
+                              lambda: any(leader.data_dir.glob("member/store/backup-*")))
+            leader.fill("during", 5)
+            self.delay(leader, 0)
+        self.assertEqual(saved.result().returncode, 0, saved.result().stderr)
+        self.assertIn(f'"revision":{revision},',
+                      self.stele("snapshot", "status", "-w", "json", backup).stdout)
+
+    def test_a_leader_that_cannot_apply_renews_leases_and_says_so(self):
+        leader, other, third = self.cluster(PATIENT)
+        lease = other.call("lease/grant", TTL=600)["ID"]
+        self.delay(leader, HANG_S, thread="apply")
+        third.stop()
+        third.start().ready()  # the leader writes that to its boot record
+        other.fill("k", 1)
+        self.assertEqual(other.call("lease/keepalive", ID=lease)["result"]["TTL"], "600")
+        leader.wait_until("was reported", lambda: f"{leader.name} has applied no entry" in
+                          self.stele(f"--endpoints={other.address}", "status").stdout)
 
     def test_a_hung_leader_hands_over_and_keeps_its_leases(self):
         self.only_in_the_full_form()

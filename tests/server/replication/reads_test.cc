@@ -110,6 +110,30 @@ TEST_F(ReadsTest, ALateAnswerServesItsOwnReadsOnly) {
   EXPECT_FALSE(reads_.waiting());
 }
 
+TEST_F(ReadsTest, ARenewalWaitsForSlowApplyOnlyIfItsLeaseIsRevoked) {
+  std::vector<std::int64_t> renewed;
+  Read();
+  for (const std::int64_t lease : {7, 8}) {
+    reads_.ConfirmRenewal(lease,
+                          [&renewed, lease](const auto& /*view*/) { renewed.push_back(lease); });
+  }
+  const auto tick = [this] {
+    clock_.Advance(absl::Milliseconds(100));
+    reads_.ReleaseRenewals([](raft::Index) { return std::set<std::int64_t>{7}; });
+    reads_.RunOnce();
+  };
+  const std::uint64_t round = reads_.StartRound();
+  tick();
+  EXPECT_TRUE(renewed.empty()) << "leadership is not confirmed yet";
+  reads_.OnReadState({round, raft::Index{9}, false});
+  tick();
+  EXPECT_EQ(renewed, std::vector<std::int64_t>{8});
+  EXPECT_TRUE(outcomes_.empty());
+  reads_.OnApplied(raft::Index{9});
+  tick();
+  EXPECT_EQ(renewed, (std::vector<std::int64_t>{8, 7}));
+}
+
 TEST_F(ReadsTest, NobodyWaitsLongerThanTheRequestTimeout) {
   Read();
   reads_.RoundRefused(reads_.StartRound());

@@ -31,6 +31,7 @@ void AimAtFormerLeaders(Swarm* swarm, FullSwarm* full) {
   swarm->partition_every = 1.5 * kSecond;
   swarm->partition_for = 1.0 * kSecond;
   swarm->clog_every = 1.0 * kSecond;
+  swarm->transfer_every = 0.3 * kSecond;
   swarm->crash_every = 0;
   swarm->cluster_crash_every = 0;
   swarm->pause_every = 0;

@@ -64,6 +64,11 @@ TEST(SlowFindingsTest, NamesTheMemberAndTheCauseAndStaysHealthy) {
   }
 }
 
+TEST(SlowFindingsTest, AMemberThatAppliesNothingIsAProblem) {
+  EXPECT_EQ(JudgeTimings({"", "apply_stall_us: 7000000", ""}).headline,
+            "degraded, can lose 1 member");
+}
+
 TEST(SlowFindingsTest, AMemberWithAHungDiskCountsAsLost) {
   EXPECT_EQ(JudgeTimings({"", "wal_pending_us: 30000000", ""}).headline,
             "degraded, cannot lose a member");

@@ -36,7 +36,7 @@ def prefix(directory: str) -> list[str]:
 
 def set_delay(directory: str, pid: int, seconds: float, thread: str = "") -> None:
     """Also applies to the syncs that are waiting, so 0 releases a hung disk. With `thread`, only
-    the threads of that name are delayed."""
+    the threads with one of its names, separated by spaces, are delayed."""
     new = pathlib.Path(directory, f"{pid}.new")
     new.write_text(f"{seconds} {thread}")
     new.replace(new.with_suffix(""))

@@ -1,0 +1,68 @@
+#include "src/server/replication/entry_effects.h"
+
+#include <cstdint>
+#include <vector>
+
+#include "google/protobuf/io/coded_stream.h"
+#include "proto/command.pb.h"
+#include "src/archive/location.h"
+
+namespace stele::server {
+namespace {
+
+// Fields are encoded in the order of their numbers, so the operation follows the request ID.
+std::uint32_t OperationOf(const raft::Entry& entry) {
+  if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return 0;
+  google::protobuf::io::CodedInputStream input(
+      reinterpret_cast<const std::uint8_t*>(entry.data.view().data()),
+      static_cast<int>(entry.data.size()));
+  const std::uint32_t field = input.ReadTag() >> 3U;
+  std::uint64_t request_id = 0;
+  const bool has_id =
+      field == stelepb::Command::kRequestIdFieldNumber && input.ReadVarint64(&request_id);
+  return has_id ? input.ReadTag() >> 3U : field;
+}
+
+stelepb::Command CommandOf(const raft::Entry& entry) {
+  stelepb::Command command;
+  command.ParseFromArray(entry.data.view().data(), static_cast<int>(entry.data.size()));
+  return command;
+}
+
+}  // namespace
+
+std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& log,
+                                                         raft::Index applied) {
+  std::vector<raft::Entry> entries;
+  if (!log.Read(applied.Next(), UINT64_MAX, &entries)) return std::nullopt;
+  std::set<std::int64_t> leases;
+  for (const raft::Entry& entry : entries) {
+    if (OperationOf(entry) == stelepb::Command::kLeaseRevoke) {
+      leases.insert(CommandOf(entry).lease_revoke().id());
+    }
+  }
+  return leases;
+}
+
+bool AppliesUnsynced(const raft::Entry& entry) {
+  using stelepb::Command;
+  switch (OperationOf(entry)) {
+    case Command::kPut:
+    case Command::kDeleteRange:
+    case Command::kTxn:
+    case Command::kCompact:
+    case Command::kLeaseGrant:
+    case Command::kLeaseRevoke:
+    case Command::kAlarm:
+    case Command::kAuth:
+    case Command::kStateCheck:
+      return true;
+    case Command::kSetting:
+      // Continuous backup writes this one every few seconds.
+      return CommandOf(entry).setting().name() == archive::kProgressSetting;
+    default:
+      return entry.data.empty();
+  }
+}
+
+}  // namespace stele::server

@@ -1,0 +1,21 @@
+// What the pipeline needs to know of log entries before they are applied.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "src/raft/raft_log.h"
+#include "src/raft/types.h"
+
+namespace stele::server {
+
+// True for entries that change only the store, whose flushes wait for the WAL. Changes of members
+// and settings also reach the boot record and the `pki` directory, so they wait for the sync.
+bool AppliesUnsynced(const raft::Entry& entry);
+
+// The leases that the entries after `applied` revoke; nothing if the log no longer has them all.
+std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& log,
+                                                         raft::Index applied);
+
+}  // namespace stele::server
