@@ -147,9 +147,14 @@ void ClusterPace::CheckProgress(const std::vector<Member*>& members) {
   const Micros now = cluster_.queue->now();
   const Micros window = 10 * timeout_ + kSecond;
   const std::vector<Member*> steady = SteadyMembers(members);
-  if (steady.empty()) return;
+  if (steady.empty()) {
+    // It takes two looks to tell whether a member catches up.
+    shortest_log_ = 0;
+    longest_log_ = UINT64_MAX;
+    return;
+  }
   cluster_.journal->Reach(Mark::kSteadyMajority);
-  if (IsCatchingUp(steady)) committed_at_ = std::max(committed_at_, now - window / 2);
+  if (IsCatchingUp(steady)) committed_at_ = std::max(committed_at_, now - window + kSecond);
   if (committed_at_ >= now - window) return;
   const auto is_steady = [&](raft::NodeId id) {
     const auto is_it = [id](const Member* member) { return member->id() == id; };
