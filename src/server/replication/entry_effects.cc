@@ -1,11 +1,13 @@
 #include "src/server/replication/entry_effects.h"
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "google/protobuf/io/coded_stream.h"
 #include "proto/command.pb.h"
 #include "src/archive/location.h"
+#include "src/pki/setting_names.h"
 
 namespace stele::server {
 namespace {
@@ -27,6 +29,12 @@ stelepb::Command CommandOf(const raft::Entry& entry) {
   stelepb::Command command;
   command.ParseFromArray(entry.data.view().data(), static_cast<int>(entry.data.size()));
   return command;
+}
+
+// These settings change in ordinary operation, and no member copies them to a file.
+bool StaysInStore(std::string_view setting) {
+  return setting == archive::kProgressSetting || setting.starts_with(pki::kClientsPrefix) ||
+         setting.starts_with(pki::kInvitesPrefix);
 }
 
 }  // namespace
@@ -58,8 +66,7 @@ bool AppliesUnsynced(const raft::Entry& entry) {
     case Command::kStateCheck:
       return true;
     case Command::kSetting:
-      // Continuous backup writes this one every few seconds.
-      return CommandOf(entry).setting().name() == archive::kProgressSetting;
+      return StaysInStore(CommandOf(entry).setting().name());
     default:
       return entry.data.empty();
   }

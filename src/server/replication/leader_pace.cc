@@ -35,6 +35,20 @@ void LeaderPace::Record(absl::Duration now, const raft::Status& status) {
   }
 }
 
+bool LeaderPace::NeedsStalledDisk(absl::Duration now, const raft::Status& status,
+                                  const std::vector<raft::NodeId>& voters) const {
+  const absl::Duration lag_max = LagOf(status.hard_state.commit, now) + timeout_;
+  std::size_t keeping_up = voters.size();
+  bool has_stalled_disk = false;
+  for (const raft::Status::Peer& peer : status.peers) {
+    if (std::ranges::count(voters, peer.id) == 0 || LagOf(peer.match_index, now) <= lag_max)
+      continue;
+    --keeping_up;
+    has_stalled_disk |= peer.lately_active;
+  }
+  return has_stalled_disk && 2 * keeping_up <= voters.size();
+}
+
 LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& status,
                                         bool has_backlog, const MayLead& may_lead) {
   Record(now, status);

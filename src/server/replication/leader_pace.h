@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "src/raft/raw_node.h"
@@ -27,6 +28,10 @@ class LeaderPace {
   // bound at which the leader accepts no more.
   Verdict Observe(absl::Duration now, const raft::Status& status, bool has_backlog,
                   const MayLead& may_lead);
+  // Whether a majority of `voters` would need a member that responds, but whose disk is more than
+  // an election timeout behind those of today's majority.
+  bool NeedsStalledDisk(absl::Duration now, const raft::Status& status,
+                        const std::vector<raft::NodeId>& voters) const;
 
  private:
   struct Sample {

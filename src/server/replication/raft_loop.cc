@@ -267,6 +267,11 @@ void RaftLoop::Handle(const ConfChangeInput& input) {
   if (IsFull()) return input.refused(NoSpaceError());
   const absl::StatusOr<raft::ConfState> next = input.next(*node_);
   if (!next.ok()) return input.refused(next.status());
+  const raft::Status status = node_->GetStatus();
+  const bool removes_voter = next->voters.size() < status.conf_state.voters.size();
+  if (removes_voter && pace_ && pace_->NeedsStalledDisk(ticked_, status, next->voters)) {
+    return input.refused(UnhealthyError());
+  }
   switch (node_->ProposeConfState(*next, input.context)) {
     case raft::ProposeResult::kAccepted:
       return;

@@ -161,6 +161,16 @@ class SlowDiskTest(MembersTest):
         self.assertEqual(leader.count("held"), 1)
         leader.wait_until("revoked the lease", lambda: leader.count("held") == 0)
 
+    def test_a_removal_that_would_need_a_hung_disk_is_refused(self):
+        self.only_in_the_full_form()
+        leader, hung, healthy = self.cluster(["--election-timeout=3000"])
+        self.delay(hung, HANG_S)
+        leader.fill("k", 1)
+        hung.wait_until("stalled", lambda: hung.metric("stele_wal_sync_pending_seconds") > 6)
+        answer = leader.client.post("/v3/cluster/member/remove", {"ID": identity(healthy)})
+        self.assertIn("unhealthy cluster", answer.text)
+        healthy.fill("after", 1)
+
     def test_disks_slower_than_the_election_timeout_elect_a_leader(self):
         self.only_in_the_full_form()
         leader, *followers = self.cluster()

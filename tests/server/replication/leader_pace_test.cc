@@ -43,7 +43,7 @@ raft::Status StatusAt(const PaceCase& each, int step) {
     raft::Status::Peer& peer = status.peers.emplace_back();
     peer.id = {i + 1};
     peer.match_index = matches[i] = IndexOfStep(each.disks[i](step));
-    peer.recently_active = true;
+    peer.recently_active = peer.lately_active = true;
   }
   std::sort(matches.begin(), matches.end());
   status.hard_state.commit = matches[1];
@@ -81,6 +81,25 @@ TEST(LeaderPaceTest, TransfersOnlyWhenThatHelps) {
     EXPECT_EQ(verdict.successor.value, each.successor) << each.name;
     EXPECT_EQ(step % 900, each.step) << each.name;
   }
+}
+
+TEST(LeaderPaceTest, ANewMajorityMustNotNeedAStalledDisk) {
+  const auto needs = [](const std::array<SyncedAt, 3>& disks,
+                        const std::vector<raft::NodeId>& voters) {
+    LeaderPace pace(absl::Seconds(1));
+    raft::Status status;
+    for (int step = 1; step <= 130; ++step) {
+      status = StatusAt({"", disks, 0}, step);
+      pace.Observe(step * absl::Milliseconds(100), status, false,
+                   [](raft::NodeId) { return true; });
+    }
+    return pace.NeedsStalledDisk(absl::Seconds(13), status, voters);
+  };
+  EXPECT_TRUE(needs({HangsAt(100), FastDisk, FastDisk}, {{1}, {2}}));
+  EXPECT_TRUE(needs({FastDisk, HangsAt(100), FastDisk}, {{1}, {2}}));
+  EXPECT_FALSE(needs({FastDisk, HangsAt(100), FastDisk}, {{1}, {3}}));
+  EXPECT_FALSE(needs({FastDisk, HangsAt(100), FastDisk}, {{1}, {2}, {3}}));
+  EXPECT_FALSE(needs({SyncsIn(15), SyncsIn(15), SyncsIn(15)}, {{1}, {2}}));
 }
 
 TEST(LeaderPaceTest, IsStalledWhileNothingCommits) {
