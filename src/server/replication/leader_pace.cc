@@ -41,8 +41,9 @@ bool LeaderPace::NeedsStalledDisk(absl::Duration now, const raft::Status& status
   std::size_t keeping_up = voters.size();
   bool has_stalled_disk = false;
   for (const raft::Status::Peer& peer : status.peers) {
-    if (std::ranges::count(voters, peer.id) == 0 || LagOf(peer.match_index, now) <= lag_max)
+    if (std::ranges::count(voters, peer.id) == 0 || LagOf(peer.match_index, now) <= lag_max) {
       continue;
+    }
     --keeping_up;
     has_stalled_disk |= peer.lately_active;
   }
