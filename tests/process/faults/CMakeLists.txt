@@ -5,7 +5,7 @@ stele_process_test(stele_pause_test TIMEOUT 120 SERIAL WEIGHT 1 SHORT_SCALE 0.25
 stele_process_test(stele_damage_test TIMEOUT 600 SHORT_SCALE 0.15 SOURCES damage.cc damage_test.cc)
 stele_process_test(stele_power_cut_test TIMEOUT 400 SERIAL SHORT_SCALE 0.25 SOURCES power_cut_test.cc)
 stele_process_test(stele_disk_full_test SERIAL TIMEOUT 300 WEIGHT 2 SHORT_SCALE 0.25 SOURCES disk_full_test.cc)
-stele_process_test(stele_engine_disk_test TIMEOUT 120 WEIGHT 2
+stele_process_test(stele_engine_disk_test TIMEOUT 300 WEIGHT 2
   SOURCES engine_disk_test.cc LIBS stele_engine_rocks)
 stele_process_test(stele_state_differs_test TIMEOUT 120
   SOURCES state_differs_test.cc LIBS stele_engine_rocks stele_store)

@@ -182,7 +182,7 @@ int ExitCodeOf(const std::function<void()>& work) {
   const pid_t child = fork();
   EXPECT_GE(child, 0);
   if (child == 0) {
-    alarm(30);
+    alarm(120);  // reclaiming takes 4 s of CPU, at a low priority beside the other tests
     work();
     (void)std::fflush(nullptr);
     _exit(::testing::Test::HasFailure() ? 1 : 0);
