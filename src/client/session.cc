@@ -1,10 +1,23 @@
 #include "src/client/session.h"
 
+#include <algorithm>
+#include <climits>
 #include <utility>
 
 #include "src/client/boot_time.h"
 
 namespace stele::client {
+namespace {
+
+// Renewals bring the news of a revocation even through a member that delivers no watch events.
+constexpr int64_t kRenewalPauseSecondsMax = 2;
+
+int RenewalsPerTtl(const SessionOptions& options) {
+  const int64_t needed = 1 + (options.ttl_seconds - 1) / kRenewalPauseSecondsMax;
+  return static_cast<int>(std::clamp<int64_t>(needed, options.renewals_per_ttl, INT_MAX));
+}
+
+}  // namespace
 
 absl::StatusOr<std::unique_ptr<Session>> Session::Create(Client& client, SessionOptions options) {
   // Counted from before the question: the server's clock for the lease starts later.
@@ -22,7 +35,7 @@ Session::Session(Client& client, const SessionOptions& granted, absl::Duration g
     : client_(client), lease_id_(granted.lease_id) {
   KeepAliveOptions options;
   options.certain_until = granted_at + absl::Seconds(granted.ttl_seconds);
-  options.renewals_per_ttl = granted.renewals_per_ttl;
+  options.renewals_per_ttl = RenewalsPerTtl(granted);
   options.on_extended = [this, on_renewed = granted.on_renewed](absl::Duration until) {
     {
       absl::MutexLock lock(&mutex_);

@@ -30,7 +30,7 @@ struct SessionOptions {
   int64_t ttl_seconds = 60;
   // A lease that exists already; 0: a new one is granted. `ttl_seconds` must then be its TTL.
   int64_t lease_id = 0;
-  // How often the lease is renewed within one TTL; at least 3.
+  // How often the lease is renewed within one TTL; at least 3, and at least every two seconds.
   int renewals_per_ttl = 3;
   // Called from another thread when `certain_until` has moved. It must not close the session.
   std::function<void()> on_renewed = nullptr;

@@ -103,16 +103,13 @@ void LeaseKeeper::Handle(Question question) {
     if (question.renew && in_time && !Planted(Mutation::kRenewalNotKept)) {
       deadlines_.Renew(question.lease_id, now);
     }
-    auto shared = std::make_shared<Question>(std::move(question));
-    auto confirmed = [this, shared](const absl::StatusOr<Reader::View>& view) {
-      inputs_.Post(Input(Confirmed{std::move(*shared), view.status()}));
-    };
-    if (shared->renew && in_time && options_.confirm_renewal) {
-      return options_.confirm_renewal(shared->lease_id, std::move(confirmed));
-    }
-    return reader_->Linearizable(std::move(confirmed));
+    const bool is_timely_renewal = question.renew && in_time;
+    return Confirm(std::move(question), is_timely_renewal);
   }
-  if (question.from_peer) return question.done(NotLeaderError());
+  if (question.from_peer) {
+    if (question.renew || leader_ == raft::kNoNode) return question.done(NotLeaderError());
+    return Confirm(std::move(question), /*is_timely_renewal=*/false);
+  }
   if (leader_ == raft::kNoNode) {
     if (waiting_.empty()) retry_at_ = clock_->Now() + options_.retry_interval;
     waiting_.push_back(std::move(question));
@@ -120,6 +117,20 @@ void LeaseKeeper::Handle(Question question) {
   }
   if (forwarded_ >= options_.forwarded_max) return unsent_.push_back(std::move(question));
   Forward(std::move(question));
+}
+
+void LeaseKeeper::Confirm(Question question, bool is_timely_renewal) {
+  const auto shared = std::make_shared<Question>(std::move(question));
+  auto confirmed = [this, shared](const absl::StatusOr<Reader::View>& view) {
+    inputs_.Post(Input(Confirmed{shared, view.status()}));
+  };
+  if (!is_timely_renewal || !options_.confirm_renewal) {
+    return reader_->Linearizable(std::move(confirmed));
+  }
+  options_.confirm_renewal(shared->lease_id, std::move(confirmed),
+                           [this, shared](const std::vector<raft::NodeId>& voters) {
+                             inputs_.Post(Input(Held{shared, voters}));
+                           });
 }
 
 void LeaseKeeper::Forward(Question question) {
@@ -208,10 +219,36 @@ bool LeaseKeeper::DirectlyFollows(raft::Term term) const {
   });
 }
 
-void LeaseKeeper::Handle(Confirmed confirmed) {
-  if (!confirmed.status.ok()) return confirmed.question.done(confirmed.status);
-  if (!is_leader_) return Handle(std::move(confirmed.question));
-  Answer(std::move(confirmed.question));
+void LeaseKeeper::Handle(const Confirmed& confirmed) {
+  if (!confirmed.question->done) return;
+  Question question = std::exchange(*confirmed.question, {});
+  if (!confirmed.status.ok()) return question.done(confirmed.status);
+  if (is_leader_) return Answer(std::move(question));
+  if (!question.from_peer) return Handle(std::move(question));
+  if (deadlines_.Find(question.lease_id) != nullptr) return question.done(NotLeaderError());
+  question.done(LeaseAnswer{});
+}
+
+// The log alone does not tell whether the lease is gone, because apply may refuse the revoke.
+void LeaseKeeper::Handle(const Held& held) {
+  if (!held.question->done) return;
+  if (!is_leader_) return Handle(std::exchange(*held.question, {}));
+  for (const raft::NodeId voter : held.voters) {
+    if (voter == leader_ || forwarded_ >= options_.forwarded_max) continue;
+    ++forwarded_;
+    forwarder_->Ask(voter, held.question->lease_id, /*renew=*/false,
+                    [this, question = held.question](const absl::StatusOr<LeaseAnswer>& answer) {
+                      inputs_.Post(Input(Consulted{question, answer.ok() && !answer->found}));
+                    });
+  }
+}
+
+void LeaseKeeper::Handle(const Consulted& consulted) {
+  --forwarded_;
+  if (consulted.is_gone && consulted.question->done) {
+    std::exchange(consulted.question->done, nullptr)(LeaseAnswer{});
+  }
+  ForwardMore();
 }
 
 void LeaseKeeper::Handle(Forwarded forwarded) {

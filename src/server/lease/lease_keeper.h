@@ -5,6 +5,9 @@
 // proposed it; a renewal is answered only after leadership was confirmed by a ReadIndex round. So a
 // leader that was paused and deposed can neither kill nor promise anything.
 //
+// A leader that is slow to apply the revoke of a lease asks the other voters about it, so that the
+// holder's renewal does not wait for the leader's disk.
+//
 // Inputs come from any thread; the rest belongs to the pump's thread.
 #pragma once
 
@@ -36,7 +39,7 @@ struct LeaseHandover {
   std::vector<std::pair<std::int64_t, absl::Duration>> remaining;
 };
 
-// How a follower asks its leader. Any thread; `done` exactly once, within a bounded time.
+// How a member asks another one. Any thread; `done` exactly once, within a bounded time.
 class LeaseForwarder {
  public:
   virtual ~LeaseForwarder() = default;
@@ -61,7 +64,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     // so leases do not age.
     std::function<bool()> is_stalled = [] { return false; };
     // Reads::ConfirmRenewal. If it is empty, a renewal is an ordinary linearizable read.
-    std::function<void(std::int64_t lease_id, Reader::Done)> confirm_renewal = {};
+    std::function<void(std::int64_t lease_id, Reader::Done, Reads::OnHeld)> confirm_renewal = {};
   };
 
   LeaseKeeper(const Options& options, const Clock* clock, Proposer* proposer, Reader* reader,
@@ -69,7 +72,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
 
   void set_wake(Wake wake) { inputs_.set_wake(std::move(wake)); }
 
-  // LeaseClock. A question from another member is never passed on again.
+  // LeaseClock. A question from another member is never passed on again. A follower can tell it
+  // only that a lease does not exist, and does so only without `renew`.
   void Ask(std::int64_t lease_id, bool renew, Done done) override;
   void List(ListDone done) override;
   void AnswerPeer(std::int64_t lease_id, bool renew, Done done);
@@ -95,6 +99,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     Done done;
     bool awaits_revoke = false;  // the leader has said that there is nothing else to come
   };
+  // Whoever can answer it first takes `done`. Only the pump's thread looks inside.
+  using SharedQuestion = std::shared_ptr<Question>;
   struct ListWish {
     ListDone done;
   };
@@ -103,8 +109,16 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   };
   struct Replaced {};
   struct Confirmed {  // leadership was confirmed, or not
-    Question question;
+    SharedQuestion question;
     absl::Status status;
+  };
+  struct Held {  // see Reads::OnHeld
+    SharedQuestion question;
+    std::vector<raft::NodeId> voters;
+  };
+  struct Consulted {  // one of those voters answered, or not
+    SharedQuestion question;
+    bool is_gone = false;
   };
   struct Forwarded {  // the leader answered, or not
     Question question;
@@ -114,14 +128,16 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     std::int64_t lease_id = 0;
   };
   using Input = std::variant<Question, ListWish, Facts, Replaced, RaftLoop::RoleChange, Confirmed,
-                             Forwarded, RevokeFailed, LeaseHandover>;
+                             Held, Consulted, Forwarded, RevokeFailed, LeaseHandover>;
 
   void Handle(Question question);
   void Handle(ListWish wish);
   void Handle(const Facts& facts);
   void Handle(Replaced replaced);
   void Handle(RaftLoop::RoleChange change);
-  void Handle(Confirmed confirmed);
+  void Handle(const Confirmed& confirmed);
+  void Handle(const Held& held);
+  void Handle(const Consulted& consulted);
   void Handle(Forwarded forwarded);
   void Handle(RevokeFailed failed);
   void Handle(const LeaseHandover& handover);
@@ -129,6 +145,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void Reload();
   LeaseHandover MakeHandover(raft::Term term, absl::Duration now) const;
   bool DirectlyFollows(raft::Term term) const;
+  // Begins a linearizable read, which ends with Confirmed.
+  void Confirm(Question question, bool is_timely_renewal);
   void Answer(Question question);
   void Forward(Question question);
   void ForwardMore();
@@ -151,8 +169,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   bool is_leader_ = false;
   raft::NodeId leader_;
   raft::Term term_;
-  std::size_t forwarded_ = 0;                    // questions that the leader has not answered
-  std::deque<Question> unsent_;                  // until it has answered some
+  std::size_t forwarded_ = 0;                    // questions that others have not answered
+  std::deque<Question> unsent_;                  // until they have answered some
   std::vector<Question> waiting_;                // for a leader, or for a revoke under way
   absl::Duration retry_at_;                      // of waiting_
   absl::Duration expire_at_;                     // the next look at the deadlines

@@ -7,8 +7,9 @@ namespace stele::server {
 ApplyStage::ApplyStage(Options options, Surroundings around, Outputs outputs)
     : around_(std::move(around)), outputs_(std::move(outputs)) {
   MakeWatchHub(std::move(options.watch));
-  options.lease.confirm_renewal = [this](std::int64_t lease_id, Reader::Done done) {
-    around_.reads->ConfirmRenewal(lease_id, std::move(done));
+  options.lease.confirm_renewal = [this](std::int64_t lease_id, Reader::Done done,
+                                         Reads::OnHeld on_held) {
+    around_.reads->ConfirmRenewal(lease_id, std::move(done), std::move(on_held));
   };
   lease_keeper_ = std::make_unique<LeaseKeeper>(options.lease, around_.clock, around_.proposals,
                                                 around_.reads, around_.forwarder);

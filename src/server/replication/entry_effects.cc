@@ -45,6 +45,7 @@ std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& lo
   if (!log.Read(applied.Next(), UINT64_MAX, &entries)) return std::nullopt;
   std::set<std::int64_t> leases;
   for (const raft::Entry& entry : entries) {
+    if (entry.id.index > log.commit_index()) break;
     if (OperationOf(entry) == stelepb::Command::kLeaseRevoke) {
       leases.insert(CommandOf(entry).lease_revoke().id());
     }

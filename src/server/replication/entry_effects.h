@@ -14,7 +14,7 @@ namespace stele::server {
 // and settings also reach the boot record and the `pki` directory, so they wait for the sync.
 bool AppliesUnsynced(const raft::Entry& entry);
 
-// The leases that the entries after `applied` revoke; nothing if the log no longer has them all.
+// The leases that the committed entries after `applied` revoke; nothing if the log lacks some.
 std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& log,
                                                          raft::Index applied);
 

@@ -320,8 +320,9 @@ bool RaftLoop::TickIfDue() {
   WatchPace();
   proposals_->ExpireOverdue();
   proposals_->OnTaken();
-  reads_->ReleaseRenewals(
+  const std::vector<Reads::OnHeld> held = reads_->ReleaseRenewals(
       [this](raft::Index applied) { return LeasesRevokedAfter(node_->log(), applied); });
+  for (const Reads::OnHeld& tell : held) tell(node_->GetStatus().conf_state.voters);
   reads_->OnTick();
   return true;
 }

@@ -38,17 +38,17 @@ void Reads::set_wakes(Wake raft, Wake self) {
 
 void Reads::Linearizable(Done done) { ConfirmRenewal(0, std::move(done)); }
 
-void Reads::ConfirmRenewal(std::int64_t lease_id, Done done) {
+void Reads::ConfirmRenewal(std::int64_t lease_id, Done done, OnHeld on_held) {
   // Who decides alone has nothing to confirm.
   alone_.load(std::memory_order_acquire)
       ? Enqueue(std::move(done), &ready_, wake_self_)
-      : Enqueue(std::move(done), &wanting_, wake_raft_, lease_id);
+      : Enqueue(std::move(done), &wanting_, wake_raft_, lease_id, std::move(on_held));
 }
 
 void Reads::SerializableLater(Done done) { Enqueue(std::move(done), &ready_, wake_self_); }
 
 void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
-                    std::int64_t renewed_lease) {
+                    std::int64_t renewed_lease, OnHeld on_held) {
   std::unique_lock lock(mutex_);
   if (stopped_) {
     lock.unlock();
@@ -56,7 +56,7 @@ void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
   }
   const bool first = queue->empty();
   const absl::Duration now = clock_->Now();
-  queue->push_back({std::move(done), now, now, now, renewed_lease});
+  queue->push_back({std::move(done), now, now, now, renewed_lease, std::move(on_held)});
   lock.unlock();
   if (first && wake) wake();
 }
@@ -148,7 +148,7 @@ void Reads::OnTick() {
   if (wanting && wake_raft_) wake_raft_();
 }
 
-void Reads::ReleaseRenewals(const RevokedAfter& revoked) {
+std::vector<Reads::OnHeld> Reads::ReleaseRenewals(const RevokedAfter& revoked) {
   std::unique_lock lock(mutex_);
   const auto is_overdue = [due = clock_->Now() - kRenewalAwaitsApply](const Read& read) {
     return read.renewed_lease != 0 && read.confirmed <= due;
@@ -156,21 +156,25 @@ void Reads::ReleaseRenewals(const RevokedAfter& revoked) {
   if (std::ranges::none_of(confirmed_, [&](const auto& group) {
         return std::ranges::any_of(group.second, is_overdue);
       })) {
-    return;
+    return {};
   }
   const raft::Index applied = applied_index_;
   lock.unlock();
   const std::optional<std::set<std::int64_t>> leases = revoked(applied);
-  if (!leases) return;
+  if (!leases) return {};
   lock.lock();
   std::vector<Read> released;
+  std::vector<OnHeld> held;
   for (auto& [index, reads] : confirmed_) {
     for (Read& read : std::exchange(reads, {})) {
       const std::int64_t lease = std::exchange(read.renewed_lease, 0);
-      (lease != 0 && !leases->contains(lease) ? released : reads).push_back(std::move(read));
+      const bool is_released = lease != 0 && !leases->contains(lease);
+      if (!is_released && read.on_held) held.push_back(std::exchange(read.on_held, nullptr));
+      (is_released ? released : reads).push_back(std::move(read));
     }
   }
   MakeReady(std::move(released));
+  return held;
 }
 
 void Reads::OnApplied(raft::Index applied_index) {

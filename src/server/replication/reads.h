@@ -38,6 +38,8 @@ class Reads final : public Reader, public Pump {
     absl::Duration slow_after = absl::InfiniteDuration();
   };
   using TakeView = std::function<View()>;
+  // Tells that a renewal waits for a revoke of its lease that is committed, but not applied here.
+  using OnHeld = std::function<void(const std::vector<raft::NodeId>& voters)>;
 
   Reads(const Options& options, const Clock* clock, TakeView take_view);
 
@@ -51,7 +53,7 @@ class Reads final : public Reader, public Pump {
   void SerializableLater(Done done) override;
   // As Linearizable, for the renewal of a lease that this member has applied. If apply is slow, the
   // view may lack entries, but none that revokes this lease.
-  void ConfirmRenewal(std::int64_t lease_id, Done done);
+  void ConfirmRenewal(std::int64_t lease_id, Done done, OnHeld on_held = {});
 
   // RaftLoop's thread, before it sends anything: whether what is applied here is all that was ever
   // acknowledged (RawNode::DecidesAlone). Then reads need no round.
@@ -67,8 +69,9 @@ class Reads final : public Reader, public Pump {
   // Every tick, while any waits: asks lost rounds again and fails reads that waited too long.
   void OnTick();
   // Every tick. `revoked` returns the leases that the entries after an index revoke, if it knows.
+  // The result belongs to the renewals that must go on waiting; each is in it only once.
   using RevokedAfter = std::function<std::optional<std::set<std::int64_t>>(raft::Index)>;
-  void ReleaseRenewals(const RevokedAfter& revoked);
+  std::vector<OnHeld> ReleaseRenewals(const RevokedAfter& revoked);
 
   // ApplyLoop's thread.
   void OnApplied(raft::Index applied_index);
@@ -89,6 +92,7 @@ class Reads final : public Reader, public Pump {
     absl::Duration asked = {};      // of the core
     absl::Duration confirmed = {};  // the index by the core
     std::int64_t renewed_lease = 0;
+    OnHeld on_held = {};
   };
   static SlowRequest Describe(const Read& read, absl::Duration now);
   struct Round {
@@ -97,7 +101,7 @@ class Reads final : public Reader, public Pump {
     bool is_repeated = false;  // by a later round
   };
   void Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
-               std::int64_t renewed_lease = 0);
+               std::int64_t renewed_lease = 0, OnHeld on_held = {});
   void MakeReady(std::vector<Read> reads);
 
   const Options options_;

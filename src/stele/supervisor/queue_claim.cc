@@ -8,6 +8,13 @@
 #include "src/stele/status/queues.h"
 
 namespace stele::supervisor {
+namespace {
+
+ClaimState StateAfter(const absl::Status& end) {
+  return IsRefusal(end) ? ClaimState::kRefused : ClaimState::kLost;
+}
+
+}  // namespace
 
 QueueClaim::QueueClaim(client::Client& client, Options options, const Wakeups& wakeups)
     : client_(client), options_(std::move(options)), wakeups_(wakeups) {}
@@ -31,7 +38,7 @@ void QueueClaim::Want(bool is_wanted) {
     const std::lock_guard ended(mutex_);
     if (!is_wanted_) return;
     failure_ = end;
-    state_ = IsRefusal(end) ? ClaimState::kRefused : ClaimState::kLost;
+    state_ = StateAfter(end);
     wakeups_.Notify();
   });
 }
@@ -39,12 +46,15 @@ void QueueClaim::Want(bool is_wanted) {
 ClaimFacts QueueClaim::facts() const {
   const std::lock_guard lock(mutex_);
   if (session_ == nullptr) return {state_};
-  return {state_, session_->certain_until(), absl::Seconds(options_.ttl_seconds)};
+  // The holder's thread may not have noticed, if it waits for a member that cannot apply entries.
+  const absl::Status end = state_ == ClaimState::kHeld ? session_->Failure() : absl::OkStatus();
+  return {end.ok() ? state_ : StateAfter(end), session_->certain_until(),
+          absl::Seconds(options_.ttl_seconds)};
 }
 
 absl::Status QueueClaim::failure() const {
   const std::lock_guard lock(mutex_);
-  return failure_;
+  return state_ == ClaimState::kHeld && session_ != nullptr ? session_->Failure() : failure_;
 }
 
 QueueClaim::Turn QueueClaim::turn() const {
@@ -81,6 +91,7 @@ absl::Status QueueClaim::Hold() {
     state_ = ClaimState::kHeld;
   }
   wakeups_.Notify();
+  const client::Session::OverNotice over(*session, [this] { wakeups_.Notify(); });
   return place.WaitUntilLost();
 }
 

@@ -2,6 +2,7 @@
 measurement. usage: slow_disk_test.py [--short] [--release STELED] --server STELED"""
 
 import argparse
+import pathlib
 import signal
 import time
 import unittest
@@ -9,12 +10,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import slow_syncs
 from gateway_client import b64
+from member_process import MemberProcess
 from members import MembersTest, start_all
 from secure_members import Repeater
 from shards import ShardLoader
 
 HANG_S = 10_000
 PATIENT = ["--election-timeout=10000"]  # so that a hang has no consequence during the test
+SMALL_MEMTABLES = [f"--stele-cache-bytes={16 << 20}"]
 OPTIONS = None
 
 
@@ -53,6 +56,35 @@ class SlowDiskTest(MembersTest):
 
     def delay(self, member, seconds, thread=""):
         slow_syncs.set_delay(self.root, member.process.pid, seconds, thread)
+
+    def hang_the_boot_record(self, member, restarted, thread):
+        self.delay(member, HANG_S, thread)
+        restarted.stop()
+        restarted.start().ready()  # every member writes that to its boot record
+
+    def fill_the_memtables(self, member, other):
+        """The members need SMALL_MEMTABLES."""
+        self.delay(member, HANG_S, thread="rocksdb:high")
+        other.fill("large", 30, "v" * 700_000)
+
+    def hold_a_lock(self, member):
+        """Starts a holder that knows only `member`, and whose TTL and timeout outlast the test."""
+        holder = MemberProcess(self.root / "holder.log")
+        self.addCleanup(holder.end)
+        holder.launch([pathlib.Path(self.server).parent / "stele", f"--endpoints={member.address}",
+                       "--command-timeout=600s", "lock", "--ttl=6000", "job", "--", "sh", "-c",
+                       "trap 'echo told to stop; exit' TERM; echo running; sleep 600 & wait"])
+        return holder.wait_for_log("running")
+
+    def revoke_the_lock(self, holder, stalled, other):
+        (key,) = other.call("kv/range", key=b64("job/"), range_end=b64("job0"))["kvs"]
+        self.assertNotIn("told to stop", holder.log())
+        other.call("lease/revoke", ID=key["lease"])
+        began = time.monotonic()
+        holder.wait_for_log("told to stop")
+        print(f"the holder stopped after {time.monotonic() - began:.1f} s")
+        stale = stalled.call("kv/range", key=key["key"], serializable=True)
+        self.assertIn("kvs", stale, "the member has applied the revoke")
 
     def only_in_the_full_form(self):
         if OPTIONS.short:
@@ -127,6 +159,35 @@ class SlowDiskTest(MembersTest):
         self.assertEqual(other.call("lease/keepalive", ID=lease)["result"]["TTL"], "600")
         leader.wait_until("was reported", lambda: f"{leader.name} has applied no entry" in
                           self.stele(f"--endpoints={other.address}", "status").stdout)
+
+    def test_a_holder_on_a_follower_that_awaits_its_sync_learns_of_a_revoke(self):
+        leader, stalled, third = self.cluster(PATIENT)
+        holder = self.hold_a_lock(stalled)
+        self.hang_the_boot_record(stalled, third, thread="wal")
+        self.revoke_the_lock(holder, stalled, leader)
+
+    def test_a_holder_on_a_leader_that_cannot_apply_learns_of_a_revoke(self):
+        stalled, other, third = self.cluster(PATIENT)
+        before = term(other)
+        holder = self.hold_a_lock(stalled)
+        self.hang_the_boot_record(stalled, third, thread="apply")
+        self.revoke_the_lock(holder, stalled, other)
+        self.assertEqual(term(other), before)
+
+    def test_a_holder_on_a_leader_with_full_memtables_learns_of_a_revoke(self):
+        self.only_in_the_full_form()
+        stalled, other, _ = self.cluster([*PATIENT, *SMALL_MEMTABLES])
+        holder = self.hold_a_lock(stalled)
+        self.fill_the_memtables(stalled, other)
+        self.revoke_the_lock(holder, stalled, other)
+
+    def test_a_holder_that_waits_for_a_read_learns_of_a_revoke(self):
+        self.only_in_the_full_form()
+        leader, stalled, third = self.cluster(PATIENT)
+        holder = self.hold_a_lock(stalled)
+        self.hang_the_boot_record(stalled, third, thread="apply")
+        time.sleep(11)  # a holder reads its key every ten seconds
+        self.revoke_the_lock(holder, stalled, leader)
 
     def test_a_hung_leader_hands_over_and_keeps_its_leases(self):
         self.only_in_the_full_form()

@@ -84,7 +84,24 @@ class FakeForwarder final : public LeaseForwarder {
 
 class LeaseKeeperTest : public ::testing::Test {
  protected:
-  LeaseKeeperTest() : keeper_({}, &clock_, &proposer_, &reader_, &forwarder_) {}
+  LeaseKeeperTest() : keeper_(KeeperOptions(), &clock_, &proposer_, &reader_, &forwarder_) {}
+
+  LeaseKeeper::Options KeeperOptions() {
+    LeaseKeeper::Options options;
+    options.confirm_renewal = [this](std::int64_t, Reader::Done done, Reads::OnHeld on_held) {
+      reader_.Linearizable(std::move(done));
+      on_held_ = std::move(on_held);
+    };
+    return options;
+  }
+  // As the leader, takes a renewal of a lease whose revoke it does not get applied.
+  void HoldRenewal() {
+    BecomeLeader(4);
+    Grant(7, 10);
+    Ask(7, true);
+    on_held_({raft::NodeId{1}, raft::NodeId{2}, raft::NodeId{3}, raft::NodeId{4}});
+    Run();
+  }
 
   void BecomeLeader(std::uint64_t term) {
     keeper_.OnRoleChange({raft::Role::kLeader, raft::NodeId{1}, raft::Term{term}});
@@ -127,6 +144,7 @@ class LeaseKeeperTest : public ::testing::Test {
   FakeProposer proposer_;
   FakeReader reader_;
   FakeForwarder forwarder_;
+  Reads::OnHeld on_held_;  // of the last renewal
   LeaseKeeper keeper_;
   std::vector<absl::StatusOr<LeaseAnswer>> answers_;
 };
@@ -314,6 +332,47 @@ TEST_F(LeaseKeeperTest, AQuestionOfAnotherMemberIsNeverPassedOn) {
   Ask(7, true, /*from_peer=*/true);
   EXPECT_THAT(forwarder_.asked, IsEmpty());
   EXPECT_EQ(answers_.at(0).status(), NotLeaderError());
+}
+
+TEST_F(LeaseKeeperTest, ALeaderThatCannotApplyARevokeLearnsItsOutcomeFromTheOthers) {
+  HoldRenewal();
+  ASSERT_THAT(forwarder_.asked, ElementsAre(2, 3, 4));
+  forwarder_.dones[0](TimeoutError());
+  Run();
+  EXPECT_THAT(answers_, IsEmpty());
+  forwarder_.dones[1](LeaseAnswer{});
+  Run();
+  ASSERT_EQ(answers_.size(), 1u);
+  EXPECT_FALSE(answers_[0].value().found);
+  forwarder_.dones[2](LeaseAnswer{});
+  reader_.Confirm();
+  Run();
+  EXPECT_EQ(answers_.size(), 1u);
+}
+
+TEST_F(LeaseKeeperTest, ARevokeThatApplyRefusesEndsNoLease) {
+  HoldRenewal();
+  for (LeaseClock::Done& done : forwarder_.dones) done(NotLeaderError());
+  Run();
+  EXPECT_THAT(answers_, IsEmpty());
+  reader_.Confirm();
+  Run();
+  EXPECT_TRUE(answers_.at(0).value().found);
+}
+
+TEST_F(LeaseKeeperTest, AFollowerSaysThatALeaseIsGoneOnlyAfterALinearizableRead) {
+  Follow(2);
+  Grant(7, 10);
+  Ask(7, false, /*from_peer=*/true);
+  Ask(8, false, /*from_peer=*/true);
+  EXPECT_THAT(answers_, IsEmpty());
+  Revoked(7);
+  Grant(8, 10);
+  reader_.Confirm();
+  Run();
+  ASSERT_EQ(answers_.size(), 2u);
+  EXPECT_FALSE(answers_[0].value().found);
+  EXPECT_EQ(answers_[1].status(), NotLeaderError());
 }
 
 TEST_F(LeaseKeeperTest, WithoutALeaderAQuestionWaitsAndTimesOut) {
