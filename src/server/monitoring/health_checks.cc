@@ -15,8 +15,6 @@
 namespace stele::server {
 namespace {
 
-constexpr char kWalIsBehind[] = "stele: the disk of this member's WAL does not keep up";
-
 // Their places in kHealthChecks: all of "/readyz", or the one of "/readyz/non_learner".
 std::vector<std::size_t> ChecksAt(std::string_view path) {
   std::vector<std::size_t> checks;
@@ -88,8 +86,9 @@ HttpResponse Conclude(const Round& round) {
 
 }  // namespace
 
-HealthChecks::HealthChecks(const NodeFacts* facts, Reader* reader)
-    : facts_(facts), reader_(reader) {}
+HealthChecks::HealthChecks(const NodeFacts* facts, Reader* reader,
+                           std::function<bool()> apply_is_blocked)
+    : facts_(facts), reader_(reader), apply_is_blocked_(std::move(apply_is_blocked)) {}
 
 bool HealthChecks::Serves(const std::string& path) {
   return path == "/health" || !ChecksAt(path).empty();
@@ -140,11 +139,18 @@ std::string HealthChecks::AlarmReason(const std::vector<std::string>& excluded) 
   return "";
 }
 
+std::string HealthChecks::DiskReason() const {
+  if (facts_->wal_is_behind()) return "stele: the disk of this member's WAL does not keep up";
+  return apply_is_blocked_() ? "stele: this member cannot apply entries until its disk responds"
+                             : "";
+}
+
 void HealthChecks::Health(const HttpRequest& request, const HttpRespond& respond) {
   const std::string alarm = AlarmReason(ValuesOf(request.query, "exclude"));
   if (!alarm.empty()) return respond(Json(alarm));
   if (Contains(ValuesOf(request.query, "serializable"), "true")) return respond(Json(""));
-  if (facts_->wal_is_behind()) return respond(Json(absl::StrCat("RANGE ERROR:", kWalIsBehind)));
+  const std::string disk = DiskReason();
+  if (!disk.empty()) return respond(Json("RANGE ERROR:" + disk));
   if (!facts_->has_leader()) return respond(Json("RAFT NO LEADER"));
   reader_->Linearizable([respond](const absl::StatusOr<Reader::View>& view) {
     respond(Json(view.ok() ? "" : "RANGE ERROR:" + std::string(view.status().message())));
@@ -158,7 +164,8 @@ void HealthChecks::RunCheck(std::string_view name, Verdict verdict) {
   }
   if (name == "non_learner") return verdict(facts_->is_learner() ? "this is a learner" : "");
   if (name == "linearizable_read") {
-    if (facts_->wal_is_behind()) return verdict(absl::StrCat("range error: ", kWalIsBehind));
+    const std::string disk = DiskReason();
+    if (!disk.empty()) return verdict("range error: " + disk);
     // A member that has not yet found the others would never answer.
     if (!facts_->has_leader()) return verdict("range error: etcdserver: no leader");
     return reader_->Linearizable(

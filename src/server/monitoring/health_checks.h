@@ -18,8 +18,8 @@ namespace stele::server {
 
 class HealthChecks {
  public:
-  // Both outlive this.
-  HealthChecks(const NodeFacts* facts, Reader* reader);
+  // The pointers outlive this.
+  HealthChecks(const NodeFacts* facts, Reader* reader, std::function<bool()> apply_is_blocked);
 
   // Whether "/health", "/livez", "/readyz", or one of their checks ("/readyz/non_learner"), is at
   // this path.
@@ -35,10 +35,13 @@ class HealthChecks {
 
   void Health(const HttpRequest& request, const HttpRespond& respond);
   std::string AlarmReason(const std::vector<std::string>& excluded) const;
+  // Why this member's disk makes it unfit for clients; empty: it does not.
+  std::string DiskReason() const;
   void RunCheck(std::string_view name, Verdict verdict);
 
   const NodeFacts* const facts_;
   Reader* const reader_;
+  const std::function<bool()> apply_is_blocked_;
   HealthMeters meters_;
 };
 

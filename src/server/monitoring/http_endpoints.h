@@ -13,8 +13,9 @@ namespace stele::server {
 
 class HttpEndpoints final : public HttpRoutes {
  public:
-  // Everything outlives the endpoints. `metrics` may be called by any thread.
-  HttpEndpoints(const NodeFacts* facts, Reader* reader, std::function<MetricValues()> metrics);
+  // Everything outlives the endpoints. The functions may be called by any thread.
+  HttpEndpoints(const NodeFacts* facts, Reader* reader, std::function<MetricValues()> metrics,
+                std::function<bool()> apply_is_blocked);
 
   void Handle(const HttpRequest& request, HttpRespond respond) override {
     Answer(request, /*shows_names=*/true, std::move(respond));

@@ -27,6 +27,9 @@ struct TimingTotals {
   std::map<std::uint64_t, HistogramReading> round_trips;  // by connected peer
   std::uint64_t commit_index = 0;
   std::uint64_t applied_index = 0;
+  int apply_thread = 0;                     // one of `threads`
+  std::map<int, ThreadTime> store_threads;  // they flush and compact
+  bool is_flushing = false;
 };
 
 // The medians of the last ten seconds, so that a single stall does not show.
@@ -37,6 +40,9 @@ struct Timings {
   double cpu_use = 0;
   std::map<std::uint64_t, absl::Duration> round_trips;  // the faster of each peer's last two pings
   absl::Duration apply_stall = {};  // committed entries have waited so long, and none was applied
+  // The stall is not explained by work in progress, nor by the time that syncs take lately.
+  bool apply_is_blocked = false;
+  absl::Duration flush_stall = {};  // a flush has waited so long for the disk
 };
 
 class RecentTimings {
@@ -48,14 +54,18 @@ class RecentTimings {
  private:
   struct Second {
     std::optional<double> wal_sync_seconds;
+    absl::Duration longest_sync;
     double cpu_wait = 0;
     double cpu_use = 0;
   };
 
+  void AddStalls(const TimingTotals& before);
   void AddRoundTrips(const TimingTotals& before);
 
   TimingTotals totals_;
   absl::Duration apply_stall_;
+  absl::Duration apply_idle_;  // the end of that stall, in which no thread has worked on it
+  absl::Duration flush_stall_;
   std::deque<Second> seconds_;
   std::map<std::uint64_t, std::deque<double>> pings_;
 };

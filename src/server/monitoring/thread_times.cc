@@ -9,20 +9,31 @@
 #include "absl/strings/str_cat.h"
 
 namespace stele::server {
+namespace {
 
-std::vector<int> RequestThreads() {
+std::vector<int> ThreadsNamed(bool (*is_wanted)(const std::string& name)) {
   std::vector<int> threads;
   std::error_code error;
   for (std::filesystem::directory_iterator task("/proc/self/task", error), end;
        !error && task != end; task.increment(error)) {
     std::string name;
     std::ifstream(task->path() / "comm") >> name;
-    if (name == "raft" || name == "apply" || name == "watch" || name == "peers" ||
-        name.starts_with("front")) {
-      threads.push_back(std::stoi(task->path().filename()));
-    }
+    if (is_wanted(name)) threads.push_back(std::stoi(task->path().filename()));
   }
   return threads;
+}
+
+}  // namespace
+
+std::vector<int> RequestThreads() {
+  return ThreadsNamed([](const std::string& name) {
+    return name == "raft" || name == "apply" || name == "watch" || name == "peers" ||
+           name.starts_with("front");
+  });
+}
+
+std::vector<int> StoreThreads() {
+  return ThreadsNamed([](const std::string& name) { return name.starts_with("rocksdb:"); });
 }
 
 std::map<int, ThreadTime> ReadThreadTimes(const std::vector<int>& threads) {

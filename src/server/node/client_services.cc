@@ -40,7 +40,9 @@ ClientServices::ClientServices(const Surroundings& around)
           &around.replica->watch_hub().counters().write_delay_ms})) {
   quotas_->OnSettings(*around.replica->View());
   MakeWatchService(around);
-  http_ = std::make_unique<HttpEndpoints>(around.replica, &around.replica->reads(), around.metrics);
+  http_ = std::make_unique<HttpEndpoints>(
+      around.replica, &around.replica->reads(), around.metrics,
+      [replica = around.replica] { return replica->apply_is_blocked(); });
   if (around.common->options.metrics_hide_names) {
     without_names_ = std::make_unique<EndpointsWithoutNames>(http_.get());
   }

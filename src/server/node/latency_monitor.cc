@@ -3,10 +3,17 @@
 #include <cstdint>
 #include <utility>
 
+#include "spdlog/spdlog.h"
 #include "src/server/monitoring/thread_times.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
+namespace {
+
+// `stele status` has the same limit.
+constexpr absl::Duration kFlushHangsAfter = absl::Seconds(7);
+
+}  // namespace
 
 void LatencyMonitor::Start() {
   member_.threads().peer_loop().RunAfter(absl::Seconds(1), [this] {
@@ -21,7 +28,10 @@ Timings LatencyMonitor::timings() const {
 }
 
 void LatencyMonitor::Tick() {
-  if (threads_.empty()) threads_ = RequestThreads();
+  if (threads_.empty()) {
+    threads_ = RequestThreads();
+    store_threads_ = StoreThreads();
+  }
   TimingTotals totals = ReadTotals();
   absl::Duration latency =
       absl::Milliseconds(member_.replica().watch_hub().counters().write_delay_ms.load());
@@ -31,6 +41,22 @@ void LatencyMonitor::Tick() {
   }
   const int slowdown = pace_.Next(latency);
   member_.storage().set_compaction_slowdown(IsCompactionUrgent() ? 1 : slowdown);
+  ReportStalls(timings());
+}
+
+void LatencyMonitor::ReportStalls(const Timings& timings) {
+  Replica& replica = member_.replica();
+  if (replica.apply_is_blocked() != timings.apply_is_blocked) {
+    replica.set_apply_is_blocked(timings.apply_is_blocked);
+    timings.apply_is_blocked
+        ? spdlog::warn("this member cannot apply entries, and is not ready until its disk responds")
+        : spdlog::info("this member is no longer waiting for its disk to apply entries");
+  }
+  const bool flush_hangs = timings.flush_stall >= kFlushHangsAfter;
+  if (std::exchange(flush_hangs_, flush_hangs) == flush_hangs) return;
+  flush_hangs ? spdlog::error("a flush of the store has made no progress for {}; check the disk of {}",
+                              absl::FormatDuration(kFlushHangsAfter), common_.options.data_dir)
+              : spdlog::info("the flush of the store makes progress again");
 }
 
 TimingTotals LatencyMonitor::ReadTotals() const {
@@ -43,6 +69,9 @@ TimingTotals LatencyMonitor::ReadTotals() const {
   totals.commit_index = replica.facts().commit_index;
   totals.applied_index = replica.apply_loop().applied_index();
   totals.threads = ReadThreadTimes(threads_);
+  totals.apply_thread = replica.apply_loop().thread_id();
+  totals.store_threads = ReadThreadTimes(store_threads_);
+  totals.is_flushing = member_.storage().flush_fence()->is_flushing();
   for (PeerValues& peer : member_.peers().transport().Values()) {
     if (peer.connected) totals.round_trips[peer.member_id] = std::move(peer.round_trip_seconds);
   }

@@ -1,4 +1,4 @@
-// Reads a member's meters once a second, for `stele status` and for the pace of compactions.
+// Reads a member's meters once a second, for `stele status`, readiness and the pace of compactions.
 #pragma once
 
 #include <mutex>
@@ -24,12 +24,15 @@ class LatencyMonitor {
 
  private:
   void Tick();
+  void ReportStalls(const Timings& timings);
   TimingTotals ReadTotals() const;
   bool IsCompactionUrgent() const;
 
   const Common& common_;
   ClusterMember& member_;
   std::vector<int> threads_;
+  std::vector<int> store_threads_;
+  bool flush_hangs_ = false;
   storage::CompactionPace pace_;
   mutable std::mutex mutex_;
   RecentTimings recent_;  // guarded by mutex_

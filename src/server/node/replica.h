@@ -68,6 +68,9 @@ class Replica final : public NodeFacts {
   std::shared_ptr<const storage::ReadView> View() const { return storage_.View(); }
   void set_is_learner(bool is_learner) { is_learner_ = is_learner; }
   void set_learners_are_spares(bool are_spares) { learners_are_spares_ = are_spares; }
+  // Timings::apply_is_blocked, as of a second ago.
+  bool apply_is_blocked() const { return apply_is_blocked_; }
+  void set_apply_is_blocked(bool is_blocked) { apply_is_blocked_ = is_blocked; }
 
   // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
   // taken this question: proof that both go round.
@@ -106,6 +109,7 @@ class Replica final : public NodeFacts {
   std::unique_ptr<RaftLoop> raft_loop_;
   std::atomic<bool> is_learner_ = false;
   std::atomic<bool> learners_are_spares_ = false;
+  std::atomic<bool> apply_is_blocked_ = false;
 };
 
 }  // namespace stele::server

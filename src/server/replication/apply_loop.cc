@@ -1,5 +1,7 @@
 #include "src/server/replication/apply_loop.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <iterator>
 #include <mutex>
@@ -91,6 +93,8 @@ void ApplyLoop::ReleaseLogSoon() {
 }
 
 bool ApplyLoop::RunOnce() {
+  thread_local const int this_thread = gettid();
+  thread_id_.store(this_thread, std::memory_order_relaxed);
   inputs_.TakeAll(&batch_);
   bool worked = !batch_.empty();
   for (Input& input : batch_) {

@@ -1,6 +1,6 @@
 // Keeps the store on disk from getting ahead of the WAL. A member may apply committed entries
 // before its own WAL has synced them, but a flush that contains them must not take effect until it
-// has.
+// has. Since every flush comes here, this also knows whether one is under way.
 //
 // Thread-safe.
 #pragma once
@@ -25,6 +25,10 @@ class FlushFence {
     changed_.notify_all();
   }
 
+  // A flush is writing to the store's disk. Its wait in Await does not count.
+  void set_is_flushing(bool is_flushing) { is_flushing_ = is_flushing; }
+  bool is_flushing() const { return is_flushing_; }
+
   std::uint64_t applying() const { return applying_; }
   std::uint64_t synced() const { return synced_; }
 
@@ -38,6 +42,7 @@ class FlushFence {
  private:
   std::atomic<std::uint64_t> applying_ = 0;
   std::atomic<std::uint64_t> synced_ = 0;
+  std::atomic<bool> is_flushing_ = false;
   std::mutex mutex_;
   std::condition_variable changed_;
 };

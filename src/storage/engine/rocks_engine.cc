@@ -465,16 +465,25 @@ class BackgroundListener : public rocksdb::EventListener {
         flush_lacks_room_(options.flush_lacks_room),
         failed_(options.background_failed),
         fence_(options.fence) {}
+  // A flush that the engine's close cuts short is never completed.
+  ~BackgroundListener() override { NoteFlushing(false); }
 
   // The file is complete, and counts only once the MANIFEST names it. RocksDB holds no lock here.
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override {
     if (fence_ != nullptr && file.reason == rocksdb::TableFileCreationReason::kFlush) {
+      NoteFlushing(false);
       fence_->Await();
+      NoteFlushing(true);
     }
   }
 
   void OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo& /*job*/) override {
+    NoteFlushing(true);
     WriteAsFlush(db, flush_lacks_room_);
+  }
+
+  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*job*/) override {
+    NoteFlushing(false);
   }
 
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
@@ -496,6 +505,10 @@ class BackgroundListener : public rocksdb::EventListener {
   }
 
  private:
+  void NoteFlushing(bool is_flushing) {
+    if (fence_ != nullptr) fence_->set_is_flushing(is_flushing);
+  }
+
   const std::function<std::uint64_t()> room_for_others_;
   const std::function<void()> lacks_room_;
   const std::function<void()> flush_lacks_room_;

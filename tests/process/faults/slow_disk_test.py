@@ -189,6 +189,44 @@ class SlowDiskTest(MembersTest):
         time.sleep(11)  # a holder reads its key every ten seconds
         self.revoke_the_lock(holder, stalled, leader)
 
+    def test_a_member_that_cannot_apply_fails_its_probes_without_a_read(self):
+        _, stalled, third = self.cluster(PATIENT)
+        self.hang_the_boot_record(stalled, third, thread="apply")
+        began = time.monotonic()
+        stalled.wait_for_log("cannot apply entries")
+        print(f"not ready after {time.monotonic() - began:.1f} s")
+        for path in ("/readyz", "/health"):
+            answer = stalled.client.request("GET", path)
+            self.assertEqual(answer.status, 503)
+            self.assertIn("cannot apply entries", answer.text)
+        self.assertEqual(stalled.client.request("GET", "/livez").status, 200)
+        self.delay(stalled, 0)
+        stalled.wait_until("became ready", lambda: is_ready(stalled))
+
+    def test_members_stay_ready_if_all_disks_are_slow(self):
+        self.only_in_the_full_form()
+        members = leader, other, third = self.cluster()
+        before = term(leader)
+        for member in members:
+            self.delay(member, 1.5)
+        with Repeater(lambda _: is_ready(other), pause=0.2) as probes:
+            leader.call("cluster/member/update", ID=identity(third), peerURLs=[third.peer_url])
+            leader.fill("k", 2)
+        self.assertEqual(set(probes.results), {True})
+        for member in members:
+            self.assertNotIn("cannot apply entries", member.log())
+        self.assertEqual(term(leader), before)
+
+    def test_a_hung_flush_is_reported(self):
+        leader, hung, _ = self.cluster([*PATIENT, "--snapshot-count=20"])
+        self.delay(hung, HANG_S, thread="rocksdb:high")
+        leader.fill("k", 150)
+        hung.wait_for_log("a flush of the store has made no progress")
+        self.assertTrue(is_ready(hung))
+        self.delay(hung, 0)
+        hung.wait_for_log("makes progress again")
+        self.assertNotIn("no progress", leader.log())
+
     def test_a_hung_leader_hands_over_and_keeps_its_leases(self):
         self.only_in_the_full_form()
         hung, other, _ = self.cluster()
