@@ -90,7 +90,7 @@ absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
       const Reader::View& view = copy->view;
       archive::LocalCheckpoint local;
       local.dir = dir;
-      local.checkpoint = {{copy->last.index.value, copy->unix_ms, copy->revision},
+      local.checkpoint = {{copy->last.index.value, copy->unix_ms, view->current_revision()},
                           std::max<std::int64_t>(view->compact_revision(), 0)};
       local.digest = view->digest();
       for (const stelepb::MemberRecord& each : view->Members()) {

@@ -189,7 +189,7 @@ void Maintenance::MakeBackup(BackupDone done) {
           header.set_member_id(replica_.identity().self.value);
           header.set_applied_index(copy->last.index.value);
           header.set_applied_term(copy->last.term.value);
-          header.set_revision(copy->revision);
+          header.set_revision(copy->view->current_revision());
           header.set_stele_version(STELE_VERSION);
           (*shared)(storage::BackupSource::Open(storage_.file_system(), dir, std::move(header)));
         });

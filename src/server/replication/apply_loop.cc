@@ -54,10 +54,8 @@ void ApplyLoop::MakeSnapshot(std::string dir, SnapshotDone done) {
 
 ApplyLoop::StoreCopy ApplyLoop::DescribeStore() {
   const storage::StateMachine& machine = store_->state_machine();
-  const Reader::View view = store_->View();
   return {{machine.applied_index(), machine.applied_term()},
-          view->current_revision(),
-          view,
+          store_->View(),
           clock_->UnixMilliseconds()};
 }
 

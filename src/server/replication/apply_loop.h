@@ -72,7 +72,6 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   // another flush overtakes them.
   struct StoreCopy {
     raft::EntryId last;  // the last entry in it
-    std::int64_t revision = 0;
     Reader::View view;         // of the same state
     std::int64_t unix_ms = 0;  // when that was the current one
   };
