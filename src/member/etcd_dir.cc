@@ -6,14 +6,17 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <set>
 #include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "fmt/format.h"
 #include "src/base/descriptor.h"
 #include "src/base/prefix.h"
+#include "src/storage/etcd/etcd_format.h"
 #include "src/storage/etcd/etcd_members.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/wal/crc32c.h"
@@ -24,28 +27,33 @@ namespace {
 struct EtcdDatabase {
   storage::BoltFile file;
   std::uint64_t applied_index = 0;
+  storage::EtcdFormat format = storage::EtcdFormat::kWithV2Store;
+  // Read together with the index, because a running etcd soon reuses the pages.
+  absl::StatusOr<storage::EtcdMembers> members;
 };
 
 absl::StatusOr<EtcdDatabase> OpenEtcdDatabase(storage::FileSystem* fs, const std::string& path) {
   if (!fs->Exists(path)) return absl::DataLossError(path + " is missing");
   absl::StatusOr<storage::BoltFile> file = storage::BoltFile::Open(fs, path);
   if (!file.ok()) return file.status();
+  const absl::StatusOr<storage::EtcdFormat> format = storage::ReadEtcdFormat(*file);
+  if (!format.ok()) return format.status();
   const absl::StatusOr<std::uint64_t> index = storage::ConsistentIndex(*file);
   if (!index.ok()) return index.status();
-  return EtcdDatabase{*std::move(file), *index};
+  absl::StatusOr<storage::EtcdMembers> members = storage::ReadMembersOfDatabase(*file);
+  return EtcdDatabase{*std::move(file), *index, *format, std::move(members)};
 }
 
 std::string SnapshotPath(const EtcdPaths& paths, raft::EntryId id) {
   return fmt::format("{}/{:016x}-{:016x}.snap", paths.snap, id.term.value, id.index.value);
 }
 
-// The newest one that has both its record in the WAL and its file; index 0 if there is none.
-raft::EntryId NewestSnapshot(storage::FileSystem* fs, const EtcdPaths& paths,
-                             const storage::EtcdWal& wal, std::uint64_t index_max) {
+// The newest of the WAL's snapshots that `counts`; index 0 if there is none.
+raft::EntryId NewestSnapshot(const storage::EtcdWal& wal,
+                             absl::FunctionRef<bool(raft::EntryId)> counts) {
   raft::EntryId newest;
   for (const raft::EntryId id : wal.snapshots()) {
-    if (id.index.value > index_max) continue;
-    if (id.index > newest.index && fs->Exists(SnapshotPath(paths, id))) newest = id;
+    if (id.index > newest.index && counts(id)) newest = id;
   }
   return newest;
 }
@@ -58,27 +66,69 @@ absl::Status CheckWalContinues(const EtcdPaths& paths, const storage::EtcdWal& w
                   index, paths.wal, wal.first_index(), wal.last().index.value));
 }
 
-absl::StatusOr<storage::EtcdMembers> ReadEtcdMembers(storage::FileSystem* fs,
-                                                     const EtcdPaths& paths,
-                                                     const storage::EtcdWal& wal,
-                                                     raft::EntryId snapshot) {
-  absl::Status status = CheckWalContinues(paths, wal, snapshot.index.value, "newest .snap file");
-  if (!status.ok()) return status;
-  absl::StatusOr<storage::EtcdMembers> cluster = storage::EtcdMembers();
-  if (snapshot.index.value > 0) {
-    const std::string path = SnapshotPath(paths, snapshot);
-    const absl::StatusOr<std::string> file = fs->ReadAll(path);
-    if (!file.ok()) return file.status();
-    cluster = storage::ParseEtcdSnapshotFile(*file);
-    if (!cluster.ok()) return Prefix(path + " is corrupt: ", cluster.status());
-  }
-  for (std::uint64_t index = snapshot.index.value; index++ < wal.last().index.value;) {
+// Applies the entries after `index`.
+absl::StatusOr<storage::EtcdMembers> AdvanceMembers(storage::EtcdMembers cluster,
+                                                    const storage::EtcdWal& wal,
+                                                    std::uint64_t index) {
+  while (index++ < wal.last().index.value) {
     if (!wal.MayChangeV2Store(index)) continue;
     const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
-    status = entry.ok() ? storage::ApplyToEtcdMembers(*entry, &*cluster) : entry.status();
+    absl::Status status =
+        entry.ok() ? storage::ApplyToEtcdMembers(*entry, &cluster) : entry.status();
     if (!status.ok()) return status;
   }
   return cluster;
+}
+
+absl::StatusOr<storage::EtcdMembers> MembersFromSnapFile(storage::FileSystem* fs,
+                                                         const EtcdPaths& paths,
+                                                         const storage::EtcdWal& wal,
+                                                         raft::EntryId snapshot) {
+  absl::Status status = CheckWalContinues(paths, wal, snapshot.index.value, "newest .snap file");
+  if (!status.ok()) return status;
+  if (snapshot.index.value == 0) return AdvanceMembers({}, wal, 0);
+  const std::string path = SnapshotPath(paths, snapshot);
+  const absl::StatusOr<std::string> file = fs->ReadAll(path);
+  if (!file.ok()) return file.status();
+  absl::StatusOr<storage::EtcdMembers> cluster = storage::ParseEtcdSnapshotFile(*file);
+  if (!cluster.ok()) return Prefix(path + " is corrupt: ", cluster.status());
+  return AdvanceMembers(*std::move(cluster), wal, snapshot.index.value);
+}
+
+// A database that etcd 3.4 or 3.5 once wrote may list a promoted learner as a learner, or a member
+// of an earlier cluster. Raft's quorum is then another than the database says. Members that an
+// entry after the snapshot tries to change are not compared.
+absl::Status CheckVoters(const storage::EtcdMembers& cluster, const storage::EtcdWal& wal,
+                         raft::EntryId snapshot) {
+  std::set<std::uint64_t> disputed = wal.VotersAt(snapshot);
+  if (disputed.empty()) return absl::OkStatus();
+  for (const auto& [id, member] : cluster.members) {
+    if (!member.is_learner() && disputed.erase(id) == 0) disputed.insert(id);
+  }
+  std::uint64_t index = std::max(snapshot.index.value, wal.first_index() - 1);
+  while (!disputed.empty() && index++ < wal.last().index.value) {
+    if (!wal.MayChangeV2Store(index)) continue;
+    const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
+    if (!entry.ok()) return entry.status();
+    etcdfilespb::ConfChange change;
+    if (entry->type() == etcdfilespb::Entry::CONF_CHANGE && change.ParseFromString(entry->data()) &&
+        change.type() != etcdfilespb::ConfChange::UPDATE) {
+      disputed.erase(change.member_id());
+    }
+  }
+  if (disputed.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format(
+      "etcd's database and its WAL disagree on whether member {:x} is a voter: in etcd, promote it "
+      "if it is listed as a learner, and otherwise remove it",
+      *disputed.begin()));
+}
+
+absl::StatusOr<storage::EtcdMembers> MembersFromDatabase(const EtcdDatabase& database,
+                                                         const storage::EtcdWal& wal,
+                                                         raft::EntryId snapshot) {
+  if (!database.members.ok()) return database.members.status();
+  if (absl::Status same = CheckVoters(*database.members, wal, snapshot); !same.ok()) return same;
+  return AdvanceMembers(*database.members, wal, database.applied_index);
 }
 
 stelepb::EtcdLog DescribeEtcdLog(const storage::EtcdWal& wal, const storage::EtcdMembers& cluster) {
@@ -152,16 +202,26 @@ absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& pa
                                     bool is_running) {
   // The database first: while etcd runs, the WAL then reaches it.
   absl::StatusOr<EtcdDatabase> database = OpenEtcdDatabase(fs, paths.database);
+  // The WAL of a newer etcd might look corrupt.
+  if (absl::IsOutOfRange(database.status())) return database.status();
   absl::StatusOr<storage::EtcdWal> wal = storage::EtcdWal::Open(fs, paths.wal);
   if (!wal.ok()) return wal.status();
-  const raft::EntryId snapshot = NewestSnapshot(
-      fs, paths, *wal,
-      is_running && database.ok() ? database->applied_index : wal->last().index.value);
-  const std::string received = fmt::format("{}/{:016x}.snap.db", paths.snap, snapshot.index.value);
-  if (database.ok() && database->applied_index < snapshot.index.value && fs->Exists(received)) {
-    database = OpenEtcdDatabase(fs, received);
-  }
   if (!database.ok()) return database.status();
+  const std::uint64_t index_max = is_running ? database->applied_index : wal->last().index.value;
+  const raft::EntryId recorded =
+      NewestSnapshot(*wal, [&](raft::EntryId id) { return id.index.value <= index_max; });
+  const raft::EntryId with_file = NewestSnapshot(*wal, [&](raft::EntryId id) {
+    return id.index.value <= index_max && fs->Exists(SnapshotPath(paths, id));
+  });
+  const std::string received = fmt::format("{}/{:016x}.snap.db", paths.snap, recorded.index.value);
+  if (database->applied_index < recorded.index.value && fs->Exists(received)) {
+    database = OpenEtcdDatabase(fs, received);
+    if (!database.ok()) return database.status();
+  }
+  const bool database_has_members = database->format == storage::EtcdFormat::kWithoutV2Store ||
+                                    (database->format == storage::EtcdFormat::kUndecided &&
+                                     with_file.index.value + 1 < wal->first_index());
+  const raft::EntryId snapshot = database_has_members ? recorded : with_file;
   // etcd commits its database before it takes a snapshot.
   if (database->applied_index < snapshot.index.value) {
     return absl::DataLossError(fmt::format("{} is at entry {}, before etcd's snapshot of entry {}",
@@ -170,7 +230,9 @@ absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& pa
   }
   absl::Status status = CheckWalContinues(paths, *wal, database->applied_index, "database");
   if (!status.ok()) return status;
-  const absl::StatusOr<storage::EtcdMembers> cluster = ReadEtcdMembers(fs, paths, *wal, snapshot);
+  const absl::StatusOr<storage::EtcdMembers> cluster =
+      database_has_members ? MembersFromDatabase(*database, *wal, snapshot)
+                           : MembersFromSnapFile(fs, paths, *wal, snapshot);
   if (!cluster.ok()) return cluster.status();
   auto fingerprint = TakeFingerprint(fs, paths, wal->last_file(), wal->end_offset());
   if (!fingerprint.ok()) return fingerprint.status();

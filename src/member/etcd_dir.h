@@ -1,8 +1,8 @@
 // The data directory of a stopped etcd member. Nothing here changes its files.
 //
-//   <dir>/member/snap/db               the database
+//   <dir>/member/snap/db               the database; since etcd 3.6 the source of the members
 //   <dir>/member/snap/INDEX.snap.db    a database from the leader that is not installed yet
-//   <dir>/member/snap/TERM-INDEX.snap  the v2 store, with the members, at that entry
+//   <dir>/member/snap/TERM-INDEX.snap  the v2 store, with the members, at that entry; not in 3.8
 //   <dir>/member/wal/                  the WAL, unless --wal-dir names another place
 #pragma once
 
@@ -40,8 +40,9 @@ struct EtcdDir {
   std::vector<std::string> v2_keys;  // those that may still exist
 };
 
-// Reads the whole WAL, and of the database only its index. kNotFound: there is no WAL. kDataLoss: a
-// file is corrupt, or the files do not fit together.
+// Reads the whole WAL, and of the database only its version, index and members. kNotFound: there is
+// no WAL. kDataLoss: a file is corrupt, or the files do not fit together. kOutOfRange: they are of
+// a newer etcd than Stele knows. kInvalidArgument: etcd itself is unclear about its voters.
 // With `is_running`, snapshots that etcd takes meanwhile are ignored.
 absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& paths,
                                     bool is_running = false);

@@ -100,6 +100,7 @@ void Run(std::string_view input) {
   if (!file.ok()) return STELE_CHECK(absl::IsDataLoss(file.status()));
   MemEngine engine;
   const absl::StatusOr<std::int64_t> revision = ImportEtcd(*file, &engine, [](std::uint64_t) {});
+  if (absl::IsOutOfRange(revision.status())) return;  // the storage version of a later etcd
   if (!revision.ok()) return STELE_CHECK(absl::IsDataLoss(revision.status()));
   CheckStore(&engine, *revision);
 }

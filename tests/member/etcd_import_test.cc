@@ -33,8 +33,8 @@ class EtcdDirTest : public ::testing::Test {
   void WriteDatabase(const std::string& name, std::uint64_t applied_index) {
     std::string index;
     storage::AppendBigEndian64(applied_index, &index);
-    storage::WriteWholeFile(&fs_, paths_.snap + name,
-                            storage::MakeBoltFile({{"meta", {{"consistent_index", index}}}}));
+    buckets_["meta"]["consistent_index"] = index;
+    storage::WriteWholeFile(&fs_, paths_.snap + name, storage::MakeBoltFile(buckets_));
   }
   absl::StatusOr<EtcdDir> Read(std::uint64_t applied_index) {
     WriteDatabase("/db", applied_index);
@@ -45,6 +45,7 @@ class EtcdDirTest : public ::testing::Test {
   sim::SimFileSystem fs_{1};
   const EtcdPaths paths_ = EtcdPaths::Of(kEtcdDir, "");
   storage::EtcdWalBuilder log_;
+  std::map<std::string, storage::BoltRecords> buckets_;
 };
 
 TEST_F(EtcdDirTest, TheWalMustReachTheDatabase) {
@@ -83,6 +84,127 @@ TEST_F(EtcdDirTest, ARecordThatIsAppendedToTheWalIsNoticed) {
   log_.State(3, 2);
   ASSERT_TRUE(Read(2).ok());
   EXPECT_TRUE(HasEtcdRunSince(&fs_, paths_, then));
+}
+
+// A member of etcd 3.8 whose WAL no longer has the entries that added the members.
+class NewerEtcdDirTest : public EtcdDirTest {
+ protected:
+  void SetUp() override {
+    EtcdDirTest::SetUp();
+    buckets_["meta"] = {{"storageVersion", "3.8.0"}, {"term", "3"}};
+    buckets_["members"] = {
+        {"1", R"({"id":1,"peerURLs":["http://m:1"],"name":"one","clientURLs":["http://c:1"]})"},
+        {"1f", R"({"id":31,"peerURLs":["http://m:31"],"isLearner":true})"}};
+    buckets_["members_removed"] = {{"ff", "removed"}};
+    log_.Snapshot(3, 16, {1}).State(3, 16);
+  }
+  void Change(std::uint64_t index, etcdfilespb::ConfChange::Type type, std::uint64_t id,
+              const std::string& json = "") {
+    etcdfilespb::ConfChange change;
+    change.set_type(type);
+    change.set_member_id(id);
+    change.set_member_json(json);
+    log_.Entry(3, index, change.SerializeAsString(), etcdfilespb::Entry::CONF_CHANGE);
+  }
+  // The IDs, with "?" behind a learner's; or the error.
+  std::string Members(std::uint64_t applied_index) {
+    const absl::StatusOr<EtcdDir> dir = Read(applied_index);
+    if (!dir.ok()) return dir.status().ToString();
+    std::string text;
+    for (const stelepb::MemberRecord& member : dir->log.members()) {
+      absl::StrAppend(&text, member.id(), member.is_learner() ? "? " : " ");
+    }
+    return text;
+  }
+  bool IsRefused(std::uint64_t applied_index, const char* cause) {
+    return Members(applied_index).find(cause) != std::string::npos;
+  }
+};
+
+TEST_F(NewerEtcdDirTest, TheMembersComeFromTheDatabase) {
+  for (const char* version : {"3.6.0", "3.7.0", "3.8.0"}) {
+    buckets_["meta"]["storageVersion"] = version;
+    ASSERT_EQ(Members(16), "1 31? ");
+  }
+  const stelepb::EtcdLog log = Read(16)->log;
+  const stelepb::MemberRecord& one = log.members(0);
+  EXPECT_EQ(one.name() + " " + one.peer_urls(0) + " " + one.client_urls(0),
+            "one http://m:1 http://c:1");
+  ASSERT_EQ(log.removed_size(), 1);
+  EXPECT_EQ(log.removed(0), 255U);
+}
+
+TEST_F(NewerEtcdDirTest, OnlyChangesThatTheDatabaseLacksAreApplied) {
+  using etcdfilespb::ConfChange;
+  // etcd has rejected the first as one learner too many.
+  Change(17, ConfChange::ADD_LEARNER, 2, R"({"peerURLs":["b"],"isLearner":true})");
+  Change(18, ConfChange::ADD, 31, R"({"isPromote":true})");
+  ASSERT_EQ(Members(17), "1 31 ");
+  EXPECT_TRUE(Read(17)->is_changing_members);
+  log_.State(3, 18);
+  EXPECT_FALSE(Read(17)->is_changing_members);
+}
+
+TEST_F(NewerEtcdDirTest, ADatabaseFromTheLeaderNeedsNoSnapFile) {
+  EXPECT_TRUE(IsRefused(2, "before etcd's snapshot of entry 16"));
+  WriteDatabase("/0000000000000010.snap.db", 16);
+  buckets_.clear();  // the member has just joined
+  EXPECT_EQ(Members(0), "1 31? ");
+}
+
+TEST_F(NewerEtcdDirTest, TheDatabaseOfAnOlderEtcdIsNotTrustedWithTheMembers) {
+  buckets_["cluster"]["clusterVersion"] = "3.5.0";
+  buckets_["meta"]["storageVersion"] = "3.5.0";
+  EXPECT_TRUE(IsRefused(16, "newest .snap file"));
+  buckets_["meta"].erase("storageVersion");
+  EXPECT_TRUE(IsRefused(16, "newest .snap file"));
+}
+
+TEST_F(NewerEtcdDirTest, AClusterWithAMemberThatNeverStartedHasNoStorageVersion) {
+  buckets_["cluster"]["clusterVersion"] = "3.0.0";
+  buckets_["meta"].erase("storageVersion");
+  EXPECT_EQ(Members(16), "1 31? ");
+  buckets_["meta"].erase("term");  // as in 3.4
+  EXPECT_TRUE(IsRefused(16, "newest .snap file"));
+}
+
+TEST_F(NewerEtcdDirTest, TheDatabaseMustHaveRaftsVoters) {
+  log_.Entry(3, 17).State(3, 17).Snapshot(3, 17, {1, 31});
+  EXPECT_TRUE(IsRefused(17, "whether member 1f is a voter"));
+  buckets_["members"]["1f"] = R"({"peerURLs":["http://m:31"]})";
+  EXPECT_EQ(Members(17), "1 31 ");
+  buckets_["members"]["a"] = R"({"peerURLs":["b"]})";
+  EXPECT_TRUE(IsRefused(17, "whether member a is a voter"));
+  Change(18, etcdfilespb::ConfChange::ADD, 10, R"({"peerURLs":["b"]})");
+  EXPECT_EQ(Members(18), "1 10 31 ");
+  Change(19, etcdfilespb::ConfChange::REMOVE, 31);
+  buckets_["members"].erase("1f");
+  EXPECT_EQ(Members(19), "1 10 ");
+}
+
+TEST_F(NewerEtcdDirTest, AnUnknownVersionIsNamedWhateverTheWalHas) {
+  log_.Record(6, "of a later release");
+  buckets_["meta"]["storageVersion"] = "3.10.0";
+  EXPECT_TRUE(IsRefused(16, "storage version of etcd 3.10"));
+  buckets_["meta"]["storageVersion"] = "4.0.0";
+  EXPECT_TRUE(IsRefused(16, "storage version of etcd 4.0"));
+}
+
+TEST_F(NewerEtcdDirTest, CorruptRecordsAreRefused) {
+  buckets_["members_removed"]["x"] = "removed";
+  EXPECT_TRUE(IsRefused(16, "corrupt: a removed member"));
+  buckets_.erase("members_removed");
+  buckets_["members"]["1"] = "{";
+  EXPECT_TRUE(IsRefused(16, "corrupt: a member"));
+  buckets_.erase("members");
+  EXPECT_TRUE(IsRefused(16, "corrupt: no members"));
+  buckets_["meta"]["storageVersion"] = "3";
+  EXPECT_TRUE(IsRefused(16, "corrupt: the storage version"));
+}
+
+TEST_F(EtcdDirTest, TheRequestThatTestsADowngradeChangesNothing) {
+  log_.Entry(2, 3, std::string("\xe2\xea\x04\x00", 4));  // the empty field 9900
+  EXPECT_EQ(Read(2).status(), absl::OkStatus());
 }
 
 // These bytes are on the disks of users.

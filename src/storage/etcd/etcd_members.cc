@@ -197,6 +197,33 @@ absl::StatusOr<EtcdMembers> ParseEtcdSnapshotFile(const std::string& file) {
   return cluster;
 }
 
+absl::StatusOr<EtcdMembers> ReadMembersOfDatabase(const BoltFile& file) {
+  EtcdMembers cluster;
+  const auto add = [&cluster](std::string_view key, std::string_view value) {
+    const std::uint64_t id = HexId(key);
+    const json attributes = ParseJson(std::string(value));
+    if (id == 0 || !attributes.is_object()) {
+      return absl::DataLossError("the etcd data is corrupt: a member");
+    }
+    stelepb::MemberRecord& member = cluster.members[id];
+    member.set_id(id);
+    TakeRaftAttributes(attributes, &member);
+    TakeAttributes(attributes, &member);
+    return absl::OkStatus();
+  };
+  const auto add_removed = [&cluster](std::string_view key, std::string_view /*value*/) {
+    const std::uint64_t id = HexId(key);
+    if (id == 0) return absl::DataLossError("the etcd data is corrupt: a removed member");
+    cluster.removed.insert(id);
+    return absl::OkStatus();
+  };
+  absl::Status status = file.ForEach("members", add);
+  if (status.ok()) status = file.ForEach("members_removed", add_removed);
+  if (!status.ok()) return status;
+  if (cluster.members.empty()) return absl::DataLossError("the etcd data is corrupt: no members");
+  return cluster;
+}
+
 absl::Status ApplyToEtcdMembers(const etcdfilespb::Entry& entry, EtcdMembers* cluster) {
   const absl::StatusOr<EtcdEntryData> parsed = ParseEtcdEntry(entry);
   if (!parsed.ok()) return parsed.status();

@@ -164,6 +164,8 @@ bool EtcdWal::TakeRecord(const etcdfilespb::WalRecord& record, const Position& p
     case kSnapshotRecord: {
       etcdfilespb::WalSnapshot snapshot;
       if (!snapshot.ParseFromString(record.data())) return false;
+      const auto& voters = snapshot.config().voters();
+      voters_[snapshot.index()] = std::set<std::uint64_t>(voters.begin(), voters.end());
       TakeSnapshot({{snapshot.index()}, {snapshot.term()}});
       return true;
     }
@@ -202,6 +204,11 @@ void EtcdWal::RestartAfter(raft::EntryId base) {
   base_ = base;
   entries_.clear();
   received_.reset();
+}
+
+std::set<std::uint64_t> EtcdWal::VotersAt(raft::EntryId snapshot) const {
+  const auto found = voters_.find(snapshot.index.value);
+  return found == voters_.end() ? std::set<std::uint64_t>() : found->second;
 }
 
 raft::EntryId EtcdWal::last() const {

@@ -7,7 +7,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,6 +37,8 @@ class EtcdWal {
   const etcdfilespb::HardState& hard_state() const { return hard_state_; }
   // The committed snapshots that the WAL records, oldest first.
   const std::vector<raft::EntryId>& snapshots() const { return snapshots_; }
+  // Raft's voters at one of them; none if it does not record them, as before etcd 3.5.
+  std::set<std::uint64_t> VotersAt(raft::EntryId snapshot) const;
 
   // The WAL has the entries from here to last(), which may be none.
   std::uint64_t first_index() const { return base_.index.value + 1; }
@@ -75,6 +79,7 @@ class EtcdWal {
   etcdfilespb::WalOwner owner_;
   etcdfilespb::HardState hard_state_;
   std::vector<raft::EntryId> snapshots_;
+  std::map<std::uint64_t, std::set<std::uint64_t>> voters_;  // by the index of the snapshot
   // A snapshot from the leader replaces the log, but only once a later record confirms it.
   std::optional<raft::EntryId> received_;
   raft::EntryId base_;  // before the first entry; its term is known if there are no entries

@@ -14,6 +14,7 @@
 #include "proto/rpc.pb.h"
 #include "src/storage/alarm/alarm_table.h"
 #include "src/storage/auth/auth_table.h"
+#include "src/storage/etcd/etcd_format.h"
 #include "src/storage/etcd/key_index.h"
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/lease/lease_table.h"
@@ -48,7 +49,8 @@ class Import {
   }
 
   absl::StatusOr<std::int64_t> Run() {
-    absl::Status status = ForEach("key", &Import::ReadChange);
+    absl::Status status = ReadEtcdFormat(file_).status();
+    if (status.ok()) status = ForEach("key", &Import::ReadChange);
     if (status.ok()) status = AddChange(held_);
     if (status.ok()) status = ForEach("lease", &Import::AddLease);
     if (status.ok()) status = AddLiveKeys();

@@ -20,8 +20,8 @@ std::optional<Revision> RevisionOfEtcdKey(std::string_view key);
 
 // Fills `engine`, which is empty, and answers the current revision. Equal files make equal stores.
 // Holds the keys in memory, as etcd does, without their values. Nothing is flushed. kDataLoss:
-// the file is damaged. `moved` hears of the bytes that were taken over. kCancelled once `*stop` is
-// set.
+// the file is damaged. kOutOfRange: it is of a newer etcd than Stele knows. `moved` hears of the
+// bytes that were taken over. kCancelled once `*stop` is set.
 absl::StatusOr<std::int64_t> ImportEtcd(const BoltFile& file, Engine* engine,
                                         absl::FunctionRef<void(std::uint64_t)> moved,
                                         const std::atomic<bool>* stop = nullptr);

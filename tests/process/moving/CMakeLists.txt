@@ -9,6 +9,8 @@ stele_python_test(stele_member_dir_3_5_test member_dir_test.py TIMEOUT 300 WEIGH
   ARGS ${etcd_3_5})
 stele_python_test(stele_migrate_test migrate_test.py TIMEOUT 180 SHARDS 2)
 stele_python_test(stele_migrate_3_5_test migrate_test.py TIMEOUT 180 LONG ARGS ${etcd_3_5})
+stele_python_test(stele_newer_etcd_test newer_etcd_test.py TIMEOUT 180)
+stele_python_test(stele_newer_etcd_3_5_test newer_etcd_test.py TIMEOUT 180 LONG ARGS ${etcd_3_5})
 stele_python_test(stele_nested_import_test nested_import_test.py TIMEOUT 120 SHARDS 4)
 stele_python_test(stele_upgrade_imported_test upgrade_imported_test.py TIMEOUT 300 WEIGHT 2 LONG
   ARGS --release ${last_release})

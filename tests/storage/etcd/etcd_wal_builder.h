@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "proto/etcd_files.pb.h"
 #include "src/raft/check.h"
@@ -42,8 +43,10 @@ class EtcdWalBuilder {
     state.set_commit(commit);
     return Record(3, state.SerializeAsString());
   }
-  EtcdWalBuilder& Snapshot(std::uint64_t term, std::uint64_t index) {
+  EtcdWalBuilder& Snapshot(std::uint64_t term, std::uint64_t index,
+                           const std::vector<std::uint64_t>& voters = {}) {
     etcdfilespb::WalSnapshot snapshot;
+    for (const std::uint64_t id : voters) snapshot.mutable_config()->add_voters(id);
     snapshot.set_term(term);
     snapshot.set_index(index);
     return Record(5, snapshot.SerializeAsString());
