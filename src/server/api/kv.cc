@@ -39,15 +39,18 @@ std::string EncodedHeader(const NodeFacts& facts, const storage::ReadView& view)
 
 // Large values are sent from where the store holds them.
 void AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
-                      const pb::RangeRequest& request, const LargeAnswers& large, Call* call) {
+                      const pb::RangeRequest& request, const LargeAnswers& large, RangeTimer timer,
+                      Call* call) {
   struct Response {
     std::string own;
     storage::Splices splices;
   };
   Response response{.own = EncodedHeader(facts, view), .splices = {}};
   const std::size_t header_bytes = response.own.size();
+  timer.BeginReading();
   const absl::Status status = view.EncodeSplicedRange(request, {.bytes_max = kMessageBytesMax},
                                                       &response.own, &response.splices);
+  timer.End(status.ok());
   if (!status.ok())
     return call->Finish(absl::IsCancelled(status) ? MessageTooLargeError() : status);
   if (response.splices.values.empty()) return Send(std::move(response.own), &large, call);
@@ -60,20 +63,23 @@ void AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
 
 void AnswerRange(const NodeFacts& facts, const Reader::View& view,
                  const std::shared_ptr<const pb::RangeRequest>& request,
-                 const std::shared_ptr<LargeAnswers>& large, const CallPtr& call) {
+                 const std::shared_ptr<LargeAnswers>& large, RangeTimer timer,
+                 const CallPtr& call) {
   storage::RangeBounds bounds;
   if (large != nullptr) bounds = kSmallAnswer;
   // Whoever names so high a limit expects as much.
   if (std::cmp_greater(request->limit(), bounds.keys_max)) bounds.keys_max = 0;
   std::string bytes = EncodedHeader(facts, *view);
+  timer.BeginReading();
   const absl::Status status = view->EncodeRange(*request, bounds, &bytes);
   const bool is_large =
       absl::IsCancelled(status) || (bytes.size() > bounds.bytes_max && large->memory().IsShort());
   if (!is_large) {
+    timer.End(status.ok());
     return status.ok() ? Send(std::move(bytes), large.get(), call.get()) : call->Finish(status);
   }
-  large->Add(call, [&facts, view, request, large, call] {
-    AnswerLargeRange(facts, *view, *request, *large, call.get());
+  large->Add(call, [&facts, view, request, large, timer, call] {
+    AnswerLargeRange(facts, *view, *request, *large, timer, call.get());
   });
 }
 
@@ -101,9 +107,10 @@ struct Kv {
   // False: it would take longer than this thread has.
   bool AnswerFromMemory(const storage::ReadView& view, Call* call,
                         const pb::RangeRequest& request) const;
-  // Answers by `reply(view, call)`, whatever thread that takes.
+  ReadMeters* read_meters() const { return meters == nullptr ? nullptr : &meters->reads; }
+  // Answers by `reply(view, call)`, whatever thread that takes. Ends `timer` if it does not.
   template <class Reply>
-  void AnswerFromView(CallPtr call, bool serializable, Reply reply) const;
+  void AnswerFromView(CallPtr call, bool serializable, RangeTimer timer, Reply reply) const;
   // Proposes and answers with the result's response.
   template <class Response>
   void AnswerFromApply(const CallPtr& call, stelepb::Command* command) const;
@@ -113,11 +120,12 @@ struct Kv {
 };
 
 template <class Reply>
-void Kv::AnswerFromView(CallPtr call, bool serializable, Reply reply) const {
-  auto answer = [call = std::move(call),
+void Kv::AnswerFromView(CallPtr call, bool serializable, RangeTimer timer, Reply reply) const {
+  auto answer = [call = std::move(call), timer,
                  reply = std::move(reply)](absl::StatusOr<Reader::View> view) {
-    if (!view.ok()) return call->Finish(view.status());
-    if (!call->ended()) reply(*view, call);
+    if (view.ok() && !call->ended()) return reply(*view, call);
+    timer.End(false);
+    if (!view.ok()) call->Finish(view.status());
   };
   serializable ? reader->SerializableLater(std::move(answer))
                : reader->Linearizable(std::move(answer));
@@ -144,6 +152,7 @@ bool Kv::AnswerFromMemory(const storage::ReadView& view, Call* call,
   std::string bytes = EncodedHeader(*facts, view);
   if (!view.EncodeRemembered(request, &bytes)) return false;
   const absl::Status refused = MayRead(guard, *call, view, request);
+  if (meters != nullptr) meters->reads.CountInstantRange(refused.ok());
   refused.ok() ? call->Reply(std::move(bytes)) : call->Finish(refused);
   return true;
 }
@@ -155,13 +164,15 @@ void Kv::Range(CallPtr call, std::unique_ptr<pb::RangeRequest> request) const {
   // Most reads are of one key that was read before: done sooner than another thread is awake.
   const Reader::View now = serializable ? reader->Serializable() : reader->LinearizableNow();
   if (now != nullptr && AnswerFromMemory(*now, call.get(), *request)) return;
-  AnswerFromView(std::move(call), serializable,
-                 [facts = facts, guard = guard, large = large_answers,
+  const RangeTimer timer(read_meters());
+  AnswerFromView(std::move(call), serializable, timer,
+                 [facts = facts, guard = guard, large = large_answers, timer,
                   request = std::shared_ptr<const pb::RangeRequest>(std::move(request))](
                      const Reader::View& view, const CallPtr& asked) {
                    absl::Status refused = MayRead(guard, *asked, *view, *request);
-                   if (!refused.ok()) return asked->Finish(refused);
-                   AnswerRange(*facts, view, request, large, asked);
+                   if (refused.ok()) return AnswerRange(*facts, view, request, large, timer, asked);
+                   timer.End(false);
+                   asked->Finish(refused);
                  });
 }
 
@@ -193,15 +204,18 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
   if (nature.read_only) {
     if (meters != nullptr) meters->read_only_txns.AddFromAny();
     return AnswerFromView(
-        std::move(call), nature.serializable,
+        std::move(call), nature.serializable, RangeTimer(nullptr),
         [facts = facts, guard = guard, large = nature.may_be_large ? large_answers : nullptr,
-         request = std::shared_ptr<const pb::TxnRequest>(std::move(request))](
+         reads = read_meters(), request = std::shared_ptr<const pb::TxnRequest>(std::move(request))](
             const Reader::View& view, const CallPtr& asked) {
+          const OutcomeTimer timer(reads, &ReadMeters::read_only_txns);
           absl::Status refused = MayRead(guard, *asked, *view, *request);
+          if (!refused.ok()) timer.End(false);
           if (!refused.ok()) return asked->Finish(refused);
-          auto make = [facts, large, request, view, asked] {
+          auto make = [facts, large, request, view, asked, timer] {
             pb::TxnResponse response;
             absl::Status status = view->ReadOnlyTxn(*request, &response);
+            timer.End(status.ok());
             if (!status.ok()) return asked->Finish(status);
             FillHeader(*facts, response.header().revision(), response.mutable_header());
             std::string bytes;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "src/server/api/validate.h"
+#include "src/server/metrics/room_meters.h"
 #include "src/server/rpc/headers.h"
 
 namespace stele::server {
@@ -60,7 +61,10 @@ class RangeStream : public std::enable_shared_from_this<RangeStream> {
     if (call_->ended()) return;
     pb::RangeStreamResponse message;
     pb::RangeResponse* piece = message.mutable_range_response();
+    const OutcomeTimer timer(ports_.meters == nullptr ? nullptr : &ports_.meters->reads,
+                             &ReadMeters::store_ranges);
     absl::Status status = request_->count_only() ? Count(piece) : ReadPiece(piece);
+    timer.End(status.ok());
     if (!status.ok()) return call_->Finish(status);
     if (!is_last_) {
       call_->Write(message.SerializeAsString());

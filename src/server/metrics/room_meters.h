@@ -8,6 +8,7 @@
 #include <string>
 
 #include "src/server/metrics/meter.h"
+#include "src/server/metrics/request_meters.h"
 
 namespace stele::server {
 
@@ -77,6 +78,7 @@ struct PromotionCounts {
 struct ApiMeters {
   Counter ranges;
   Counter read_only_txns;
+  ReadMeters reads;
   Counter defragments_begun;
   Counter defragments_ended;
   Histogram defragment_seconds{kDefragSeconds};

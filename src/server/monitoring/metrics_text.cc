@@ -8,6 +8,7 @@
 #include "src/server/monitoring/families.h"
 #include "src/server/monitoring/process_metrics.h"
 #include "src/server/monitoring/quota_metrics.h"
+#include "src/server/monitoring/request_metrics.h"
 
 namespace stele::server {
 namespace {
@@ -275,6 +276,22 @@ void AddPeers(const MetricValues& values, Families* families) {
   AddSnapshots(values, "receive", "From", &PeerValues::snapshots_received, families);
 }
 
+void AddAlarms(const MetricValues& values, Families* families) {
+  std::size_t of_space = 0;
+  families->Begin(MetricType::Gauge, "etcd_debugging_server_alarms",
+                  "1 for each active alarm of a member of the cluster.");
+  for (const etcdserverpb::AlarmMember& alarm : values.alarms) {
+    if (alarm.alarm() == etcdserverpb::NOSPACE) ++of_space;
+    // A client may raise an alarm of any number.
+    const std::string& name = etcdserverpb::AlarmType_Name(alarm.alarm());
+    families->Sample(1, {{"alarm_type", name.empty() ? std::to_string(alarm.alarm()) : name},
+                         {"server_id", Hex(alarm.memberid())}});
+  }
+  families->Gauge("stele_alarms", "Active alarms in the cluster.", of_space,
+                  {{"alarm", "NOSPACE"}});
+  families->Sample(static_cast<double>(values.alarms.size() - of_space), {{"alarm", "CORRUPT"}});
+}
+
 void AddOwn(const MetricValues& values, Families* families) {
   families->Gauge("stele_upgrade_finalized", "0 from an upgrade until `stele cluster finalize`.",
                   values.is_finalized ? 1 : 0);
@@ -313,9 +330,6 @@ void AddOwn(const MetricValues& values, Families* families) {
                   values.apply->compacting.load() ? 1 : 0);
   families->Gauge("stele_disk_space_level", "0: enough, 1: short, 2: exhausted.",
                   values.disk_level);
-  families->Gauge("stele_alarms", "Active alarms in the cluster.", values.space_alarms,
-                  {{"alarm", "NOSPACE"}});
-  families->Sample(static_cast<double>(values.corrupt_alarms), {{"alarm", "CORRUPT"}});
   families->Gauge("stele_quarantine", "Whether this member is being repaired.",
                   values.in_repair ? 1 : 0);
   families->Gauge("stele_history_conflicts",
@@ -376,6 +390,8 @@ std::string MetricsText(const MetricValues& values) {
   Families families;
   AddServer(values, &families);
   AddProposals(values, &families);
+  AddRequestMetrics(*values.proposals, values.api->reads, &families);
+  AddAlarms(values, &families);
   AddTimings(values, &families);
   AddStore(values, &families);
   AddWatches(values, &families);

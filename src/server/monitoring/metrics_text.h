@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/rpc.pb.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/metrics/front_meters.h"
 #include "src/server/metrics/limit_hits.h"
@@ -77,8 +78,7 @@ struct MetricValues {
   bool is_finalized = false;
   std::uint64_t history_conflicts = 0;
   std::uint64_t set_aside_directories = 0;
-  std::uint64_t space_alarms = 0;
-  std::uint64_t corrupt_alarms = 0;
+  std::vector<etcdserverpb::AlarmMember> alarms;
   std::uint64_t state_checks_agreed = 0;
   std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off
   std::shared_ptr<std::vector<stelepb::QuotaUse>> quotas;  // may be null
@@ -103,6 +103,7 @@ struct MetricValues {
   const RaftMeters* raft = nullptr;
   const ApplyMeters* apply = nullptr;
   const ApiMeters* api = nullptr;
+  const ProposalMeters* proposals = nullptr;
   const WatchCounters* watch = nullptr;
   const HealthMeters* health = nullptr;
   const MethodRows* methods = nullptr;

@@ -167,6 +167,7 @@ MetricValues Node::Metrics() const {
   values.commit_index = facts.commit_index;
   values.proposals_pending = replica.proposals().waiting();
   values.proposals_failed = replica.proposals().failed();
+  values.proposals = &replica.proposals().meters();
   values.reads_failed = replica.reads().failed();
   values.slow_read_rounds = replica.reads().slow_rounds();
   values.current_revision = view->current_revision();
@@ -182,9 +183,7 @@ MetricValues Node::Metrics() const {
   values.is_finalized = storage::IsFinalized(*view);
   values.history_conflicts = member_->peers().history_guard().conflict_count();
   values.set_aside_directories = member_->storage().kept_data()->count();
-  for (const etcdserverpb::AlarmMember& alarm : view->Alarms()) {
-    ++(alarm.alarm() == etcdserverpb::NOSPACE ? values.space_alarms : values.corrupt_alarms);
-  }
+  values.alarms = view->Alarms();
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
   values.backup = std::make_shared<stelepb::BackupReport>();
   backup_->archiver().Report(values.backup.get());

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/finalization.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/rpc/proposal_type.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {
@@ -108,7 +109,8 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
   {
     const std::lock_guard lock(mutex_);
     const absl::Duration now = clock_->Now();
-    waiters_.emplace(request_id, Waiter{std::move(done), now, command->operation_case(), size});
+    waiters_.emplace(request_id, Waiter{std::move(done), now, command->operation_case(), size,
+                                        ProposalTypeOf(*command)});
     waiting_bytes_ += size;
     by_deadline_.emplace_back(request_id, now + options_.request_timeout);
   }
@@ -137,6 +139,7 @@ SlowRequest Proposals::Describe(const Waiter& waiter, raft::Index index,
 void Proposals::Resolve(std::vector<storage::CommandResult> results, const BatchTimes& times) {
   std::vector<SlowRequest> slow;
   std::vector<std::pair<Done, storage::CommandResult*>> resolved;
+  const absl::Duration now = clock_->Now();
   {
     const std::lock_guard lock(mutex_);
     for (storage::CommandResult& result : results) {
@@ -145,7 +148,7 @@ void Proposals::Resolve(std::vector<storage::CommandResult> results, const Batch
       if (times.applied - waiter->second.proposed_at >= options_.slow_after) {
         slow.push_back(Describe(waiter->second, result.index, times));
       }
-      resolved.emplace_back(Forget(waiter), &result);
+      resolved.emplace_back(Forget(waiter, /*is_applied=*/true, now), &result);
     }
     while (!by_deadline_.empty() && !waiters_.contains(by_deadline_.front().first)) {
       by_deadline_.pop_front();
@@ -156,7 +159,8 @@ void Proposals::Resolve(std::vector<storage::CommandResult> results, const Batch
 }
 
 // REQUIRES: mutex_ is held.
-Proposals::Done Proposals::Forget(Waiters::iterator waiter) {
+Proposals::Done Proposals::Forget(Waiters::iterator waiter, bool is_applied, absl::Duration now) {
+  meters_.Observe(waiter->second.type, is_applied, now - waiter->second.proposed_at);
   Done done = std::move(waiter->second.done);
   waiting_bytes_ -= waiter->second.bytes;
   waiters_.erase(waiter);
@@ -169,7 +173,7 @@ void Proposals::Refuse(std::uint64_t request_id, const absl::Status& status) {
     const std::lock_guard lock(mutex_);
     auto waiter = waiters_.find(request_id);
     if (waiter == waiters_.end()) return;
-    done = Forget(waiter);
+    done = Forget(waiter, /*is_applied=*/false, clock_->Now());
     ++failed_;
   }
   done(Failure(request_id, status));
@@ -210,7 +214,8 @@ void Proposals::ExpireOverdue() {
         ++failed_;
         ++overdue_;
         overdue_bytes_ += waiter->second.bytes;
-        overdue.push_back({waiter->first, Forget(waiter), leader_failed});
+        overdue.push_back(
+            {waiter->first, Forget(waiter, /*is_applied=*/false, now), leader_failed});
       }
       by_deadline_.pop_front();
     }

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "src/raft/types.h"
 #include "src/server/metrics/limit_hits.h"
+#include "src/server/metrics/request_meters.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/slow_requests.h"
@@ -81,6 +82,7 @@ class Proposals final : public Proposer {
 
   std::size_t waiting() const;
   std::uint64_t failed() const;
+  const ProposalMeters& meters() const { return meters_; }
 
  private:
   struct Waiter {
@@ -88,13 +90,14 @@ class Proposals final : public Proposer {
     absl::Duration proposed_at;
     int operation = 0;  // of the command
     std::size_t bytes = 0;
+    ProposalType type = kUncountedProposal;
     absl::Duration queued_for = {};  // until it was last offered to Raft
   };
 
   using Waiters = absl::flat_hash_map<std::uint64_t, Waiter>;
 
   SlowRequest Describe(const Waiter& waiter, raft::Index index, const BatchTimes& times) const;
-  Done Forget(Waiters::iterator waiter);
+  Done Forget(Waiters::iterator waiter, bool is_applied, absl::Duration now);
   void Register(stelepb::Command* command, Done done, Submit* submit);
 
   const Options options_;
@@ -114,6 +117,7 @@ class Proposals final : public Proposer {
   absl::Duration leader_lost_at_ = -absl::InfiniteDuration();
   std::uint64_t failed_ = 0;
   bool stopped_ = false;
+  ProposalMeters meters_;  // read without the lock
 };
 
 }  // namespace stele::server

@@ -1,6 +1,7 @@
 """What /metrics says, side by side with Debian's etcd: every metric that etcd has is there with the
 same type, labels and buckets, or docs/metrics.md says why not. usage: metrics_test.py --server STELED"""
 
+import collections
 import fnmatch
 import pathlib
 import re
@@ -15,7 +16,7 @@ import urllib.request
 from etcdctl_cluster import Cluster, PATIENCE_S, etcdctl_environment
 from members import MembersTest
 from metrics_page import scrape
-from wire_client import WireClient, eventually
+from wire_client import WireClient, eventually, failure_of
 
 SERVER = None
 ETCD = "etcd"
@@ -172,6 +173,123 @@ class NewerMetricsTest(unittest.TestCase):
                  for _, labels, value in page.families["etcd_server_feature_enabled"].samples}
         self.assertEqual(gates["FastLeaseKeepAlive"], ("BETA", 1))
         self.assertEqual(gates["LeaseCheckpoint"], ("ALPHA", 0))
+
+
+class RequestMetricsTest(unittest.TestCase):
+    """The durations of requests and the alarms, as etcd 3.7 has them."""
+
+    REQUESTS = "etcd_server_request_duration_seconds"
+    RANGES = "etcd_server_range_duration_seconds"
+
+    def start(self, members):
+        temporary = tempfile.TemporaryDirectory(prefix="stele-requests-")
+        self.addCleanup(temporary.cleanup)
+        self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele", members=members,
+                               flags=["--bcrypt-cost=4"])
+        self.addCleanup(self.cluster.stop)
+        self.address = self.cluster.clients[0]
+        self.client = WireClient(self.address)
+        self.addCleanup(self.client.close)
+
+    def counts(self):
+        """By type and outcome; "store" stands for the histogram of ranges."""
+        page = scrape(self.address)
+        return collections.Counter({
+            f"{labels.get('type', 'store')} {labels['success']}": value
+            for family in (self.REQUESTS, self.RANGES)
+            for name, labels, value in page.families[family].samples if name.endswith("_count")})
+
+    def expect(self, action, *counted):
+        before = self.counts()
+        failure_of(action)
+        self.assertEqual(self.counts() - before, collections.Counter(counted))
+
+    def test_reads(self):
+        self.start(1)
+        client, read = self.client, ("Range true", "store true")
+        client.put(b"k")
+        client.put(b"large", b"x" * 100_000)
+        for _ in range(3):  # at last from memory
+            self.expect(lambda: client.range(b"k"), *read)
+        self.expect(lambda: client.range(b"k", range_end=b"l", serializable=True), *read)
+        self.expect(lambda: client.range(b"k", range_end=b"z"), *read)
+        self.expect(lambda: client.range(b"k", revision=99), "Range false", "store false")
+        self.expect(lambda: client.range(b""))
+        self.expect(lambda: list(client.stream("KV", "RangeStream", key=b"k")), "store true")
+        self.expect(lambda: client.txn(success=[{"request_range": {"key": b"k"}}]),
+                    "ReadonlyTxn true")
+        self.expect(lambda: client.txn(success=[{"request_range": {"key": b"k", "revision": 99}}]),
+                    "ReadonlyTxn false")
+        self.expect(lambda: urllib.request.urlopen(
+            f"http://{self.address}/v3/kv/range", b'{"key":"aw=="}', PATIENCE_S).close(), *read)
+
+        page = scrape(self.address)
+        for name, labels, first, count in [(self.REQUESTS, {"type", "success"}, 0.001, 14),
+                                           (self.RANGES, {"success"}, 0.0001, 20)]:
+            family = page.families[name]
+            self.assertEqual((family.kind, family.label_names()), ("histogram", labels))
+            self.assertEqual(family.bounds(), [first * 2**i for i in range(count)] + [float("inf")])
+        self.assertGreater(page.value(self.RANGES + "_sum"), 0)
+        self.assertGreater(page.value(self.REQUESTS + "_sum", type="Range"),
+                           page.value(self.RANGES + "_sum", success="false"))
+
+    def test_proposals_and_reads_without_permission(self):
+        self.start(1)
+        client, user, role = self.client, {"name": "root"}, {"role": "root"}
+        for kind, service, method, fields in [
+                ("Put", "KV", "Put", {"key": b"k"}),
+                ("Put", "KV", "Put", {"key": b"k", "lease": 9}),  # applied, with an error
+                ("DeleteRange", "KV", "DeleteRange", {"key": b"other"}),
+                ("Txn", "KV", "Txn", {"success": [{"request_put": {"key": b"k"}}]}),
+                ("Compaction", "KV", "Compact", {"revision": 2}),
+                ("LeaseGrant", "Lease", "LeaseGrant", {"ID": 9, "TTL": 600}),
+                ("LeaseRevoke", "Lease", "LeaseRevoke", {"ID": 9}),
+                ("Alarm", "Maintenance", "Alarm", {"action": "DEACTIVATE", "alarm": "NOSPACE"}),
+                ("AuthRoleAdd", "Auth", "RoleAdd", user),
+                ("AuthRoleGrantPermission", "Auth", "RoleGrantPermission",
+                 {**user, "perm": {"key": b"k"}}),
+                ("AuthRoleRevokePermission", "Auth", "RoleRevokePermission", {**role, "key": b"k"}),
+                ("AuthRoleDelete", "Auth", "RoleDelete", {"role": "other"}),
+                ("AuthUserAdd", "Auth", "UserAdd", {**user, "password": "old"}),
+                ("AuthUserChangePassword", "Auth", "UserChangePassword", {**user, "password": "p"}),
+                ("AuthUserDelete", "Auth", "UserDelete", {"name": "other"}),
+                ("AuthUserRevokeRole", "Auth", "UserRevokeRole", {**user, **role}),
+                ("AuthUserGrantRole", "Auth", "UserGrantRole", {"user": "root", **role}),
+                ("AuthUserAdd", "Auth", "UserAdd", {"name": "alice", "password": "p"}),
+                ("AuthEnable", "Auth", "AuthEnable", {})]:
+            with self.subTest(kind):
+                self.expect(lambda: client.call(service, method, **fields), f"{kind} true")
+        self.expect(lambda: client.login("root", "p"), "Authenticate true")
+        client.range(b"k")
+        client.login("alice", "p")
+        self.expect(lambda: client.range(b"k"), "Range false")
+        self.expect(lambda: client.range(b"k", range_end=b"l"), "Range false")
+        self.expect(lambda: client.txn(success=[{"request_range": {"key": b"k"}}]),
+                    "ReadonlyTxn false")
+        client.login("root", "p")
+        self.expect(lambda: client.call("Auth", "AuthDisable"), "AuthDisable true")
+        self.assertGreater(scrape(self.address).value(self.REQUESTS + "_sum", type="Put"), 0)
+
+    def test_alarms_of_every_member(self):
+        self.start(3)
+
+        def alarms():
+            family = scrape(self.cluster.clients[1]).families.get("etcd_debugging_server_alarms")
+            return family and {(labels["server_id"], labels["alarm_type"]): value
+                               for _, labels, value in family.samples}
+
+        def change(action, member, kind):
+            self.client.call("Maintenance", "Alarm", action=action, memberID=member, alarm=kind)
+
+        self.assertEqual(alarms(), {})
+        for member, kind in [(0xab, "NOSPACE"), (0xab, "NOSPACE"), (0xcd, "CORRUPT")]:
+            change("ACTIVATE", member, kind)
+        eventually(lambda: alarms() == {("ab", "NOSPACE"): 1, ("cd", "CORRUPT"): 1})
+        page = scrape(self.cluster.clients[1])
+        self.assertEqual([page.value("stele_alarms", alarm=kind)
+                          for kind in ("NOSPACE", "CORRUPT")], [1, 1])
+        change("DEACTIVATE", 0xcd, "CORRUPT")
+        eventually(lambda: alarms() == {("ab", "NOSPACE"): 1})
 
 
 class SnapshotMetricsTest(unittest.TestCase):

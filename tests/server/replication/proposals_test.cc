@@ -68,6 +68,25 @@ TEST_F(ProposalsTest, ATimeoutAfterALostLeaderSaysSo) {
   EXPECT_EQ(outcomes_, std::vector<absl::Status>{TimeoutDueToLeaderFailError()});
 }
 
+TEST_F(ProposalsTest, TimesEachProposalUntilItIsAppliedOrGivenUp) {
+  Propose();
+  Propose();
+  clock_.Advance(absl::Milliseconds(250));
+  std::vector<storage::CommandResult> results;
+  results.push_back(ResultOf(submitted_[0]));
+  results.back().status = absl::NotFoundError("applied all the same");
+  proposals_.Resolve(std::move(results));
+  Propose();
+  clock_.Advance(absl::Milliseconds(750));
+  proposals_.Refuse(submitted_[2], StoppedError());
+  clock_.Advance(absl::Seconds(6));
+  proposals_.ExpireOverdue();
+  ASSERT_EQ(kProposalTypes[0], "Put");
+  const RequestSeconds& puts = proposals_.meters().by_type[0];
+  EXPECT_DOUBLE_EQ(puts.succeeded.Read().sum, 0.25);
+  EXPECT_DOUBLE_EQ(puts.failed.Read().sum, 7.75);
+}
+
 TEST_F(ProposalsTest, BoundsWhatWaits) {
   Propose();
   Propose();
