@@ -1,4 +1,4 @@
-stele_proto_library(stele_proto MESSAGES mvcc auth rpc lock election health reflection reflection_v1alpha setting command history boot peer backup stele)
+stele_proto_library(stele_proto MESSAGES mvcc auth rpc lock election health reflection reflection_v1alpha setting follow command history boot peer backup stele)
 
 # Stubs, for the client library, the command line and tests; the daemon does not link gRPC.
 stele_proto_library(stele_grpc_stubs GRPC rpc lock election health stele)

@@ -40,7 +40,7 @@ EntryHead HeadOf(const raft::Entry& entry, std::int64_t closed_ms) {
 std::size_t CountUpTo(const Point& point, const Position& now,
                       std::span<const raft::Entry> entries) {
   const std::size_t most = std::min(entries.size(), kBatchEntriesMax);
-  // An entry adds one revision at most.
+  // An entry adds one revision at most, or ApplyPrefix stops after it.
   const std::int64_t at =
       point.kind == Point::Kind::kRevision ? now.revision : static_cast<std::int64_t>(now.index);
   return std::min(most, static_cast<std::size_t>(std::max<std::int64_t>(point.value - at, 0)));
@@ -152,6 +152,7 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
   };
   const auto last = std::ranges::find_if(catalog.segments, passes);
   const std::uint64_t begin = position().index;
+  const std::int64_t first = position().revision;
   const std::uint64_t end =
       std::max(begin, last == catalog.segments.end() ? newest.index : last->last.index);
   SegmentReader reader(&archive_, &catalog);
@@ -166,6 +167,11 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
     const absl::StatusOr<bool> is_reached = Apply(*content, goal);
     if (!is_reached.ok()) return WithLastGoodPoint(is_reached.status(), verified_);
     if (*is_reached) break;
+  }
+  if (goal.kind == Point::Kind::kRevision && position().revision > std::max(goal.value, first)) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "the cluster never had revision ", goal.value,
+        ", because it skipped it while following another; the next one is ", position().revision));
   }
   return absl::OkStatus();
 }
@@ -226,9 +232,11 @@ absl::Status Replay::ApplyBatch(std::span<const raft::Entry> entries, std::int64
 
 absl::StatusOr<std::shared_ptr<const storage::ReadView>> Replay::UncompactedView() {
   const std::int64_t compact_revision = View()->compact_revision();
-  if (compact_revision <= start_.compact_revision) return View();
+  const std::int64_t oldest =
+      std::max(start_.compact_revision, View()->follow().copy().history_from());
+  if (compact_revision <= oldest) return View();
   // Later entries need the true value: a transaction fails if it reads a compacted revision.
-  absl::Status status = Reopen(start_.compact_revision > 0 ? start_.compact_revision : -1);
+  absl::Status status = Reopen(oldest > 0 ? oldest : -1);
   if (!status.ok()) return status;
   std::shared_ptr<const storage::ReadView> view = View();
   status = Reopen(compact_revision);

@@ -22,7 +22,8 @@ absl::StatusOr<raft::EntryId> RewriteStore(Disk* disk, const std::string& dir,
                                            const NewMember& member) {
   const auto engine = disk->OpenStore(dir, {});
   if (!engine.ok()) return engine.status();
-  return storage::Refound(engine->get(), member.plan.members, member.jump);
+  return storage::Refound(engine->get(), member.plan.members, member.jump,
+                          member.forced ? storage::Following::kGoesOn : storage::Following::kEnds);
 }
 
 absl::StatusOr<storage::LogEnd> MakeLog(Disk* disk, const std::string& member_dir,

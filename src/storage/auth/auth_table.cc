@@ -92,8 +92,27 @@ absl::Status AuthTable::Apply(const stelepb::AuthChange& change, WriteBatch* bat
   if (absl::Status refused = Change(change, &draft); !refused.ok()) return refused;
   const bool changes_nothing =
       draft.users.empty() && draft.roles.empty() && draft.enabled == state_->enabled();
-  if (changes_nothing) return absl::OkStatus();
+  if (!changes_nothing) Commit(draft, state_->revision() + (draft.bumps_revision ? 1 : 0), batch);
+  return absl::OkStatus();
+}
 
+void AuthTable::Replace(const stelepb::CopiedUsers& copied, WriteBatch* batch) {
+  Draft draft(*state_);
+  draft.enabled = copied.enabled();
+  for (const auto& [name, user] : state_->users()) draft.users[name] = nullptr;
+  for (const auto& [name, role] : state_->roles()) draft.roles[name] = nullptr;
+  for (authpb::User user : copied.users()) {
+    std::sort(user.mutable_roles()->begin(), user.mutable_roles()->end());
+    draft.Put(std::move(user));
+  }
+  for (authpb::Role role : copied.roles()) {
+    SortByKey(&role);
+    draft.Put(std::move(role));
+  }
+  Commit(draft, copied.revision(), batch);
+}
+
+void AuthTable::Commit(const Draft& draft, std::uint64_t revision, WriteBatch* batch) {
   AuthState::Users users = state_->users();
   AuthState::Roles roles = state_->roles();
   const auto write = [&](char table, const std::string& name, const auto& record, auto* records) {
@@ -112,12 +131,11 @@ absl::Status AuthTable::Apply(const stelepb::AuthChange& change, WriteBatch* bat
   for (const auto& [name, role] : draft.roles) write(kRoleTable, name, role, &roles);
   stelepb::AuthRecord record;
   record.set_enabled(draft.enabled);
-  record.set_revision(state_->revision() + (draft.bumps_revision ? 1 : 0));
+  record.set_revision(revision);
   batch->Put(Family::kMeta, kAuthKey, record.SerializeAsString());
   absl::StrAppend(&written_, "auth ", record.enabled(), " ", record.revision());
   state_ = std::make_shared<const AuthState>(record.enabled(), record.revision(), std::move(users),
                                              std::move(roles));
-  return absl::OkStatus();
 }
 
 absl::Status AuthTable::Change(const stelepb::AuthChange& change, Draft* draft) const {

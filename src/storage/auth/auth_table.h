@@ -25,12 +25,16 @@ class AuthTable {
   // The answer to the command; one with an error has changed nothing.
   absl::Status Apply(const stelepb::AuthChange& change, WriteBatch* batch);
 
+  // Takes the users and roles of the cluster that this one follows.
+  void Replace(const stelepb::CopiedUsers& copied, WriteBatch* batch);
+
   // Every record that Apply has written since the last call, for the digest of the state.
   std::string TakeWritten() { return std::move(written_); }
 
  private:
   struct Draft;
 
+  void Commit(const Draft& draft, std::uint64_t revision, WriteBatch* batch);
   absl::Status Change(const stelepb::AuthChange& change, Draft* draft) const;
   absl::Status AddUser(const authpb::User& user, Draft* draft) const;
   absl::Status DeleteUser(const std::string& name, Draft* draft) const;

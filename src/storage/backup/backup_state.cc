@@ -141,16 +141,25 @@ absl::StatusOr<KvHash> HashOfEtcdFile(FileSystem* fs, const std::string& path,
 
 }  // namespace
 
-absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& path,
-                                           std::int64_t revision, const std::string& work_dir) {
-  if (BoltFile::IsAt(fs, path)) return HashOfEtcdFile(fs, path, revision, work_dir);
+absl::StatusOr<std::shared_ptr<Engine>> OpenBackupEngine(FileSystem* fs, const std::string& path) {
   HeaderSink head;
   const auto read =
       ReadBackupFile(fs, path, /*check_hash=*/true, &head, [](std::uint64_t /*bytes*/) {});
   if (!read.ok()) return read.status();
-  const absl::StatusOr<StoreInBackup> store = OpenStoreInBackup(path, head);
+  RocksEngineOptions options;
+  options.block_cache_bytes = std::size_t{8} << 20U;
+  absl::StatusOr<StoreInBackup> store = OpenStoreInBackup(path, head, options);
   if (!store.ok()) return store.status();
-  return HashOfStore(store->engine.get(), revision);
+  const auto held = std::make_shared<StoreInBackup>(*std::move(store));
+  return std::shared_ptr<Engine>(held, held->engine.get());
+}
+
+absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& path,
+                                           std::int64_t revision, const std::string& work_dir) {
+  if (BoltFile::IsAt(fs, path)) return HashOfEtcdFile(fs, path, revision, work_dir);
+  const absl::StatusOr<std::shared_ptr<Engine>> engine = OpenBackupEngine(fs, path);
+  if (!engine.ok()) return engine.status();
+  return HashOfStore(engine->get(), revision);
 }
 
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,

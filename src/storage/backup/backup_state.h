@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -10,6 +11,7 @@
 
 namespace stele::storage {
 
+class Engine;
 struct EtcdExport;
 struct KvHash;
 
@@ -24,6 +26,9 @@ struct BackupState {
 // Checks all of the file, then reads the store in it.
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,
                                             absl::FunctionRef<void(std::uint64_t)> moved);
+
+// Checks all of the file, and opens the store in it for reading.
+absl::StatusOr<std::shared_ptr<Engine>> OpenBackupEngine(FileSystem* fs, const std::string& path);
 
 // What HashKV at `revision` (0: the newest) returns for the store in a backup or in a database of
 // etcd. The latter is imported into `work_dir`, an empty directory that the caller removes.

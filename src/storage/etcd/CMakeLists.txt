@@ -1,6 +1,7 @@
 # Reads and writes what etcd keeps.
 stele_library(stele_etcd_data
-  SOURCES bolt_file.cc bolt_writer.cc etcd_entry.cc etcd_format.cc etcd_members.cc etcd_wal.cc
+  SOURCES bolt_file.cc bolt_writer.cc etcd_entry.cc etcd_format.cc etcd_members.cc
+          etcd_records.cc etcd_wal.cc
           export_etcd.cc import_etcd.cc imported_state.cc key_index.cc replay_etcd.cc
           snapshot_hash.cc v2_keys.cc
   LIBS stele_store stele_backup stele_etcd_proto stele_file_system stele_proto

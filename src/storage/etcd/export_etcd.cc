@@ -12,6 +12,8 @@
 #include "src/storage/etcd/bolt_writer.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/etcd/snapshot_hash.h"
+#include "src/storage/follow/follow_rules.h"
+#include "src/storage/follow/follow_table.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
@@ -144,6 +146,9 @@ absl::StatusOr<EtcdExport> ExportEtcd(const EngineSnapshot& store, FileSystem* f
                                       const std::string& path, Reached reached) {
   const absl::StatusOr<StoredState> state = ReadStateRecord(store);
   if (!state.ok()) return state.status();
+  const absl::StatusOr<stelepb::FollowState> follow = ReadFollowState(store);
+  if (!follow.ok()) return follow.status();
+  if (!HasReadableKeys(*follow)) return IncompleteCopyError();
   const absl::StatusOr<std::unique_ptr<WritableFile>> file = fs->OpenForWrite(path);
   if (!file.ok()) return file.status();
   BoltWriter out(file->get());

@@ -4,19 +4,14 @@
 
 #include <atomic>
 #include <cstdint>
-#include <optional>
-#include <string_view>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/etcd/bolt_file.h"
-#include "src/storage/mvcc/revision.h"
+#include "src/storage/etcd/etcd_records.h"
 
 namespace stele::storage {
-
-// The revision in a key of the bucket "key", if it is one.
-std::optional<Revision> RevisionOfEtcdKey(std::string_view key);
 
 // Fills `engine`, which is empty, and answers the current revision. Equal files make equal stores.
 // Holds the keys in memory, as etcd does, without their values. Nothing is flushed. kDataLoss:

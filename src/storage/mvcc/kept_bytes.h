@@ -31,6 +31,12 @@ class KeptBytes {
   // REQUIRES: `snapshot` lacks every version that was given to Remove.
   absl::Status Step(const EngineSnapshot& snapshot);
 
+  // After versions were written without Add.
+  void Recount(std::int64_t current_revision) {
+    *this = {};
+    newer_from_ = {current_revision + 1, 0};
+  }
+
   void Add(std::uint64_t bytes) { newer_bytes_ += bytes; }
   void Remove(Revision version, std::uint64_t bytes);
   // Adds the record to the batch if the saved one is invalid or far behind.

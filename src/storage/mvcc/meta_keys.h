@@ -24,6 +24,8 @@ inline constexpr std::string_view kHistoryKey = "H";  // the history's id (8)
 inline constexpr std::string_view kTermsKey = "T";    // stelepb::History, its terms only
 
 inline constexpr std::string_view kKeptBytesKey = "B";  // kept_bytes.h
+inline constexpr std::string_view kFollowKey = "Y";     // stelepb::FollowState
+inline constexpr char kStagedTable = 'Z';               // number (8) -> stelepb::CopiedChanges
 
 // The table's byte and the id, big-endian.
 std::string TableKey(char table, std::uint64_t id);

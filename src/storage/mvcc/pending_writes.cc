@@ -68,7 +68,7 @@ PendingWrites::PendingWrites(std::shared_ptr<const EngineSnapshot> base, ReadMem
       base_revision_(current_revision),
       first_event_(events->size()),
       events_(events),
-      batch_(batch),
+      writer_(batch),
       spilling_(std::move(spilling)),
       current_revision_(current_revision) {}
 
@@ -224,47 +224,19 @@ void PendingWrites::Keep() {
 }
 
 void PendingWrites::Encode(const DraftChange& change, Revision revision) {
-  ChangeRecord record;
-  record.tombstone = !change.after;
-  if (change.after) {
-    record.meta = *change.after;
-    record.value = change.event.kv->value();
-  }
-  if (change.before) record.prev = change.before->mod;
-  record.key = change.key;
-  record.stamp = StampOfChange(stamp_, revision.sub);
-  EncodeRevisionKey(revision, &engine_key_);
-  EncodeChange(record, &engine_value_);
-  batch_->Put(Family::kRev, engine_key_, engine_value_);
-  draft_change_bytes_ += engine_key_.size() + engine_value_.size();
+  draft_change_bytes_ +=
+      writer_.Write({change.key, change.before, change.after, change.event.kv->value(), revision,
+                     StampOfChange(stamp_, revision.sub)},
+                    [this](std::string attachment, bool is_attached) {
+                      attachment_changes_[std::move(attachment)] = is_attached;
+                    });
+}
 
-  if (change.before) {
-    EncodeHistoryKey(change.key, change.before->mod, &engine_key_);
-    EncodeHistoryMeta(*change.before, &engine_value_);
-    batch_->Put(Family::kHistory, engine_key_, engine_value_);
-  }
-  if (change.after) {
-    EncodeKeyMeta(*change.after, &engine_value_);
-    batch_->Put(Family::kKey, change.key, engine_value_);
-  } else {
-    EncodeHistoryKey(change.key, revision, &engine_key_);
-    batch_->Put(Family::kHistory, engine_key_, kTombstoneMark);
-    batch_->Delete(Family::kKey, change.key);
-  }
-
-  const std::int64_t lease_before = change.before ? change.before->lease : 0;
-  const std::int64_t lease_after = change.after ? change.after->lease : 0;
-  if (lease_before == lease_after) return;
-  if (lease_before != 0 && !Planted(Mutation::kOverwrittenKeyStays)) {
-    std::string attachment = AttachmentKey(lease_before, change.key);
-    batch_->Delete(Family::kMeta, attachment);
-    attachment_changes_[std::move(attachment)] = false;
-  }
-  if (lease_after != 0) {
-    std::string attachment = AttachmentKey(lease_after, change.key);
-    batch_->Put(Family::kMeta, attachment, "");
-    attachment_changes_[std::move(attachment)] = true;
-  }
+void PendingWrites::SkipTo(std::int64_t revision) {
+  STELE_CHECK(IsEmpty() && revision >= current_revision_);
+  has_spilled_ = true;
+  memory_->metas.Suspend();
+  base_revision_ = current_revision_ = revision;
 }
 
 void PendingWrites::Drop() {

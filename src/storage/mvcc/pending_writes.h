@@ -22,6 +22,7 @@
 
 #include "absl/container/btree_map.h"
 #include "src/storage/engine/engine.h"
+#include "src/storage/mvcc/change_writer.h"
 #include "src/storage/mvcc/key_source.h"
 #include "src/storage/mvcc/read_memory.h"
 #include "src/storage/state_machine/state_machine.h"
@@ -59,6 +60,12 @@ class PendingWrites : public KeySource {
            const std::optional<KeyMeta>& before);
   // May spill, which invalidates cursors. An error is the engine's.
   absl::Status Delete(std::string_view key, const KeyMeta& before);
+
+  // For changes that were written to the batch directly: keys created less keys deleted.
+  void NoteLoadedKeys(std::int64_t difference) { key_difference_ += difference; }
+  // Moves to a revision without events. The pass must end then, as after a spill.
+  // REQUIRES: IsEmpty()
+  void SkipTo(std::int64_t revision);
 
   // The first keys attached to a lease that are not less than `from`.
   // REQUIRES: the draft has changed none of those
@@ -117,7 +124,7 @@ class PendingWrites : public KeySource {
   std::int64_t base_revision_;
   std::size_t first_event_;  // position in `events_` of revision base_revision_ + 1
   std::vector<EventBatch>* const events_;
-  WriteBatch* const batch_;
+  ChangeWriter writer_;
   const Spilling spilling_;
 
   std::int64_t current_revision_;
@@ -135,9 +142,6 @@ class PendingWrites : public KeySource {
   std::uint32_t spilled_changes_ = 0;  // of the draft; they are in `base_`
   std::optional<KeyBounds> spilled_bounds_;
   std::vector<Event> unspilled_events_;  // the end of the `too_large` batch, not in `base_`
-
-  std::string engine_key_;  // scratch
-  std::string engine_value_;
 };
 
 }  // namespace stele::storage

@@ -8,11 +8,14 @@ stele_library(stele_store
     ../auth/key_set.cc
     ../auth/request_needs.cc
     ../deep_message.cc
+    ../follow/follow_table.cc
+    ../follow/piece_loader.cc
     ../history/history.cc
     ../lease/lease_index.cc
     ../lease/lease_table.cc
     ../membership/member_table.cc
     ../mvcc/change_log.cc
+    ../mvcc/change_writer.cc
     ../mvcc/compactor.cc
     ../mvcc/compare.cc
     ../mvcc/errors.cc
@@ -42,6 +45,7 @@ stele_library(stele_store
     apply_alarm.cc
     apply_auth.cc
     apply_cluster.cc
+    apply_follow.cc
     apply_kv.cc
     apply_lease.cc
     apply_txn.cc

@@ -5,17 +5,7 @@
 
 namespace stele::storage {
 
-namespace {
-
 using etcdserverpb::AlarmRequest;
-
-// What changes keys, leases or history.
-bool ChangesData(const stelepb::Command& command) {
-  return command.has_put() || command.has_delete_range() || command.has_txn() ||
-         command.has_compact() || command.has_lease_grant() || command.has_lease_revoke();
-}
-
-}  // namespace
 
 absl::Status RefusedByAlarm(const AlarmTable& alarms, const stelepb::Command& command) {
   // While data may be corrupt nothing touches it, be it to free space.

@@ -9,9 +9,12 @@
 #include "src/raft/types.h"
 #include "src/storage/alarm/alarm_table.h"
 #include "src/storage/auth/auth_table.h"
+#include "src/storage/follow/follow_table.h"
 #include "src/storage/lease/lease_table.h"
+#include "src/storage/mvcc/kept_bytes.h"
 #include "src/storage/mvcc/pending_writes.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/state_machine/command_cost.h"
 #include "src/storage/state_machine/quota_table.h"
 #include "src/storage/state_machine/state_machine.h"
 #include "src/storage/state_machine/stored_state.h"
@@ -29,6 +32,8 @@ struct ApplyPass {
   AlarmTable& alarms;
   AuthTable& auth;
   QuotaTable& quotas;
+  FollowTable& follow;
+  KeptBytes& kept_bytes;
   WriteBatch& batch;
   ApplyOutput& output;
   ApplyRule apply_rule = ApplyRule::kFirst;  // the command's
@@ -58,6 +63,11 @@ absl::Status ApplyMemberUpdate(ApplyPass& pass, const stelepb::MemberUpdate& upd
 void ApplyAlarm(ApplyPass& pass, const etcdserverpb::AlarmRequest& request,
                 etcdserverpb::AlarmResponse* response);
 absl::Status ApplyAuth(ApplyPass& pass, raft::Index index, const stelepb::AuthChange& change);
+absl::Status ApplyFollow(ApplyPass& pass, raft::Index index, stelepb::FollowCommand* command);
+// Whether the command must be the first of its pass.
+bool ReadsStoredState(const stelepb::FollowCommand& command);
+// The answer to a command that the state of following forbids; ok otherwise.
+absl::Status RefusedByFollow(const stelepb::FollowState& state, const stelepb::Command& command);
 // The answer to a command whose caller may not have it done now; ok otherwise.
 absl::Status RefusedByAuth(const ApplyPass& pass, const stelepb::Command& command);
 // The answer to a command that must not be applied while an alarm is raised; ok otherwise.

@@ -25,7 +25,8 @@ enum class ApplyRule : std::uint32_t {
   kChangesStamped = 3,
   // The cluster has settings, and changes may carry a message (store format 4).
   kSettings = 4,
-  // Certificates can be revoked (store format 5). The first rule that waits for finalization.
+  // Certificates can be revoked, and the cluster can follow another (store format 5). The first
+  // rule that waits for finalization.
   kRevocations = 5,
 };
 // What this program announces.

@@ -17,4 +17,14 @@ std::int64_t CostOf(const etcdserverpb::TxnRequest& request);
 // 0: it makes nothing larger.
 std::int64_t CostOf(const stelepb::Command& command);
 
+// Whether it changes keys, leases or history.
+inline bool ChangesData(const stelepb::Command& command) {
+  return command.has_put() || command.has_delete_range() || command.has_txn() ||
+         command.has_compact() || command.has_lease_grant() || command.has_lease_revoke();
+}
+
+inline bool ChangesUsers(const stelepb::Command& command) {
+  return command.has_auth() && !command.auth().has_token_grant();
+}
+
 }  // namespace stele::storage

@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "src/storage/follow/follow_rules.h"
+#include "src/storage/follow/follow_table.h"
 #include "src/storage/membership/member_table.h"
 #include "src/storage/mvcc/compactor.h"
 #include "src/storage/mvcc/meta_keys.h"
@@ -20,6 +22,18 @@ absl::Status ClearTable(const EngineSnapshot& snapshot, char table, WriteBatch* 
     batch->Delete(Family::kMeta, iterator->key());
   }
   return iterator->status();
+}
+
+absl::Status EndFollowing(const EngineSnapshot& snapshot, WriteBatch* batch) {
+  const absl::StatusOr<stelepb::FollowState> state = ReadFollowState(snapshot);
+  if (!state.ok()) return state.status();
+  if (!HasReadableKeys(*state)) {
+    return absl::FailedPreconditionError(
+        "at this point the cluster had no complete copy of the one that it followed; choose "
+        "another point or backup");
+  }
+  batch->Delete(Family::kMeta, kFollowKey);
+  return ClearTable(snapshot, kStagedTable, batch);
 }
 
 absl::Status Jump(const RevisionJump& jump, StoredState* state) {
@@ -37,7 +51,7 @@ absl::Status Jump(const RevisionJump& jump, StoredState* state) {
 
 absl::StatusOr<raft::EntryId> Refound(Engine* engine,
                                       const std::vector<stelepb::MemberRecord>& members,
-                                      RevisionJump jump) {
+                                      RevisionJump jump, Following following) {
   const std::shared_ptr<const EngineSnapshot> snapshot = engine->Snapshot();
   const absl::StatusOr<std::optional<std::string>> bytes = snapshot->Get(Family::kMeta, kStateKey);
   if (!bytes.ok()) return bytes.status();
@@ -53,6 +67,7 @@ absl::StatusOr<raft::EntryId> Refound(Engine* engine,
     if (status.ok()) status = ClearTable(*snapshot, table, batch.get());
   }
   batch->Delete(Family::kMeta, kHistoryKey);
+  if (following == Following::kEnds) status.Update(EndFollowing(*snapshot, batch.get()));
   for (const stelepb::MemberRecord& member : members) {
     WriteMember(member, batch.get());
     WriteFounder(member, batch.get());

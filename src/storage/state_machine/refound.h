@@ -19,11 +19,14 @@ struct RevisionJump {
   bool compact = false;  // everything up to there counts as compacted
 };
 
+// What becomes of the record of following. A restored store does not follow.
+enum class Following : std::uint8_t { kEnds, kGoesOn };
+
 // In one batch, flushed when this returns: `members` are the members and the founders, nobody was
 // ever removed. The result is the entry behind which the new cluster's log begins. kDataLoss: there
 // is no state to begin with. REQUIRES: `members` are founders of a new cluster.
 absl::StatusOr<raft::EntryId> Refound(Engine* engine,
                                       const std::vector<stelepb::MemberRecord>& members,
-                                      RevisionJump jump);
+                                      RevisionJump jump, Following following = Following::kEnds);
 
 }  // namespace stele::storage

@@ -5,6 +5,7 @@
 
 #include "src/raft/check.h"
 #include "src/storage/alarm/alarm_table.h"
+#include "src/storage/follow/follow_rules.h"
 #include "src/storage/history/history.h"
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/lease/lease_table.h"
@@ -35,13 +36,13 @@ Value ValueOrStop(absl::StatusOr<Value> value) {
 class SnapshotView : public ReadView {
  public:
   SnapshotView(std::shared_ptr<const EngineSnapshot> snapshot, const StoredState& state,
-               std::shared_ptr<const AuthState> auth, std::shared_ptr<ReadMemory> memory,
+               ViewTables tables, std::shared_ptr<ReadMemory> memory,
                std::optional<std::uint64_t> key_count)
       : snapshot_(std::move(snapshot)),
         memory_(std::move(memory)),
         latest_(*snapshot_, state.current_revision, memory_.get()),
         state_(state),
-        auth_(std::move(auth)),
+        tables_(std::move(tables)),
         key_count_(key_count) {}
 
   raft::Index applied_index() const override { return state_.applied.index; }
@@ -65,6 +66,7 @@ class SnapshotView : public ReadView {
   absl::Status EncodeSplicedRange(const etcdserverpb::RangeRequest& request,
                                   const RangeBounds& bounds, std::string* out,
                                   Splices* splices) const override {
+    if (!IsReadable()) return NotServingError();
     RepeatedLists::Found list;
     if (RepeatedLists::IsList(request)) {
       list = memory_->lists.Find(request, state_.current_revision, bounds);
@@ -89,7 +91,7 @@ class SnapshotView : public ReadView {
 
   bool EncodeRemembered(const etcdserverpb::RangeRequest& request,
                         std::string* out) const override {
-    return request.revision() <= 0 &&
+    return request.revision() <= 0 && IsReadable() &&
            storage::EncodeRemembered(memory_.get(), state_.current_revision, request, out);
   }
 
@@ -107,6 +109,7 @@ class SnapshotView : public ReadView {
   absl::Status ReadEvents(std::string_view key, std::string_view range_end, std::int64_t from,
                           bool with_prev_kv, std::size_t bytes_max, std::size_t revisions_max,
                           std::vector<EventBatch>* batches, std::int64_t* next) const override {
+    if (follow().copy().has_load()) return CompactedError();
     return ReadEventHistory(*snapshot_, KeyInterval(key, range_end), from, state_.current_revision,
                             state_.compact_revision, with_prev_kv, {bytes_max, revisions_max},
                             batches, next);
@@ -116,17 +119,19 @@ class SnapshotView : public ReadView {
                                                 Revision from, bool with_prev_kv,
                                                 std::size_t bytes_max) const override {
     STELE_CHECK(from.main <= state_.current_revision);
-    if (from.main < state_.compact_revision) return CompactedError();
+    if (from.main < state_.compact_revision || follow().copy().has_load()) return CompactedError();
     return ReadEventPart(*snapshot_, KeyInterval(key, range_end), from,
                          with_prev_kv && from.main > state_.compact_revision, bytes_max);
   }
 
   absl::Status ReadChangeLog(const stelepb::HistoryRequest& request,
                              stelepb::HistoryResponse* response) const override {
+    if (!IsReadable()) return IncompleteCopyError();
     return storage::ReadChangeLog(latest_, state_.compact_revision, request, response);
   }
   absl::Status RevisionAt(std::int64_t time_ms,
                           stelepb::RevisionAtResponse* response) const override {
+    if (!IsReadable()) return IncompleteCopyError();
     return FindRevisionAt(*snapshot_, state_.current_revision, state_.compact_revision, time_ms,
                           response);
   }
@@ -134,6 +139,7 @@ class SnapshotView : public ReadView {
   std::optional<std::uint64_t> key_count() const override { return key_count_; }
   absl::StatusOr<std::int64_t> CountRange(std::string_view key, std::string_view range_end,
                                           std::size_t read_max) const override {
+    if (!IsReadable()) return NotServingError();
     const KeyInterval interval(key, range_end);
     if (interval.IsEmpty()) return 0;
     return interval.IsSingle() ? latest_.KeySource::Count(interval, read_max)
@@ -171,7 +177,8 @@ class SnapshotView : public ReadView {
   std::vector<stelepb::MemberRecord> Founders() const override {
     return ValueOrStop(ReadFounders(*snapshot_));
   }
-  const AuthState& auth() const override { return *auth_; }
+  const AuthState& auth() const override { return *tables_.auth; }
+  const stelepb::FollowState& follow() const override { return *tables_.follow; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override {
     return ValueOrStop(ReadAlarms(*snapshot_));
   }
@@ -180,14 +187,18 @@ class SnapshotView : public ReadView {
   }
   StateDigest digest() const override { return state_.digest; }
   absl::StatusOr<KvHash> HashKv(std::int64_t revision) const override {
+    if (!IsReadable()) return IncompleteCopyError();
     return HashKeyValues(*snapshot_, revision, state_.current_revision, state_.compact_revision);
   }
   absl::StatusOr<std::uint32_t> HashAll() const override;
 
  private:
+  bool IsReadable() const { return HasReadableKeys(follow()); }
+
   // `use(source)` with the keys as they were at the revision; not above 0: as they are.
   template <class Use>
   absl::Status Read(std::int64_t revision, const Use& use) const {
+    if (!IsReadable()) return NotServingError();
     absl::Status readable =
         CheckReadableRevision(revision, state_.current_revision, state_.compact_revision);
     if (!readable.ok()) return readable;
@@ -199,7 +210,7 @@ class SnapshotView : public ReadView {
   const std::shared_ptr<ReadMemory> memory_;
   const LatestSource latest_;
   const StoredState state_;
-  const std::shared_ptr<const AuthState> auth_;
+  const ViewTables tables_;
   const std::optional<std::uint64_t> key_count_;
 };
 
@@ -251,6 +262,7 @@ absl::StatusOr<std::uint32_t> SnapshotView::HashAll() const {
 
 absl::Status SnapshotView::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
                                        etcdserverpb::TxnResponse* response) const {
+  if (!IsReadable()) return NotServingError();
   ViewTxnStore store(*this);
   etcdserverpb::TxnRequest taken_apart = request;
   absl::Status status = RunTxn(store, &taken_apart, response);
@@ -261,11 +273,10 @@ absl::Status SnapshotView::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
 }  // namespace
 
 std::shared_ptr<const ReadView> MakeSnapshotView(std::shared_ptr<const EngineSnapshot> snapshot,
-                                                 const StoredState& state,
-                                                 std::shared_ptr<const AuthState> auth,
+                                                 const StoredState& state, ViewTables tables,
                                                  std::shared_ptr<ReadMemory> memory,
                                                  std::optional<std::uint64_t> key_count) {
-  return std::make_shared<const SnapshotView>(std::move(snapshot), state, std::move(auth),
+  return std::make_shared<const SnapshotView>(std::move(snapshot), state, std::move(tables),
                                               std::move(memory), key_count);
 }
 

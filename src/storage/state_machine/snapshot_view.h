@@ -10,10 +10,15 @@
 
 namespace stele::storage {
 
+// What the store keeps decoded.
+struct ViewTables {
+  std::shared_ptr<const AuthState> auth;
+  std::shared_ptr<const stelepb::FollowState> follow;
+};
+
 // `state` is what the snapshot's own state record says; `memory` is of the same store.
 std::shared_ptr<const ReadView> MakeSnapshotView(std::shared_ptr<const EngineSnapshot> snapshot,
-                                                 const StoredState& state,
-                                                 std::shared_ptr<const AuthState> auth,
+                                                 const StoredState& state, ViewTables tables,
                                                  std::shared_ptr<ReadMemory> memory,
                                                  std::optional<std::uint64_t> key_count);
 

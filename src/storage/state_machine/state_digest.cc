@@ -64,6 +64,7 @@ StateDigest Extend(const StateDigest& before, const EntryEffects& effects) {
   // none.
   if (!effects.alarms.empty()) hasher.Add(effects.alarms);
   if (!effects.auth.empty()) hasher.Add(effects.auth);
+  if (!effects.follow.empty()) hasher.Add(effects.follow);
   if (!effects.quota_counts.empty()) hasher.Add(effects.quota_counts);
   if (effects.setting != nullptr) {
     hasher.Add(std::string_view(effects.setting->name()));

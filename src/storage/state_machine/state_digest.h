@@ -26,6 +26,7 @@ struct EntryEffects {
   std::string_view members;  // the member table, serialised, if the entry changed it
   std::string_view alarms;   // the same of the alarms
   std::string_view auth;     // the records of users and roles that the entry wrote
+  std::string_view follow;   // the record of following, if the entry wrote it
   std::string_view quota_counts;
   const stelepb::SettingChange* setting = nullptr;
 };

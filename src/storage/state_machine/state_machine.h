@@ -148,6 +148,14 @@ struct ApplyOutput {
   bool members_changed = false;
   bool alarms_changed = false;
   bool settings_changed = false;
+  bool follow_changed = false;
+  bool serving_changed = false;  // whether the cluster serves alone (follow_rules.h)
+  // The last entry has moved the revision without events.
+  bool revisions_skipped = false;
+  // Revisions of the followed cluster: those copied that no lease expiry can explain, and those
+  // that members have forwarded.
+  std::vector<std::int64_t> copied_writes;
+  std::vector<std::int64_t> forwarded_writes;
   // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
   bool spilled = false;
   std::vector<StateCheckResult> state_checks;
@@ -278,6 +286,11 @@ class ReadView {
   virtual const AuthState& auth() const {
     static const auto* const nobody = new AuthState;
     return *nobody;
+  }
+
+  // Whether the cluster follows another (follow_rules.h).
+  virtual const stelepb::FollowState& follow() const {
+    return stelepb::FollowState::default_instance();
   }
 
   // Raised and not cleared, by kind and member.

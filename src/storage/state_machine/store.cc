@@ -115,6 +115,7 @@ absl::Status Store::Load() {
   opened = auth_.Open(*snapshot);
   if (opened.ok()) opened = settings_.Open(*snapshot);
   if (opened.ok()) opened = quotas_.Open(*snapshot);
+  if (opened.ok()) opened = follow_.Open(*snapshot);
   if (opened.ok()) {
     opened = kept_bytes_.Open(*snapshot, state_.current_revision,
                               {state_.compact_revision, state_.compaction});
@@ -194,8 +195,8 @@ absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries,
 }
 
 ApplyPass Store::MakePass(ApplyOutput* output) {
-  return {state_,  *writes_, leases_, members_, history_id_,
-          alarms_, auth_,    quotas_, *batch_,  *output};
+  return {state_, *writes_, leases_, members_,    history_id_, alarms_,
+          auth_,  quotas_,  follow_, kept_bytes_, *batch_,     *output};
 }
 
 void Store::BeginPass(ApplyOutput* output) {
@@ -274,6 +275,9 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
   effects.alarms = alarms;
   const std::string auth = auth_.TakeWritten();
   effects.auth = auth;
+  const std::string follow = follow_.TakeWritten();
+  effects.follow = follow;
+  output->follow_changed |= !follow.empty();
   if (command.has_setting()) effects.setting = &command.setting();
   output->alarms_changed |= alarms_changed_before;
   absl::Status visited;
@@ -293,7 +297,8 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
 absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command* command,
                                       ApplyOutput* output, int* answer_code) {
   // History is read from the pass's snapshot, so that has to reach up to the current revision.
-  if (command->has_txn() && !writes_->IsEmpty() && HasRangeAtRevision(command->txn())) {
+  if ((command->has_txn() && !writes_->IsEmpty() && HasRangeAtRevision(command->txn())) ||
+      (command->has_follow() && ReadsStoredState(command->follow()))) {
     absl::Status committed = CommitPass();
     if (!committed.ok()) return committed;
     BeginPass(output);
@@ -304,7 +309,8 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
   CommandResult result;
   result.request_id = command->request_id();
   result.index = id.index;
-  result.status = RefusedByAlarm(alarms_, *command);
+  result.status = RefusedByFollow(*follow_.state(), *command);
+  if (result.status.ok()) result.status = RefusedByAlarm(alarms_, *command);
   if (result.status.ok()) {
     result.status = RefusedByAuth(MakePass(output), *command);
     if (IsEngineFailure(result.status)) return result.status;
@@ -361,7 +367,8 @@ absl::Status Store::ApplyWithinQuotas(const raft::EntryId& id, stelepb::Command*
   if (status.ok() && is_grant) {
     quotas_.NoteGrant(command->lease_grant().id(), command->caller().user(), batch_.get());
   }
-  if (status.ok()) status = quotas_.CheckDraft(&warnings);
+  // What the followed cluster has accepted is counted, and never refused.
+  if (status.ok() && !command->has_follow()) status = quotas_.CheckDraft(&warnings);
   if (!status.ok()) quotas_.Drop();
   quota_counts_ = quotas_.Keep();
   for (absl::Status& warning : warnings) {
@@ -426,6 +433,8 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
       return ApplyAuth(pass, id.index, command->auth());
     case stelepb::Command::kSetting:
       return ApplySetting(command->setting(), id.index, output);
+    case stelepb::Command::kFollow:
+      return ApplyFollow(pass, id.index, command->mutable_follow());
     case stelepb::Command::kStateCheck:
       return absl::OkStatus();
     case stelepb::Command::OPERATION_NOT_SET:
@@ -471,8 +480,8 @@ absl::Status Store::RollBackPartialRevision() {
 
 void Store::Publish() {
   snapshot_ = engine_->Snapshot();
-  std::shared_ptr<const ReadView> view =
-      MakeSnapshotView(snapshot_, state_, auth_.state(), memory_, key_total_.value());
+  std::shared_ptr<const ReadView> view = MakeSnapshotView(
+      snapshot_, state_, {auth_.state(), follow_.state()}, memory_, key_total_.value());
   const std::lock_guard<std::mutex> lock(view_mutex_);
   view_.swap(view);  // the old view goes after the lock, if nobody reads it
 }

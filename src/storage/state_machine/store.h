@@ -76,6 +76,7 @@ class Store : public StateMachine {
   AlarmTable alarms_;
   AuthTable auth_;
   SettingTable settings_;
+  FollowTable follow_;
   KeyTotal key_total_;
   KeptBytes kept_bytes_;
   VersionSizes walked_sizes_;
