@@ -20,6 +20,7 @@ add_subdirectory(monitoring)
 add_subdirectory(flags)
 add_subdirectory(recovery)
 add_subdirectory(enrolment)
+add_subdirectory(follow)
 add_subdirectory(node)
 
 add_executable(steled main.cc)

@@ -36,9 +36,10 @@ stele_test(stele_server_disk_test
     replication/apply_loop_test.cc
   LIBS stele_peer stele_engine_mem stele_sim_file_system)
 stele_unity_group(maintenance/scrub_test.cc)
-# Spares, and the cluster's own certificates.
+# Spares, the cluster's own certificates, and the steps of a switch to a follower.
 stele_test(stele_joining_test
-  SOURCES enrolment/pki_test.cc enrolment/start_plan_test.cc membership/spares_test.cc
-  LIBS stele_enrolment stele_membership)
+  SOURCES enrolment/pki_test.cc enrolment/start_plan_test.cc follow/switch_rules_test.cc
+          membership/spares_test.cc
+  LIBS stele_follow stele_membership)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -141,6 +141,7 @@ void AddUser(const AuthLimits& limits, const ClientPorts& ports, const CallPtr& 
   if (request->options().no_password()) {
     return AnswerAuthChange<pb::AuthUserAddResponse>(ports, call, command.get());
   }
+  if (ports.proposer->needs_passwords()) command->set_password(request->password());
   WithHash(limits, call, request->mutable_password(), [ports, call, command](std::string hash) {
     command->mutable_auth()->mutable_user_add()->set_password(std::move(hash));
     AnswerAuthChange<pb::AuthUserAddResponse>(ports, call, command.get());
@@ -149,14 +150,13 @@ void AddUser(const AuthLimits& limits, const ClientPorts& ports, const CallPtr& 
 
 void ChangePassword(const AuthLimits& limits, const ClientPorts& ports, const CallPtr& call,
                     pb::AuthUserChangePasswordRequest* request) {
-  WithHash(limits, call, request->mutable_password(),
-           [ports, call, user = request->name()](std::string hash) {
-             stelepb::Command command;
-             stelepb::PasswordChange* change = command.mutable_auth()->mutable_password_change();
-             change->set_user(user);
-             change->set_password_hash(std::move(hash));
-             AnswerAuthChange<pb::AuthUserChangePasswordResponse>(ports, call, &command);
-           });
+  auto command = std::make_shared<stelepb::Command>();
+  command->mutable_auth()->mutable_password_change()->set_user(request->name());
+  if (ports.proposer->needs_passwords()) command->set_password(request->password());
+  WithHash(limits, call, request->mutable_password(), [ports, call, command](std::string hash) {
+    command->mutable_auth()->mutable_password_change()->set_password_hash(std::move(hash));
+    AnswerAuthChange<pb::AuthUserChangePasswordResponse>(ports, call, command.get());
+  });
 }
 
 void TellStatus(const ClientPorts& ports, const CallPtr& call) {

@@ -206,7 +206,8 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
     return AnswerFromView(
         std::move(call), nature.serializable, RangeTimer(nullptr),
         [facts = facts, guard = guard, large = nature.may_be_large ? large_answers : nullptr,
-         reads = read_meters(), request = std::shared_ptr<const pb::TxnRequest>(std::move(request))](
+         reads = read_meters(),
+         request = std::shared_ptr<const pb::TxnRequest>(std::move(request))](
             const Reader::View& view, const CallPtr& asked) {
           const OutcomeTimer timer(reads, &ReadMeters::read_only_txns);
           absl::Status refused = MayRead(guard, *asked, *view, *request);

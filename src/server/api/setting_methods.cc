@@ -38,6 +38,15 @@ void AddSettingMethods(const ClientPorts& ports, const std::shared_ptr<QuotaGate
               call->Reply(response.SerializeAsString());
             });
       });
+  rows->AddUnary<stelepb::FollowRequest>(
+      "/stelepb.Stele/Follow", ports.facts,
+      [facts = ports.facts, follow = ports.follow](
+          const std::shared_ptr<Call>& call, std::unique_ptr<stelepb::FollowRequest> request) {
+        follow(*request, [facts, call](absl::StatusOr<stelepb::FollowResponse> response) {
+          if (!response.ok()) return call->Finish(response.status());
+          ReplyWithHeader(*facts, call.get(), &*response);
+        });
+      });
   rows->AddUnary<stelepb::SettingChange>(
       "/stelepb.Stele/ChangeSetting", ports.facts,
       [facts = ports.facts, proposer = ports.proposer](

@@ -157,6 +157,7 @@ constexpr auto kRows = std::to_array<MethodRow>({
     {"/stelepb.Stele/Commit", kKeys, Of<pb::TxnRequest>},
     {"/stelepb.Stele/ListSettings", kRoot},
     {"/stelepb.Stele/ChangeSetting", kRoot},
+    {"/stelepb.Stele/Follow", kRoot},
     {"/stelepb.Stele/Report", kUser},
     {"/stelepb.Stele/Activity", kRoot},
     {"/stelepb.Stele/Watchers", kRoot},

@@ -65,7 +65,7 @@ absl::Status EnableAuth(const BlockingReplica& replica, const std::string& passw
   return replica.Put(pki::kAuthInitializedSetting, "");
 }
 
-absl::StatusOr<std::string> HashPasswordFile(const std::string& path, int bcrypt_cost) {
+absl::StatusOr<std::string> ReadPasswordFile(const std::string& path) {
   absl::StatusOr<std::string> password = text::ReadTextFile(path);
   if (!password.ok()) return password;
   while (password->ends_with('\n')) password->pop_back();
@@ -74,7 +74,12 @@ absl::StatusOr<std::string> HashPasswordFile(const std::string& path, int bcrypt
     status = absl::InvalidArgumentError("must have one line, with the password");
   }
   if (!status.ok()) return Prefix(path + ": ", status);
-  return HashPassword(*password, bcrypt_cost);
+  return password;
+}
+
+absl::StatusOr<std::string> HashPasswordFile(const std::string& path, int bcrypt_cost) {
+  const absl::StatusOr<std::string> password = ReadPasswordFile(path);
+  return password.ok() ? HashPassword(*password, bcrypt_cost) : password;
 }
 
 }  // namespace stele::server

@@ -17,7 +17,8 @@ absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& 
 // Notes that it was on, so that it stays off if an operator disables it.
 absl::Status EnableAuth(const BlockingReplica& replica, const std::string& password_hash);
 
-// The hash of the password in the file, without its line end.
+// The password in the file, without its line end, and its hash.
+absl::StatusOr<std::string> ReadPasswordFile(const std::string& path);
 absl::StatusOr<std::string> HashPasswordFile(const std::string& path, int bcrypt_cost);
 
 }  // namespace stele::server

@@ -9,6 +9,7 @@
 #include "src/pki/setting_names.h"
 #include "src/server/enrolment/adoption.h"
 #include "src/server/enrolment/initial_auth.h"
+#include "src/storage/follow/follow_rules.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -66,7 +67,8 @@ absl::Status Protection::Prepare() const {
       status.Update(replica.Remove(pki::kAdoptionSetting));
     }
   }
-  return status.ok() ? PrepareAuth(*view) : status;
+  // A follower has the users of its source.
+  return status.ok() && storage::ServesAlone(view->follow().plan()) ? PrepareAuth(*view) : status;
 }
 
 absl::Status Protection::PrepareAuth(const storage::ReadView& view) const {

@@ -16,14 +16,15 @@ namespace stele::server {
 
 class RepeatingTask {
  public:
-  // The first run is after `interval`. The destructor waits for a run that has begun.
+  // The first run is after `interval`. The destructor waits for a run that has begun. A task that
+  // returns Cancelled has found out nothing new.
   RepeatingTask(Host* host, std::string what, absl::Duration interval,
-                std::function<absl::Status()> task)
+                std::function<absl::Status()> task, std::string thread_name = "pki")
       : what_(std::move(what)),
         interval_(interval),
         task_(std::move(task)),
         stopped_(host->MakeWakeup()),
-        thread_(host->StartWorker("pki", [this] { Loop(); })) {}
+        thread_(host->StartWorker(std::move(thread_name), [this] { Loop(); })) {}
   ~RepeatingTask() {
     is_stopping_ = true;
     stopped_->Notify();
@@ -32,11 +33,15 @@ class RepeatingTask {
   RepeatingTask(const RepeatingTask&) = delete;
   RepeatingTask& operator=(const RepeatingTask&) = delete;
 
+  // Ends the pause before the next run.
+  void Wake() const { stopped_->Notify(); }
+
  private:
   void Loop() const {
     absl::Status previous;
     for (stopped_->Wait(interval_); !is_stopping_; stopped_->Wait(interval_)) {
       const absl::Status status = task_();
+      if (absl::IsCancelled(status)) continue;
       if (std::exchange(previous, status) != status && !status.ok() && !is_stopping_) {
         spdlog::warn("{}: {}; retrying", what_, std::string(status.message()));
       }

@@ -37,9 +37,10 @@ std::vector<std::string> FlagRow::Names() const {
 
 const std::vector<FlagGroup>& FlagGroups() {
   static const std::vector<FlagGroup> groups = {
-      MemberFlags(),   ClusterFlags(),     JoinFlags(),      TimingFlags(),     StorageFlags(),
-      LimitFlags(),    ClientLimitFlags(), LoggingFlags(),   MonitoringFlags(), IntegrityFlags(),
-      SecurityFlags(), AuthFlags(),        DiscoveryFlags(), UnsafeFlags(),     FormerFlags(),
+      MemberFlags(),  ClusterFlags(),    JoinFlags(),      FollowFlags(),
+      TimingFlags(),  StorageFlags(),    LimitFlags(),     ClientLimitFlags(),
+      LoggingFlags(), MonitoringFlags(), IntegrityFlags(), SecurityFlags(),
+      AuthFlags(),    DiscoveryFlags(),  UnsafeFlags(),    FormerFlags(),
   };
   return groups;
 }

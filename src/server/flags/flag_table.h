@@ -30,6 +30,7 @@ FlagGroup ClientLimitFlags();
 FlagGroup StorageFlags();
 FlagGroup ClusterFlags();
 FlagGroup JoinFlags();
+FlagGroup FollowFlags();
 FlagGroup DiscoveryFlags();
 FlagGroup SecurityFlags();
 FlagGroup AuthFlags();

@@ -135,6 +135,19 @@ absl::Status CheckAuth(const Options& options) {
   return absl::OkStatus();
 }
 
+absl::Status CheckFollow(const Options& options) {
+  if (options.follow_cert.empty() != options.follow_key.empty()) {
+    return Invalid("--follow-cert: give both this and --follow-key, or neither");
+  }
+  if (options.follow_user.empty() != options.follow_password_file.empty()) {
+    return Invalid("--follow-user: give both this and --follow-password-file, or neither");
+  }
+  if (options.follow_check_interval < absl::Seconds(1)) {
+    return Invalid("--follow-check-interval: must be at least 1s");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckLogging(Options* options) {
   if (options->debug && !options->Given("log-level")) options->log_level = "debug";
   absl::Status status = CheckWord("log-level", options->log_level,
@@ -212,6 +225,7 @@ absl::Status Check(Options* options) {
   if (status.ok()) status = CheckTimes(*options);
   if (status.ok()) status = CheckClientLimits(*options);
   if (status.ok()) status = CheckAuth(*options);
+  if (status.ok()) status = CheckFollow(*options);
   if (status.ok()) status = CheckCompaction(options);
   if (status.ok()) status = CheckTlsUnlessManaged(*options);
   if (status.ok()) status = CheckInitialCluster(options);

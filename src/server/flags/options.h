@@ -50,6 +50,13 @@ struct Options {
   std::string initial_root_password_file;
   std::string zone;
   bool never_lead = false;
+  std::vector<std::string> follow;  // client URLs of the source
+  std::string follow_cacert;
+  std::string follow_cert;
+  std::string follow_key;
+  std::string follow_user;
+  std::string follow_password_file;
+  absl::Duration follow_check_interval;
   std::int64_t heartbeat_interval_ms = 0;
   std::int64_t election_timeout_ms = 0;
   std::uint64_t snapshot_count = 0;

@@ -105,8 +105,8 @@ void GrpcClientConnection::TryAddress() {
 }
 
 absl::Status GrpcClientConnection::CannotConnect(int error) const {
-  return absl::UnavailableError(absl::StrCat("connecting to ", options_.address, ": ",
-                                             absl::ErrnoToStatus(error, "").message()));
+  return absl::UnavailableError(
+      absl::ErrnoToStatus(error, "connecting to " + options_.address).message());
 }
 
 void GrpcClientConnection::GiveUpAddress(const absl::Status& reason) {

@@ -69,6 +69,7 @@ constexpr auto kStelePaths = std::to_array<GatewayPath>({
     {"/v3/stele/commit", "stelepb.Stele.Commit"},
     {"/v3/stele/settings", "stelepb.Stele.ListSettings"},
     {"/v3/stele/change-setting", "stelepb.Stele.ChangeSetting"},
+    {"/v3/stele/follow", "stelepb.Stele.Follow"},
     {"/v3/stele/report", "stelepb.Stele.Report"},
     {"/v3/stele/activity", "stelepb.Stele.Activity"},
     {"/v3/stele/watchers", "stelepb.Stele.Watchers"},

@@ -5,6 +5,7 @@
 
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/follow/follow_rules.h"
 #include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
@@ -61,7 +62,7 @@ bool LeaseKeeper::RunOnce() {
     paused_until_ = now;
   }
   last_pass_ = now;
-  const bool is_stalled = is_leader_ && options_.is_stalled();
+  const bool is_stalled = is_leader_ && (options_.is_stalled() || is_following_);
   FollowStall(is_stalled, now);
   inputs_.TakeAll(&batch_);
   const bool worked = !batch_.empty();
@@ -70,7 +71,7 @@ bool LeaseKeeper::RunOnce() {
   }
   batch_.clear();
   if (!waiting_.empty() && now >= retry_at_) RetryWaiting(now);
-  if (is_leader_ && !is_stalled && now >= expire_at_) ProposeExpired(now);
+  if (is_leader_ && !is_stalled && !is_following_ && now >= expire_at_) ProposeExpired(now);
   return worked;
 }
 
@@ -122,7 +123,8 @@ void LeaseKeeper::Handle(Question question) {
 void LeaseKeeper::Confirm(Question question, bool is_timely_renewal) {
   const auto shared = std::make_shared<Question>(std::move(question));
   auto confirmed = [this, shared](const absl::StatusOr<Reader::View>& view) {
-    inputs_.Post(Input(Confirmed{shared, view.status()}));
+    const bool follows = view.ok() && !storage::ServesAlone((*view)->follow().plan());
+    inputs_.Post(Input(Confirmed{shared, follows ? storage::NotServingError() : view.status()}));
   };
   if (!is_timely_renewal || !options_.confirm_renewal) {
     return reader_->Linearizable(std::move(confirmed));
@@ -253,7 +255,7 @@ void LeaseKeeper::Handle(const Consulted& consulted) {
 
 void LeaseKeeper::Handle(Forwarded forwarded) {
   --forwarded_;
-  if (forwarded.answer.ok()) {
+  if (forwarded.answer.ok() || forwarded.answer.status() == storage::NotServingError()) {
     forwarded.question.done(std::move(forwarded.answer));
   } else {
     // The leader changed or its connection broke. Asking twice does no harm.
@@ -281,7 +283,10 @@ void LeaseKeeper::Handle(RevokeFailed failed) {
 void LeaseKeeper::Reload() {
   deadlines_.Clear();
   const absl::Duration now = clock_->Now();
-  for (const storage::LeaseChange& lease : reader_->Serializable()->Leases()) {
+  const Reader::View view = reader_->Serializable();
+  is_following_ = !storage::ServesAlone(view->follow().plan());
+  expire_at_ = now;
+  for (const storage::LeaseChange& lease : view->Leases()) {
     deadlines_.Grant(lease.id, lease.ttl_seconds, now + options_.election_timeout);
   }
   lease_count_ = deadlines_.size();

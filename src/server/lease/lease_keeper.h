@@ -166,6 +166,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   LeaseDeadlines deadlines_;
   Counter renewals_;
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_
+  bool is_following_ = false;                 // leases then expire in the followed cluster
   bool is_leader_ = false;
   raft::NodeId leader_;
   raft::Term term_;

@@ -25,11 +25,27 @@ struct OutcomeSeconds {
 using RequestSeconds = OutcomeSeconds<kRequestSeconds>;
 
 // etcd's names for the commands that it has too.
-inline constexpr auto kProposalTypes = std::to_array<std::string_view>(
-    {"Put", "DeleteRange", "Txn", "Compaction", "LeaseGrant", "LeaseRevoke", "Alarm",
-     "ClusterMemberAttrSet", "Authenticate", "AuthEnable", "AuthDisable", "AuthUserAdd",
-     "AuthUserDelete", "AuthUserChangePassword", "AuthUserGrantRole", "AuthUserRevokeRole",
-     "AuthRoleAdd", "AuthRoleDelete", "AuthRoleGrantPermission", "AuthRoleRevokePermission"});
+inline constexpr auto kProposalTypes =
+    std::to_array<std::string_view>({"Put",
+                                     "DeleteRange",
+                                     "Txn",
+                                     "Compaction",
+                                     "LeaseGrant",
+                                     "LeaseRevoke",
+                                     "Alarm",
+                                     "ClusterMemberAttrSet",
+                                     "Authenticate",
+                                     "AuthEnable",
+                                     "AuthDisable",
+                                     "AuthUserAdd",
+                                     "AuthUserDelete",
+                                     "AuthUserChangePassword",
+                                     "AuthUserGrantRole",
+                                     "AuthUserRevokeRole",
+                                     "AuthRoleAdd",
+                                     "AuthRoleDelete",
+                                     "AuthRoleGrantPermission",
+                                     "AuthRoleRevokePermission"});
 
 // An index of kProposalTypes, or kUncountedProposal.
 using ProposalType = std::uint8_t;

@@ -61,6 +61,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   if (values.backup != nullptr && values.backup->interval_ms() > 0) {
     *report->mutable_backup() = *values.backup;
   }
+  if (values.follow.has_plan()) *report->mutable_follow() = values.follow;
   report->set_slow_watchers(values.watch->slow_watchers);
   FillTimings(values, report->mutable_timings());
 }

@@ -6,6 +6,7 @@
 #include "src/server/monitoring/backup_metrics.h"
 #include "src/server/monitoring/call_metrics.h"
 #include "src/server/monitoring/families.h"
+#include "src/server/monitoring/follow_metrics.h"
 #include "src/server/monitoring/process_metrics.h"
 #include "src/server/monitoring/quota_metrics.h"
 #include "src/server/monitoring/request_metrics.h"
@@ -400,6 +401,7 @@ std::string MetricsText(const MetricValues& values) {
   AddPeers(values, &families);
   AddOwn(values, &families);
   AddBackupMetrics(values.backup ? *values.backup : stelepb::BackupReport(), &families);
+  AddFollowMetrics(values.follow, &families);
   if (values.quotas != nullptr) AddQuotaMetrics(*values.quotas, &families);
   AddProcessMetrics(&families);
   AddCallMetrics(*values.methods, values.fronts, values.extensive, &families);

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/follow.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/metrics/front_meters.h"
@@ -80,6 +81,7 @@ struct MetricValues {
   std::uint64_t set_aside_directories = 0;
   std::vector<etcdserverpb::AlarmMember> alarms;
   std::uint64_t state_checks_agreed = 0;
+  stelepb::FollowReport follow;
   std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off
   std::shared_ptr<std::vector<stelepb::QuotaUse>> quotas;  // may be null
   std::uint64_t scrub_rounds = 0;

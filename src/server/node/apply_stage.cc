@@ -53,13 +53,16 @@ void ApplyStage::MakeApplyLoop(const ApplyLoop::Options& options) {
 void ApplyStage::Publish(storage::ApplyOutput* output) {
   outputs_.applied(output);
   const bool compacted = output->compact_revision != published_compact_revision_;
-  if (!output->events.empty() || compacted) {
+  // Watchers then read from the store what there is before and after the gap.
+  if (output->revisions_skipped) output->events.clear();
+  if (!output->events.empty() || compacted || output->revisions_skipped) {
     published_compact_revision_ = output->compact_revision;
     watch_hub_->Publish(std::move(output->events), around_.store->View());
   }
   if (!output->lease_changes.empty()) {
     lease_keeper_->OnLeaseChanges(std::move(output->lease_changes));
   }
+  if (output->serving_changed) lease_keeper_->OnStoreReplaced();
 }
 
 void ApplyStage::Resolve(std::vector<storage::CommandResult> results) {

@@ -8,6 +8,8 @@
 #include "src/server/api/client_methods.h"
 #include "src/server/api/large_answers.h"
 #include "src/server/audit/audited_call.h"
+#include "src/server/follow/follow_method.h"
+#include "src/server/follow/forwarder.h"
 #include "src/server/monitoring/member_report.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
@@ -41,7 +43,7 @@ ClientServices::ClientServices(const Surroundings& around)
   quotas_->OnSettings(*around.replica->View());
   MakeWatchService(around);
   http_ = std::make_unique<HttpEndpoints>(
-      around.replica, &around.replica->reads(), around.metrics,
+      around.replica, around.forwarder, around.metrics,
       [replica = around.replica] { return replica->apply_is_blocked(); });
   if (around.common->options.metrics_hide_names) {
     without_names_ = std::make_unique<EndpointsWithoutNames>(http_.get());
@@ -75,10 +77,11 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   Maintenance* const maintenance = around.maintenance;
   ClientPorts ports;
   ports.facts = around.replica;
-  ports.proposer = &around.replica->proposals();
+  ports.proposer = around.forwarder;
   ports.reader = &around.replica->reads();
+  ports.key_reader = around.forwarder;
   ports.compaction = &around.replica->apply_loop();
-  ports.lease_clock = &around.replica->lease_keeper();
+  ports.lease_clock = around.forwarder;
   ports.members = around.members;
   ports.watches = internal_watches_.get();
   ports.guard = around.security->gate_keeper();
@@ -107,6 +110,10 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
     report->set_disk_free_bytes(static_cast<std::int64_t>(
         std::min<std::uint64_t>(storage::AvailableBytes(common->options.data_dir), INT64_MAX)));
     for (const auto& alarm : replica->View()->Alarms()) *report->add_alarms() = alarm;
+  };
+  ports.follow = [replica = around.replica](const stelepb::FollowRequest& request,
+                                            FollowDone done) {
+    AnswerFollowRequest(&replica->reads(), &replica->proposals(), request, std::move(done));
   };
   ports.list_watchers = [hub = &around.replica->watch_hub()](
                             std::size_t limit, const ClientPorts::WatchersListed& listed) {

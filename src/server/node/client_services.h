@@ -19,6 +19,7 @@
 namespace stele::server {
 
 class ArchivePort;
+class Forwarder;
 
 class ClientServices {
  public:
@@ -33,6 +34,7 @@ class ClientServices {
     Maintenance* maintenance;
     std::function<MetricValues()> metrics;
     ArchivePort* archive;
+    Forwarder* forwarder;
     bool manages_certificates;
   };
 

@@ -54,9 +54,10 @@ void LatencyMonitor::ReportStalls(const Timings& timings) {
   }
   const bool flush_hangs = timings.flush_stall >= kFlushHangsAfter;
   if (std::exchange(flush_hangs_, flush_hangs) == flush_hangs) return;
-  flush_hangs ? spdlog::error("a flush of the store has made no progress for {}; check the disk of {}",
-                              absl::FormatDuration(kFlushHangsAfter), common_.options.data_dir)
-              : spdlog::info("the flush of the store makes progress again");
+  flush_hangs
+      ? spdlog::error("a flush of the store has made no progress for {}; check the disk of {}",
+                      absl::FormatDuration(kFlushHangsAfter), common_.options.data_dir)
+      : spdlog::info("the flush of the store makes progress again");
 }
 
 TimingTotals LatencyMonitor::ReadTotals() const {

@@ -8,6 +8,7 @@
 #include "src/server/maintenance/held_tables.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/backup/backup_source.h"
+#include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {
 namespace {
@@ -83,11 +84,11 @@ void Maintenance::TickAutoCompaction() {
   const std::optional<std::int64_t> revision = auto_compaction_->Tick(
       clock_.Now(), replica_.View()->current_revision(), replica_.facts().is_leader);
   threads_.peer_loop().RunAfter(auto_compaction_->Interval(), [this] { TickAutoCompaction(); });
-  if (!revision) return;
+  if (!revision || !storage::ServesAlone(replica_.View()->follow().plan())) return;
   stelepb::Command command;
   command.mutable_compact()->set_revision(*revision);
   command.mutable_caller()->set_server(true);
-  replica_.proposals().Propose(&command, [this, revision](const storage::CommandResult& result) {
+  compactions_->Propose(&command, [this, revision](const storage::CommandResult& result) {
     // Somebody else may have compacted further.
     const bool compacted = result.status.ok() || absl::IsOutOfRange(result.status);
     if (!compacted) {
@@ -180,9 +181,9 @@ void Maintenance::MakeBackup(BackupDone done) {
       dir, [this, dir, shared, began](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
         threads_.files().Post([this, dir, shared, began, copy = std::move(copy)] {
           api_meters_.backup_seconds.ObserveFromAny(absl::ToDoubleSeconds(clock_.Now() - began));
-          if (!copy.ok()) {
+          if (!copy.ok() || !storage::HasReadableKeys(copy->view->follow())) {
             storage_.file_system()->RemoveTree(dir).IgnoreError();
-            return (*shared)(copy.status());
+            return (*shared)(copy.ok() ? storage::IncompleteCopyError() : copy.status());
           }
           stelepb::BackupHeader header;
           header.set_cluster_id(replica_.identity().cluster_id);

@@ -40,6 +40,8 @@ class Maintenance {
 
   explicit Maintenance(const Surroundings& around);
 
+  // Before Start. Automatic compactions then take the same way as those of clients.
+  void CompactThrough(Proposer* proposer) { compactions_ = proposer; }
   // Begins the periodic work, once the threads run.
   void Start();
   // On the apply thread, or before it runs.
@@ -70,6 +72,7 @@ class Maintenance {
   Threads& threads_;
   Replica& replica_;
   Leadership& leadership_;
+  Proposer* compactions_ = &replica_.proposals();
   ApiMeters api_meters_;
   std::unique_ptr<Scrub> scrub_;
   std::unique_ptr<StateWatch> state_watch_;

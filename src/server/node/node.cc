@@ -8,8 +8,10 @@
 #include "src/pki/client_files.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/tls_options.h"
+#include "src/server/follow/grpc_source.h"
 #include "src/server/node/backup.h"
 #include "src/server/node/etcd_import.h"
+#include "src/server/node/following.h"
 #include "src/server/node/latency_monitor.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/state_machine/apply_rules.h"
@@ -39,24 +41,28 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
                                   [this] {
                                     security_.OnStoreReplaced();
                                     OnSettings();
+                                    follower_->OnPlanChanged();
                                   }});
   status = member_->Recover(give_up);
   if (!status.ok()) return status;
+  if (status = MakeFollower(); !status.ok()) return status;
   security_.MakeAuth(&member_->replica());
   latency_ = std::make_unique<LatencyMonitor>(&common_, member_.get());
   backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
   services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
       &common_, &member_->threads(), &member_->replica(), &security_,
       &member_->peers().membership(), &member_->leadership(), &member_->maintenance(),
-      [this] { return Metrics(); }, &backup_->reader(), pki_ != nullptr});
+      [this] { return Metrics(); }, &backup_->reader(), &follower_->forwarder(), pki_ != nullptr});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
   const stelepb::BootRecord& boot = member_->boot().record();
-  protection_ = std::make_unique<Protection>(Protection::Surroundings{
-      Blocking(), pki_, root_password_hash_, boot.newly_restored() && !boot.forced(), boot.forced(),
-      [this] { security_.CloseFormerTransport(); }});
+  protection_ = std::make_unique<Protection>(
+      Protection::Surroundings{BlockingReplicaOf(common_, *member_), pki_, root_password_hash_,
+                               boot.newly_restored() && !boot.forced(), boot.forced(),
+                               [this] { security_.CloseFormerTransport(); }});
   if (pki_ != nullptr) {
     AddFetchKeysMethod(pki_, member_->peers().mutable_methods());
-    join_port_ = std::make_unique<JoinPort>(pki_, Blocking(), network_.get());
+    join_port_ =
+        std::make_unique<JoinPort>(pki_, BlockingReplicaOf(common_, *member_), network_.get());
     status = join_port_->Bind(common_.options);
   }
   if (status.ok()) status = listeners_->BindFronts(member_->peers().methods());
@@ -98,7 +104,9 @@ absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
   for (absl::Status logged;; logged = status) {
     if (absl::Status unusable = protection_->CheckNewAuthorities(); !unusable.ok()) return unusable;
     status = PrepareCluster();
+    if (status.ok()) status = follower_->Prepare();
     if (status.ok()) break;
+    if (Follower::IsFinal(status)) return status;
     if (status != logged) {
       spdlog::warn("cannot set up the cluster: {}; retrying", std::string(status.message()));
     }
@@ -112,10 +120,18 @@ absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
   return status;
 }
 
-BlockingReplica Node::Blocking() const {
-  Replica& replica = member_->replica();
-  return {&replica, &replica.reads(), &replica.proposals(), &member_->peers().membership(),
-          &common_.host};
+absl::Status Node::MakeFollower() {
+  const auto source_id = [this] {
+    return member_->replica().View()->follow().plan().source_cluster_id();
+  };
+  absl::StatusOr<std::unique_ptr<Source>> source =
+      OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id});
+  if (!source.ok()) return source.status();
+  source_ = *std::move(source);
+  follower_ =
+      std::make_unique<Follower>(FollowerSurroundings(common_, member_.get(), source_.get()));
+  member_->maintenance().CompactThrough(&follower_->forwarder());
+  return absl::OkStatus();
 }
 
 // What must be in the store before the first client is served.
@@ -137,13 +153,17 @@ void Node::Stop() {
   backup_->Stop();
   protection_.reset();
   join_port_.reset();
-  member_->Stop([this] { listeners_->CloseClientPorts(kDrainPatience); },
-                [this] { listeners_->CloseOtherPorts(); });
+  const auto close_client_ports = [this] {
+    listeners_->CloseClientPorts(kDrainPatience);
+    follower_->Stop();
+  };
+  member_->Stop(close_client_ports, [this] { listeners_->CloseOtherPorts(); });
 }
 
 void Node::OnApplied(const storage::ApplyOutput& output) {
   security_.OnAuthOutput(output);
   if (output.settings_changed) OnSettings();
+  follower_->OnApplied(output);
   // Only the member that took a request counts it, as with refusals.
   for (const auto& [request, excess] : output.quota_warnings) {
     if (member_->replica().proposals().IsAwaited(request)) services_->quotas().NoteWarning(excess);
@@ -187,6 +207,7 @@ MetricValues Node::Metrics() const {
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
   values.backup = std::make_shared<stelepb::BackupReport>();
   backup_->archiver().Report(values.backup.get());
+  follower_->Report(&values.follow);
   values.quotas = std::make_shared<std::vector<stelepb::QuotaUse>>(services_->quotas().Use(*view));
   values.scrub_rounds = member_->maintenance().scrub().rounds();
   values.scrub_bytes = member_->maintenance().scrub().bytes();

@@ -25,7 +25,9 @@
 namespace stele::server {
 
 class Backup;
+class Follower;
 class LatencyMonitor;
+class Source;
 
 class Node {
  public:
@@ -57,7 +59,7 @@ class Node {
 
  private:
   absl::Status Open();
-  BlockingReplica Blocking() const;
+  absl::Status MakeFollower();
   absl::Status PrepareCluster();
   MetricValues Metrics() const;
   void OnApplied(const storage::ApplyOutput& output);
@@ -78,6 +80,8 @@ class Node {
   std::unique_ptr<ClusterMember> member_;
   std::unique_ptr<LatencyMonitor> latency_;
   std::unique_ptr<Backup> backup_;
+  std::unique_ptr<Source> source_;
+  std::unique_ptr<Follower> follower_;
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;
   std::unique_ptr<JoinPort> join_port_;  // null without `pki_`

@@ -201,6 +201,10 @@ bool ApplyLoop::ApplyBatch() {
       BeginCompaction();
     }
   }
+  if (output.revisions_skipped) {
+    BeginCompaction();
+    counting_keys_ = true;
+  }
   std::vector<storage::CommandResult> results = std::move(output.results);
   // A few responses and watch events are sent from here, with one write for each connection.
   std::optional<RunSleepingLoops> sends_here;

@@ -71,7 +71,7 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   // wrong. The flush and the checkpoint run in the background. Applying stands still only if
   // another flush overtakes them.
   struct StoreCopy {
-    raft::EntryId last;  // the last entry in it
+    raft::EntryId last;        // the last entry in it
     Reader::View view;         // of the same state
     std::int64_t unix_ms = 0;  // when that was the current one
   };

@@ -64,6 +64,7 @@ bool AppliesUnsynced(const raft::Entry& entry) {
     case Command::kLeaseRevoke:
     case Command::kAlarm:
     case Command::kAuth:
+    case Command::kFollow:
     case Command::kStateCheck:
       return true;
     case Command::kSetting:

@@ -15,10 +15,18 @@ namespace {
 
 // Command.time_ms, which does not count against the limit on a request's size.
 constexpr std::size_t kTimeFieldBytes = 10;
+// The followed cluster may accept larger values than this one. The peer port takes 64 MiB.
+constexpr std::size_t kCopiedBytesMax = std::size_t{32} << 20U;
 
 bool MayChangeKeys(const stelepb::Command& command) {
   return command.has_put() || command.has_txn() || command.has_delete_range() ||
          command.has_lease_revoke();
+}
+
+bool NeedsSpace(const stelepb::Command& command) {
+  if (!command.has_follow()) return storage::CostOf(command) > 0;
+  const stelepb::FollowCommand& follow = command.follow();
+  return follow.has_revision() || follow.has_stage() || follow.has_drain();
 }
 
 storage::CommandResult Failure(std::uint64_t request_id, const absl::Status& status) {
@@ -74,16 +82,19 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
     } else if (waiters_.size() + overdue_ >= options_.waiting_max) {
       options_.hits->Note(Limit::kPendingWrites);
       refusal = TooManyRequestsError();
-    } else if (options_.space_is_short && options_.space_is_short() &&
-               storage::CostOf(*command) > 0) {
+    } else if (options_.space_is_short && options_.space_is_short() && NeedsSpace(*command)) {
       refusal = NoSpaceError();
     }
   }
   command->set_request_id(request_id);
+  command->clear_password();
   const bool finalizes = command->has_setting() && command->setting().name() == kFinalizeSetting;
   const storage::ApplyRule rule = finalizes ? common_rule_.load() : apply_rule_.load();
   command->set_apply_rule(static_cast<std::uint32_t>(rule));
   if (command->has_setting()) refusal.Update(CheckRuleOfSetting(command->setting().name(), rule));
+  if ((command->has_follow() || command->is_copied()) && rule < storage::ApplyRule::kRevocations) {
+    refusal.Update(NotFinalizedError("following, or a switch to a follower,"));
+  }
   // A restore to a point in time needs the times of all commands.
   const bool is_stamped = rule >= storage::ApplyRule::kSettings ||
                           (rule == storage::ApplyRule::kChangesStamped && MayChangeKeys(*command));
@@ -93,9 +104,9 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
   if (refusal.ok()) {
     bytes = command->SerializeAsString();
     size = bytes.size();
-    if (size > options_.command_bytes_max + (is_stamped ? kTimeFieldBytes : 0)) {
-      refusal = RequestTooLargeError();
-    }
+    const std::size_t size_max = options_.command_bytes_max + (is_stamped ? kTimeFieldBytes : 0) +
+                                 (command->has_follow() ? kCopiedBytesMax : 0);
+    if (size > size_max) refusal = RequestTooLargeError();
   }
   if (refusal.ok()) {
     const std::lock_guard lock(mutex_);

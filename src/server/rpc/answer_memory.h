@@ -24,10 +24,10 @@ class AnswerMemory : public std::enable_shared_from_this<AnswerMemory> {
   }
   // The same for anything that takes `size` bytes.
   template <class Content>
-    requires(!std::is_reference_v<Content>)
-  std::shared_ptr<const Content> Hold(Content&& content, std::size_t size) {
-    const auto held =
-        std::make_shared<const Held<Content>>(std::forward<Content>(content), size, shared_from_this());
+  requires(!std::is_reference_v<Content>) std::shared_ptr<const Content> Hold(Content&& content,
+                                                                              std::size_t size) {
+    const auto held = std::make_shared<const Held<Content>>(std::forward<Content>(content), size,
+                                                            shared_from_this());
     return {held, &held->content};
   }
 

@@ -42,6 +42,9 @@ class Proposer {
   // command failed. Fills command->request_id.
   virtual void Propose(stelepb::Command* command, Done done) = 0;
 
+  // Whether commands may go to another cluster, which needs Command.password.
+  virtual bool needs_passwords() const { return false; }
+
   // The same for a command that a client asked for: it carries the caller's name, and is proposed
   // again if it was refused only because users or roles had just changed.
   void ProposeFor(const std::shared_ptr<Call>& call, stelepb::Command* command, Done done);
@@ -167,11 +170,15 @@ class NodeFacts {
 // Gets a copy of this member's store, complete and unchanging.
 using BackupDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<storage::BackupSource>>)>;
 
+using FollowDone = absl::AnyInvocable<void(absl::StatusOr<stelepb::FollowResponse>)>;
+
 // What the handlers work with. Everything outlives the table.
 struct ClientPorts {
   const NodeFacts* facts = nullptr;
   Proposer* proposer = nullptr;
   Reader* reader = nullptr;
+  // For etcd's calls on keys, which on a follower also wait for the source. Null: `reader`.
+  Reader* key_reader = nullptr;
   CompactionWatch* compaction = nullptr;
   LeaseClock* lease_clock = nullptr;
   MemberChanger* members = nullptr;
@@ -198,6 +205,9 @@ struct ClientPorts {
   std::shared_ptr<LargeAnswers> large_answers;  // none: they are made like all others
   // For Stele.Report and Stele.Watchers; both leave the header empty.
   std::function<void(stelepb::ReportResponse*)> report = [](stelepb::ReportResponse*) {};
+  // For Stele.Follow. The header has only the revision.
+  std::function<void(const stelepb::FollowRequest&, FollowDone)> follow =
+      [](const stelepb::FollowRequest&, FollowDone done) { done(stelepb::FollowResponse()); };
   using WatchersListed = std::function<void(stelepb::WatchersResponse*)>;
   std::function<void(std::size_t limit, WatchersListed)> list_watchers;
 };

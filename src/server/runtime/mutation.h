@@ -27,6 +27,9 @@ enum class Mutation : std::uint8_t {
   kSnapshotErases,  // a snapshot does
   // CA rotation.
   kRotationByMajority,  // a step does not wait for a minority of the members
+  // Following.
+  kPromotesEarly,       // a promotion does not wait for the source's last revision
+  kReadsWithoutSource,  // a linearizable read does not ask the source
 };
 
 inline Mutation planted_mutation = Mutation::kNone;

@@ -144,6 +144,7 @@ const std::vector<Cell>& Cells() {
       {"stelepb.Stele/Quotas", "", Least::kRoot},
       {"stelepb.Stele/ListSettings", "", Least::kRoot},
       {"stelepb.Stele/ChangeSetting", "name: 'a'", Least::kRoot},
+      {"stelepb.Stele/Follow", "", Least::kRoot},
       {"stelepb.Stele/Report", "", Least::kUser},
       {"stelepb.Stele/Activity", "", Least::kRoot},
       {"stelepb.Stele/Watchers", "", Least::kRoot},

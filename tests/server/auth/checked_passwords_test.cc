@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <ctime>
 #include <string>
 
 #include "src/server/auth/password.h"
-#include <ctime>
 
 namespace stele::server {
 namespace {

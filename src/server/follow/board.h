@@ -1,0 +1,76 @@
+// What the parts of following have measured on this member, for each other and for the report.
+// Any thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "proto/follow.pb.h"
+#include "src/server/runtime/clock.h"
+
+namespace stele::server {
+
+inline constexpr char kReachTask[] = "cannot reach the source";
+
+class Board {
+ public:
+  // `clock` outlives this object.
+  explicit Board(const Clock* clock) : clock_(*clock) {}
+
+  // Forgets the revisions, because the direction or the leader has changed.
+  void ResetLag();
+  // The cluster that takes the writes has this revision now.
+  void NoteWritten(std::int64_t revision);
+  // The other one has reached this one.
+  void NoteArrived(std::int64_t revision);
+  std::int64_t written() const;
+  std::int64_t arrived() const;
+
+  // ApplyOutput's lists, and the revision after them.
+  void NoteWrites(const std::vector<std::int64_t>& copied,
+                  const std::vector<std::int64_t>& forwarded, std::int64_t revision);
+  // The time since the last write to the source that no member has forwarded.
+  absl::Duration SinceDirectWrite();
+
+  // An empty text ends it.
+  void SetActivity(std::string activity, std::uint64_t done = 0, std::uint64_t total = 0);
+  void SetSourceClients(std::vector<std::string> signs);
+  // An error counts as a problem once the task has failed for a few seconds.
+  void SetOutcome(const std::string& task, const absl::Status& status);
+
+  // The lag is reported only if `keeps_equal`.
+  void Report(bool keeps_equal, stelepb::FollowReport* report) const;
+
+ private:
+  struct Failure {
+    std::string message;
+    absl::Duration since;
+  };
+  void SweepWrites();
+
+  const Clock& clock_;
+  mutable std::mutex mutex_;  // guards what follows
+  std::int64_t written_ = 0;
+  std::int64_t arrived_ = 0;
+  absl::Duration written_at_ = clock_.Now();
+  std::deque<std::pair<std::int64_t, absl::Duration>> under_way_;  // revisions, and since when
+  absl::Duration last_lag_;
+  std::map<std::int64_t, absl::Duration> unclaimed_;
+  std::set<std::int64_t> claims_;  // of revisions that have not arrived
+  absl::Duration direct_write_at_ = -absl::InfiniteDuration();
+  std::string activity_;
+  int percent_ = 0;
+  std::vector<std::string> source_clients_;
+  std::map<std::string, Failure> failures_;  // by task
+};
+
+}  // namespace stele::server

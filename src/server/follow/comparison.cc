@@ -1,0 +1,101 @@
+#include "src/server/follow/comparison.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "fmt/format.h"
+#include "src/server/follow/source_poll.h"
+#include "src/storage/follow/follow_rules.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kHashTimeout = absl::Minutes(2);
+constexpr absl::Duration kCatchUpTime = absl::Seconds(10);
+
+struct HashResult {
+  std::int64_t revision = 0;
+  bool is_equal = false;
+};
+
+// The hashes are comparable only with the same compact revision.
+absl::Status CompactAsSource(const FollowMember& member, std::int64_t revision) {
+  const Reader::View view = member.View();
+  if (revision <= std::max<std::int64_t>(view->compact_revision(), 0)) return absl::OkStatus();
+  stelepb::Command command;
+  command.mutable_compact()->set_revision(revision);
+  command.set_is_copied(!storage::ServesAlone(view->follow().plan()));
+  const absl::Status status = member.replica.Propose(std::move(command));
+  return absl::IsOutOfRange(status) ? absl::OkStatus() : status;
+}
+
+absl::StatusOr<HashResult> CompareMember(const FollowMember& member, int endpoint) {
+  if (const auto barrier = member.Barrier(kSourceTimeout, endpoint); !barrier.ok()) {
+    return barrier.status();
+  }
+  const auto theirs = member.Call<etcdserverpb::HashKVResponse>(
+      {"/etcdserverpb.Maintenance/HashKV", "", kHashTimeout, endpoint});
+  if (!theirs.ok()) return theirs.status();
+  const std::int64_t revision = theirs->header().revision();
+  if (!member.AwaitRevision(revision, kCatchUpTime).ok()) {
+    return absl::UnavailableError("this cluster has not reached the source's revision");
+  }
+  if (absl::Status status = CompactAsSource(member, theirs->compact_revision()); !status.ok()) {
+    return status;
+  }
+  const Reader::View view = member.View();
+  if (view->compact_revision() > std::max<std::int64_t>(theirs->compact_revision(), 0)) {
+    return absl::UnavailableError(
+        fmt::format("the source is not yet compacted at revision {}", view->compact_revision()));
+  }
+  const absl::StatusOr<storage::KvHash> ours = view->HashKv(revision);
+  if (!ours.ok()) return ours.status();
+  return HashResult{revision, ours->hash == theirs->hash()};
+}
+
+absl::Status RecordComparison(const FollowMember& member, const stelepb::FollowPlan& before,
+                              const Comparison& comparison, std::int64_t revision) {
+  const auto barrier = member.Barrier();
+  const auto index = barrier.ok() ? ReadSourceIndex(member, *barrier) : barrier.status();
+  const std::uint64_t applied = index.ok() ? index->value_or(0) : 0;
+  return member.Amend([&](stelepb::FollowPlan* plan) {
+    const bool is_equal = comparison.difference.empty();
+    plan->set_difference(comparison.difference);
+    plan->set_equal_revision(is_equal ? revision : 0);
+    plan->set_equal_time_ms(is_equal ? member.replica.host->UnixMilliseconds() : 0);
+    plan->set_source_index(std::max(plan->source_index(), applied));
+    return plan->halt().empty() && plan->phase() == before.phase() &&
+           plan->promotions() == before.promotions();
+  });
+}
+
+}  // namespace
+
+absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member) {
+  const stelepb::FollowPlan before = member.Plan();
+  const std::vector<std::string>& endpoints = member.source->endpoints();
+  Comparison comparison;
+  std::int64_t revision = 0;
+  absl::Status failure = absl::UnavailableError("this member was started without --follow");
+  for (std::size_t i = 0; i < endpoints.size() && member.Leads(); ++i) {
+    const absl::StatusOr<HashResult> result = CompareMember(member, static_cast<int>(i));
+    if (!result.ok()) {
+      if (i == 0 || !IsUnreachable(result.status())) failure = result.status();
+      continue;
+    }
+    revision = std::max(revision, result->revision);
+    comparison.equal_members += result->is_equal ? 1 : 0;
+    if (result->is_equal || !comparison.difference.empty()) continue;
+    comparison.difference = fmt::format("the hash of {} at revision {} differs from this cluster's",
+                                        endpoints[i], result->revision);
+  }
+  if (revision == 0) return failure;
+  if (comparison.equal_members > 0 && !comparison.difference.empty()) {
+    comparison.difference += ", and from that of another member of the source";
+  }
+  const absl::Status status = RecordComparison(member, before, comparison, revision);
+  if (!status.ok()) return status;
+  return comparison;
+}
+
+}  // namespace stele::server

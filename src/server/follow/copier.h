@@ -1,0 +1,14 @@
+// Copies a snapshot of the source: the first one, and another after falling behind a compaction.
+// The copy is staged through the log, and replaces the keys only once all of it is there.
+#pragma once
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+// On the leader. Both block.
+absl::Status CopySnapshot(const FollowMember& member);
+// Finishes a load that has begun. That does not need the source.
+absl::Status DrainCopy(const FollowMember& member);
+
+}  // namespace stele::server

@@ -1,0 +1,119 @@
+#include "src/server/follow/fence.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "spdlog/spdlog.h"
+
+namespace stele::server {
+namespace {
+
+using stelepb::FollowRequest;
+
+absl::StatusOr<stelepb::FollowResponse> TellStele(const FollowMember& member,
+                                                  FollowRequest::Action action, std::uint64_t fence,
+                                                  std::uint64_t generation,
+                                                  absl::Duration timeout) {
+  FollowRequest request;
+  request.set_action(action);
+  request.set_id(fence);
+  request.set_cluster_id(member.replica.facts->cluster_id());
+  request.set_generation(generation);
+  return member.Call<stelepb::FollowResponse>(
+      {"/stelepb.Stele/Follow", request.SerializeAsString(), timeout});
+}
+
+absl::Status SetAlarm(const FollowMember& member, etcdserverpb::AlarmRequest::AlarmAction action,
+                      std::uint64_t fence, absl::Duration timeout) {
+  etcdserverpb::AlarmRequest request;
+  request.set_action(action);
+  request.set_memberid(fence);
+  request.set_alarm(etcdserverpb::CORRUPT);
+  return member
+      .Call<etcdserverpb::AlarmResponse>(
+          {"/etcdserverpb.Maintenance/Alarm", request.SerializeAsString(), timeout})
+      .status();
+}
+
+// `text` is like "memberID:123 alarm:CORRUPT ". Listing the alarms would write to etcd's log.
+std::uint64_t MemberOfAlarm(const std::string& text) {
+  const std::size_t begin = text.find_first_of("0123456789");
+  std::uint64_t id = 0;
+  const bool has_id = begin != std::string::npos &&
+                      absl::SimpleAtoi(text.substr(begin, text.find(' ', begin) - begin), &id);
+  return has_id ? id : 0;
+}
+
+bool IsDead(const stelepb::FollowPlan& plan, std::uint64_t fence) {
+  return std::ranges::count(plan.dead_fences(), fence) > 0;
+}
+
+}  // namespace
+
+bool SourceState::Has(std::uint64_t fence) const { return std::ranges::count(fences, fence) > 0; }
+
+bool SourceState::IsFrozenByOther(const stelepb::FollowPlan& plan) const {
+  return follows_this_cluster || std::ranges::any_of(fences, [&](std::uint64_t fence) {
+           return fence != plan.fence() && !IsDead(plan, fence);
+         });
+}
+
+absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Duration timeout) {
+  const auto status =
+      member.Call<etcdserverpb::StatusResponse>({"/etcdserverpb.Maintenance/Status", "", timeout});
+  if (!status.ok()) return status.status();
+  SourceState state;
+  state.revision = status->header().revision();
+  state.bytes = status->dbsize();
+  for (const std::string& error : status->errors()) {
+    if (absl::StrContains(error, "CORRUPT")) state.fences.push_back(MemberOfAlarm(error));
+    state.is_out_of_space |= absl::StrContains(error, "NOSPACE");
+  }
+  const auto stele = TellStele(member, FollowRequest::STATUS, 0, 0, timeout);
+  if (absl::IsUnimplemented(stele.status())) return state;
+  if (!stele.ok()) return stele.status();
+  const stelepb::FollowPlan& plan = stele->plan();
+  state.is_stele = true;
+  state.bytes = status->dbsizeinuse();
+  state.generation = plan.generation();
+  if (plan.phase() == stelepb::FollowPlan::DEMOTED) state.fences.push_back(plan.fence());
+  state.follows_this_cluster = plan.source_cluster_id() == member.replica.facts->cluster_id() &&
+                               (plan.phase() == stelepb::FollowPlan::FOLLOWING ||
+                                plan.phase() == stelepb::FollowPlan::FREEZING);
+  return state;
+}
+
+absl::StatusOr<stelepb::FollowResponse> RaiseFence(const FollowMember& member, bool is_stele,
+                                                   const stelepb::FollowPlan& plan,
+                                                   absl::Duration timeout) {
+  if (is_stele) {
+    return TellStele(member, FollowRequest::DEMOTE, plan.fence(), plan.generation(), timeout);
+  }
+  const absl::Status status =
+      SetAlarm(member, etcdserverpb::AlarmRequest::ACTIVATE, plan.fence(), timeout);
+  if (!status.ok()) return status;
+  return stelepb::FollowResponse();
+}
+
+absl::Status LiftDeadFences(const FollowMember& member, const SourceState& source,
+                            const stelepb::FollowPlan& plan) {
+  absl::Status status;
+  for (const std::uint64_t fence : source.fences) {
+    if (!IsDead(plan, fence)) continue;
+    spdlog::info("follow: unfreezing the source");
+    status.Update(
+        source.is_stele
+            ? TellStele(member, FollowRequest::RELEASE, fence, 0, kSourceTimeout).status()
+            : SetAlarm(member, etcdserverpb::AlarmRequest::DEACTIVATE, fence, kSourceTimeout));
+  }
+  return status;
+}
+
+absl::Status ConfirmDemotion(const FollowMember& member, const stelepb::FollowPlan& plan) {
+  return TellStele(member, FollowRequest::CONFIRM, plan.fence(), plan.generation(), kSourceTimeout)
+      .status();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,38 @@
+// Freezes the source: etcd with a CORRUPT alarm whose member ID is the fence's, and Stele with an
+// entry in its log. All calls block.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+struct SourceState {
+  // It knows Stele.Follow. An earlier release is treated as etcd.
+  bool is_stele = false;
+  std::vector<std::uint64_t> fences;  // whoever has raised them
+  bool is_out_of_space = false;
+  bool follows_this_cluster = false;
+  std::uint64_t generation = 0;
+  std::int64_t revision = 0;  // of the member that has answered
+  std::int64_t bytes = 0;
+
+  bool Has(std::uint64_t fence) const;
+  bool IsFrozenByOther(const stelepb::FollowPlan& plan) const;
+};
+
+absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Duration timeout);
+
+// Raises the fence of the plan. The response is Stele's, and empty for etcd.
+absl::StatusOr<stelepb::FollowResponse> RaiseFence(const FollowMember& member, bool is_stele,
+                                                   const stelepb::FollowPlan& plan,
+                                                   absl::Duration timeout);
+// Lifts those of the source's fences that the plan has given up.
+absl::Status LiftDeadFences(const FollowMember& member, const SourceState& source,
+                            const stelepb::FollowPlan& plan);
+// Lets a frozen Stele follow this cluster.
+absl::Status ConfirmDemotion(const FollowMember& member, const stelepb::FollowPlan& plan);
+
+}  // namespace stele::server

@@ -1,0 +1,70 @@
+// What the threads of following do with their own member and with the source. The methods block,
+// for a bounded time.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "src/server/enrolment/blocking_replica.h"
+#include "src/server/follow/board.h"
+#include "src/server/follow/source.h"
+#include "src/server/follow/view_waits.h"
+
+namespace stele::server {
+
+inline constexpr absl::Duration kSourceTimeout = absl::Seconds(5);
+
+// A linearizable read that returns nothing, as a Txn. So the source's count of Range calls is
+// that of its other clients.
+SourceCall BarrierCall(absl::Duration timeout = kSourceTimeout, int endpoint = kAnyEndpoint);
+
+template <class Response>
+absl::StatusOr<Response> Parsed(const absl::StatusOr<std::string>& bytes) {
+  if (!bytes.ok()) return bytes.status();
+  Response response;
+  if (!response.ParseFromString(*bytes)) return absl::InternalError("a malformed response");
+  return response;
+}
+
+// Everything outlives this object.
+struct FollowMember {
+  BlockingReplica replica;
+  Source* source;
+  ViewWaits* waits;
+  Board* board;
+  std::function<bool()> is_leader;
+  std::function<bool()> is_disk_short;
+  const std::atomic<bool>* is_stopping;
+
+  absl::Duration Now() const { return replica.host->Now(); }
+  Reader::View View() const { return replica.reader->Serializable(); }
+  stelepb::FollowPlan Plan() const { return View()->follow().plan(); }
+  bool Leads() const { return !*is_stopping && is_leader(); }
+  absl::StatusOr<Reader::View> AwaitView(ViewWaits::Condition condition,
+                                         absl::Duration patience) const;
+  absl::StatusOr<Reader::View> AwaitRevision(std::int64_t revision, absl::Duration patience) const;
+
+  absl::Status Propose(stelepb::FollowCommand change) const;
+  // Commits what `change` makes of the current plan, unless it returns false or changes nothing.
+  absl::Status Amend(const std::function<bool(stelepb::FollowPlan*)>& change,
+                     std::int64_t if_revision = 0, std::int64_t jump = 0) const;
+  // Gives up keeping the clusters equal, unless there was a switch since `seen`.
+  absl::Status Halt(const stelepb::FollowPlan& seen, const std::string& reason) const;
+
+  // Makes the calls, many at a time, and returns their results in order.
+  std::vector<absl::StatusOr<std::string>> CallAll(std::vector<SourceCall> calls) const;
+  template <class Response>
+  absl::StatusOr<Response> Call(SourceCall call) const {
+    return Parsed<Response>(CallAll({std::move(call)}).front());
+  }
+  // The source's revision, and who has answered.
+  absl::StatusOr<etcdserverpb::ResponseHeader> Barrier(absl::Duration timeout = kSourceTimeout,
+                                                       int endpoint = kAnyEndpoint) const;
+  // A snapshot, with its progress on the board.
+  absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadCopy(const std::string& activity) const;
+};
+
+}  // namespace stele::server

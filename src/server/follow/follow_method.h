@@ -1,0 +1,12 @@
+// Stele.Follow: records a request of an operator, or of a follower of this cluster.
+#pragma once
+
+#include "src/server/rpc/ports.h"
+
+namespace stele::server {
+
+// Any thread; returns at once. Both pointers outlive `done`.
+void AnswerFollowRequest(Reader* reader, Proposer* proposer, const stelepb::FollowRequest& request,
+                         FollowDone done);
+
+}  // namespace stele::server

@@ -1,0 +1,285 @@
+#include "src/server/follow/follower.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "fmt/format.h"
+#include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/server/follow/comparison.h"
+#include "src/server/follow/mirror.h"
+#include "src/server/follow/source_poll.h"
+#include "src/server/follow/source_users.h"
+#include "src/storage/follow/follow_rules.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kTickInterval = absl::Milliseconds(200);
+constexpr absl::Duration kSourceLookInterval = absl::Seconds(3);
+constexpr absl::Duration kRecheckAfter = absl::Seconds(5);
+constexpr int kDifferencesToHalt = 3;
+// A member that is cut off must not keep the source's leases alive for ever.
+constexpr absl::Duration kUpkeepWithoutLeaderMax = absl::Minutes(1);
+constexpr absl::Duration kLagProblem = absl::Seconds(10);
+
+absl::Status HasOwnKeysError() {
+  return absl::FailedPreconditionError(
+      "--follow: this cluster has keys of its own. Remove the flag to keep serving them, or start "
+      "all members with empty data directories to follow");
+}
+
+bool KeepsEqual(const stelepb::FollowPlan& plan) {
+  return storage::TakesCopies(plan) || ShipsToSource(plan);
+}
+
+std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan) {
+  std::vector<std::string> problems;
+  if (!plan.halt().empty()) problems.push_back(plan.halt());
+  if (!plan.difference().empty() && plan.halt().empty()) problems.push_back(plan.difference());
+  if (plan.is_source_frozen_by_other()) {
+    problems.emplace_back(
+        "the source takes no writes: it has a CORRUPT alarm, another follower has been promoted, "
+        "or it follows this cluster");
+  }
+  if (plan.unmatched_revision() > 0) {
+    problems.push_back(
+        fmt::format("revisions {} to {} of the former source are not in this cluster",
+                    plan.promoted_revision() + 1, plan.unmatched_revision()));
+  }
+  if (plan.phase() == stelepb::FollowPlan::DEMOTED) {
+    problems.push_back(fmt::format("cluster {:x} has frozen this one in order to replace it",
+                                   plan.source_cluster_id()));
+  }
+  return problems;
+}
+
+}  // namespace
+
+Follower::Follower(const Surroundings& around)
+    : after_(around.after),
+      check_interval_(around.check_interval),
+      waits_(around.replica.host, around.replica.reader),
+      board_(around.replica.host),
+      member_{around.replica,   around.source,        &waits_,      &board_,
+              around.is_leader, around.is_disk_short, &is_stopping_},
+      forwarder_({around.replica.host, around.replica.proposer, around.replica.reader,
+                  around.leases, around.source, &waits_, around.after, around.request_timeout}),
+      switchover_(&member_, &clients_, around.quota_bytes) {
+  OnPlanChanged();
+}
+
+absl::Status Follower::Prepare() {
+  if (member_.source->endpoints().empty()) return absl::OkStatus();
+  if (member_.Plan().phase() == stelepb::FollowPlan::ALONE) {
+    if (absl::Status status = Begin(); !status.ok()) return status;
+  }
+  const Reader::View view = member_.View();
+  if (!view->follow().plan().awaits_users() || view->auth().enabled()) return absl::OkStatus();
+  return absl::UnavailableError("clients are served once the source's snapshot is downloaded");
+}
+
+bool Follower::IsFinal(const absl::Status& status) { return status == HasOwnKeysError(); }
+
+absl::Status Follower::Begin() const {
+  const absl::StatusOr<Reader::View> view = member_.replica.Read();
+  if (!view.ok()) return view.status();
+  if ((*view)->follow().plan().phase() != stelepb::FollowPlan::ALONE) return absl::OkStatus();
+  if ((*view)->current_revision() != 1) return HasOwnKeysError();
+  const auto barrier = member_.Barrier();
+  const auto index = barrier.ok() ? ReadSourceIndex(member_, *barrier) : barrier.status();
+  const auto users = index.ok() ? ReadUsersVersion(member_, kSourceTimeout) : index.status();
+  absl::Status status = users.status();
+  if (status.ok()) {
+    status = member_.Amend([&](stelepb::FollowPlan* plan) {
+      if (plan->phase() != stelepb::FollowPlan::ALONE) return false;
+      plan->set_phase(stelepb::FollowPlan::FOLLOWING);
+      plan->set_source_cluster_id(barrier->cluster_id());
+      plan->set_source_index(index->value_or(0));
+      plan->set_awaits_users(!users->has_value() || (*users)->is_enabled);
+      return true;
+    });
+  }
+  return Prefix("--follow: ", status);
+}
+
+void Follower::Stop() {
+  is_stopping_ = true;
+  waits_.Stop();
+  member_.source->Stop();
+  std::unique_lock lock(mutex_);
+  const auto tasks = std::exchange(tasks_, {});
+  lock.unlock();
+}
+
+void Follower::OnApplied(const storage::ApplyOutput& output) {
+  if (output.follow_changed) OnPlanChanged();
+  if (!is_active_) return;
+  waits_.Check();
+  if (!output.copied_writes.empty() || !output.forwarded_writes.empty()) {
+    board_.NoteWrites(output.copied_writes, output.forwarded_writes, output.current_revision);
+  }
+  if (storage::TakesCopies(member_.View()->follow().plan())) {
+    board_.NoteArrived(output.current_revision);
+  }
+}
+
+void Follower::OnPlanChanged() {
+  const Reader::View view = member_.View();
+  const stelepb::FollowPlan& plan = view->follow().plan();
+  forwarder_.OnPlan(plan);
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(plan_version_, view->follow().version()) == view->follow().version()) return;
+  for (const auto& task : tasks_) task->Wake();
+  if (is_stopping_ || (plan.is_finished() && !plan.has_request()) || is_active_.exchange(true))
+    return;
+  StartTask("follow-poll", kReachTask, absl::Milliseconds(500),
+            [this] { return PollSource(member_); });
+  StartTask("follow-data", kCopyTask, absl::Milliseconds(250), [this] { return MoveData(); });
+  StartTask("follow-leases", "cannot keep the leases equal", absl::Milliseconds(250),
+            [this] { return KeepLeases(); });
+  StartTask("follow-check", "cannot compare with the source", absl::Milliseconds(500),
+            [this] { return Check(); });
+  StartTask("follow-switch", "cannot finish the switch", absl::Milliseconds(100),
+            [this] { return switchover_.Run(); });
+  after_(kTickInterval, [this] { Tick(); });
+}
+
+void Follower::StartTask(const char* name, const char* what, absl::Duration interval,
+                         const std::function<absl::Status()>& task) {
+  const auto run = [this, what, task] {
+    absl::Status status = is_stopping_ ? absl::OkStatus() : task();
+    // The next round begins with the new state.
+    if (is_stopping_ || absl::IsCancelled(status) || status == storage::FollowStateChangedError()) {
+      return absl::CancelledError();
+    }
+    board_.SetOutcome(what, status);
+    return status;
+  };
+  tasks_.push_back(std::make_unique<RepeatingTask>(
+      member_.replica.host, std::string("follow: ") + what, interval, run, name));
+}
+
+// It needs no thread, so that the source cannot delay it.
+void Follower::Tick() {
+  waits_.Check();
+  const Reader::View view = member_.View();
+  const bool ships = ShipsToSource(view->follow().plan());
+  const std::tuple lag_of(member_.replica.facts->raft_term(), member_.is_leader(), ships);
+  if (std::exchange(lag_of_, lag_of) != lag_of) board_.ResetLag();
+  if (ships) board_.NoteWritten(view->current_revision());
+  const std::vector<std::int64_t> revisions = forwarder_.TakeForwarded();
+  if (!revisions.empty()) {
+    stelepb::Command command;
+    command.mutable_caller()->set_server(true);
+    command.mutable_follow()->mutable_forwarded()->mutable_revisions()->Assign(revisions.begin(),
+                                                                               revisions.end());
+    member_.replica.proposer->Propose(&command, [](const storage::CommandResult&) {});
+  }
+  if (!is_stopping_) after_(kTickInterval, [this] { Tick(); });
+}
+
+absl::Status Follower::MoveData() {
+  if (!member_.Leads()) return absl::OkStatus();
+  const stelepb::FollowState state = member_.View()->follow();
+  if (ShipsToSource(state.plan())) return shipper_.Run();
+  const bool has_work = storage::TakesCopies(state.plan()) || state.copy().has_load();
+  return has_work ? MirrorSource(member_) : absl::OkStatus();
+}
+
+// Every member renews the leases of a source that is kept current, so that an election here does
+// not let them expire.
+absl::Status Follower::KeepLeases() {
+  const absl::Duration began = member_.Now();
+  if (member_.replica.facts->has_leader()) leader_seen_at_ = began;
+  if (began < leases_due_) return absl::CancelledError();
+  const stelepb::FollowState state = member_.View()->follow();
+  absl::Status status;
+  if (ShipsToSource(state.plan()) && began - leader_seen_at_ < kUpkeepWithoutLeaderMax) {
+    status = upkeep_.Renew(member_, absl::Seconds(1));
+  } else if (member_.Leads() && storage::TakesCopies(state.plan()) &&
+             storage::HasReadableKeys(state) && !HoldsRequests(state.plan())) {
+    status = CopySourceLeases(member_, /*rereads_ttls=*/false, kSourceTimeout);
+    // Long lists take a tenth of the time at most.
+    if (status.ok()) leases_due_ = began + std::max(absl::Seconds(1), 10 * (member_.Now() - began));
+  }
+  return status;
+}
+
+absl::Status Follower::Check() {
+  const stelepb::FollowState state = member_.View()->follow();
+  if (!member_.Leads() || !KeepsEqual(state.plan()) || !storage::HasReadableKeys(state) ||
+      state.plan().is_source_frozen_by_other()) {
+    hashes_due_ = absl::ZeroDuration();
+    differences_ = 0;
+    return absl::OkStatus();
+  }
+  if (state.plan().has_request()) return absl::CancelledError();  // the switch does its own checks
+  absl::Status status;
+  const bool looks = storage::TakesCopies(state.plan()) && member_.Now() >= look_due_;
+  if (looks) {
+    clients_.Look(member_);
+    const absl::Duration began = member_.Now();
+    status = CheckUsers();
+    // Snapshots for the users take a fifth of the time at most.
+    look_due_ = began + std::max(kSourceLookInterval, 5 * (member_.Now() - began));
+  }
+  const bool is_unproven = state.plan().equal_revision() == 0 && check_status_.ok() && looks;
+  if (member_.Now() >= hashes_due_ || (is_unproven && state.plan().difference().empty())) {
+    check_status_ = CheckHashes();
+  } else if (!looks) {
+    return absl::CancelledError();
+  }
+  status.Update(check_status_);
+  return status;
+}
+
+absl::Status Follower::CheckUsers() {
+  const auto version = ReadUsersVersion(member_, kSourceTimeout);
+  if (!version.ok()) return version.status();
+  // etcd 3.4 does not tell of a change, so its users are copied with each comparison.
+  if (!version->has_value()) {
+    return member_.Now() >= hashes_due_ ? RefreshUsers(member_) : absl::OkStatus();
+  }
+  // A forwarded change reaches this cluster a moment after the source.
+  const auto is_equal = [wanted = **version](const storage::ReadView& view) {
+    return UsersVersionOf(view) == wanted;
+  };
+  return member_.AwaitView(is_equal, kTickInterval).ok() ? absl::OkStatus() : RefreshUsers(member_);
+}
+
+absl::Status Follower::CheckHashes() {
+  const stelepb::FollowPlan before = member_.Plan();
+  const absl::StatusOr<Comparison> comparison = CompareWithSource(member_);
+  const bool all_differ = comparison.ok() && comparison->equal_members == 0;
+  const bool is_decided = comparison.ok() && !all_differ;
+  hashes_due_ =
+      member_.Now() + (is_decided ? check_interval_ : std::min(check_interval_, kRecheckAfter));
+  if (is_decided) differences_ = 0;
+  if (all_differ && ++differences_ >= kDifferencesToHalt) {
+    return member_.Halt(before, "the clusters have different data: " + comparison->difference);
+  }
+  return comparison.status();
+}
+
+void Follower::Report(stelepb::FollowReport* report) const {
+  const stelepb::FollowState state = member_.View()->follow();
+  if (state.plan().phase() == stelepb::FollowPlan::ALONE) return;
+  *report->mutable_plan() = state.plan();
+  const std::vector<std::string>& endpoints = member_.source->endpoints();
+  report->mutable_endpoints()->Assign(endpoints.begin(), endpoints.end());
+  report->set_has_copy(storage::HasReadableKeys(state));
+  report->set_leads(member_.is_leader());
+  if (state.plan().is_finished()) return;
+  if (report->leads()) {
+    for (std::string& problem : ProblemsOf(state.plan())) report->add_problems(std::move(problem));
+  }
+  board_.Report(KeepsEqual(state.plan()), report);
+  const absl::Duration lag = absl::Milliseconds(report->lag_ms());
+  if (report->problems().empty() && report->has_copy() && lag > kLagProblem) {
+    report->add_problems(fmt::format("the lag is {} s", absl::ToInt64Seconds(lag)));
+  }
+}
+
+}  // namespace stele::server

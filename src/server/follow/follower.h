@@ -1,0 +1,96 @@
+// The part of a member that follows another cluster. Its threads start only once the store has a
+// record of following.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "src/server/enrolment/repeating_task.h"
+#include "src/server/follow/follow_member.h"
+#include "src/server/follow/forwarder.h"
+#include "src/server/follow/shipper.h"
+#include "src/server/follow/source_clients.h"
+#include "src/server/follow/source_leases.h"
+#include "src/server/follow/switchover.h"
+
+namespace stele::server {
+
+class Follower {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    BlockingReplica replica;
+    LeaseClock* leases;
+    Source* source;
+    std::function<bool()> is_leader;
+    std::function<bool()> is_disk_short;
+    std::function<void(absl::Duration, std::function<void()>)> after;
+    absl::Duration request_timeout;
+    absl::Duration check_interval;
+    std::int64_t quota_bytes;
+  };
+
+  explicit Follower(const Surroundings& around);
+  ~Follower() { is_stopping_ = true; }
+  Follower(const Follower&) = delete;
+  Follower& operator=(const Follower&) = delete;
+
+  // Before clients are served: begins to follow if the member has a source and no data. Blocks.
+  // An error is worth another attempt, unless it IsFinal.
+  absl::Status Prepare();
+  static bool IsFinal(const absl::Status& status);
+  // Before the member stops. Joins the threads.
+  void Stop();
+
+  // On the apply thread.
+  void OnApplied(const storage::ApplyOutput& output);
+  void OnPlanChanged();
+
+  Forwarder& forwarder() { return forwarder_; }
+  // Leaves the report empty if the cluster has nothing to do with another. Any thread.
+  void Report(stelepb::FollowReport* report) const;
+
+ private:
+  absl::Status Begin() const;
+  void StartTask(const char* name, const char* what, absl::Duration interval,
+                 const std::function<absl::Status()>& task);
+  // These run on the tasks' threads.
+  absl::Status MoveData();
+  absl::Status KeepLeases();
+  absl::Status Check();
+  absl::Status CheckUsers();
+  absl::Status CheckHashes();
+  void Tick();
+
+  const std::function<void(absl::Duration, std::function<void()>)> after_;
+  const absl::Duration check_interval_;
+  std::atomic<bool> is_stopping_ = false;
+  std::atomic<bool> is_active_ = false;
+  ViewWaits waits_;
+  Board board_;
+  const FollowMember member_;
+  Forwarder forwarder_;
+  SourceClients clients_;
+  Shipper shipper_{&member_};
+  Switchover switchover_;
+  LeaseUpkeep upkeep_;
+
+  // Each belongs to one task.
+  std::tuple<std::uint64_t, bool, bool> lag_of_;  // the term, whether it leads, the direction
+  absl::Duration leases_due_;
+  absl::Duration leader_seen_at_ = -absl::InfiniteDuration();
+  absl::Duration look_due_;
+  absl::Duration hashes_due_;
+  absl::Status check_status_;
+  int differences_ = 0;
+
+  std::mutex mutex_;  // guards what follows
+  std::uint64_t plan_version_ = 0;
+  std::vector<std::unique_ptr<RepeatingTask>> tasks_;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,322 @@
+#include "src/server/follow/forwarder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "src/server/follow/follow_member.h"
+#include "src/server/follow/forwarded_call.h"
+#include "src/server/follow/source_leases.h"
+#include "src/server/follow/switch_rules.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/runtime/mutation.h"
+#include "src/storage/auth/request_needs.h"
+#include "src/storage/follow/follow_rules.h"
+#include "src/storage/mvcc/errors.h"
+#include "src/storage/state_machine/command_cost.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kRetryPause = absl::Milliseconds(20);
+// For calls that can be repeated, so that another member of the source gets its turn.
+constexpr absl::Duration kRepeatableTimeout = absl::Seconds(2);
+// A compaction waits so long for a source that is kept current. That covers the time in which a new
+// leader writes nothing to it.
+constexpr absl::Duration kCompactionDelayMax = absl::Seconds(20);
+constexpr absl::Duration kCompactionPause = absl::Milliseconds(100);
+
+// The call had no effect, and the cause will probably pass.
+bool IsPassingRefusal(const absl::Status& status) {
+  return status == storage::CorruptError() || status == storage::NotServingError() ||
+         status == NoLeaderError();
+}
+
+bool MayForward(const stelepb::FollowState& state) {
+  return storage::TakesCopies(state.plan()) && !state.plan().is_source_frozen_by_other() &&
+         storage::HasReadableKeys(state);
+}
+
+}  // namespace
+
+// One request. It is routed again, until its deadline, whenever a side refuses it without effect.
+class Forwarder::Errand : public std::enable_shared_from_this<Errand> {
+ public:
+  explicit Errand(Forwarder* forwarder)
+      : around_(forwarder->around_), began_(around_.clock->Now()) {}
+  virtual ~Errand() = default;
+  Errand(const Errand&) = delete;
+  Errand& operator=(const Errand&) = delete;
+
+  void Route() {
+    around_.reader->Linearizable(
+        [self = shared_from_this()](const absl::StatusOr<View>& view) { self->OnView(view); });
+  }
+
+ protected:
+  virtual void RunHere(const View& view) = 0;
+  virtual void RunAtSource(const View& view) = 0;
+  virtual void Fail(const absl::Status& status) = 0;
+
+  template <class Self>
+  std::shared_ptr<Self> Shared(Self* self) {
+    return {shared_from_this(), self};
+  }
+  absl::Duration Elapsed() const { return around_.clock->Now() - began_; }
+  absl::Duration TimeLeft() const { return around_.request_timeout - Elapsed(); }
+
+  void Retry() {
+    if (TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());
+    around_.after(kRetryPause, [self = shared_from_this()] { self->Route(); });
+  }
+
+  void OnSourceError(const absl::Status& status, bool may_repeat) {
+    const bool is_lost = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+                         absl::IsCancelled(status);
+    if (IsUnreachable(status)) {
+      const bool has_switched = around_.reader->Serializable()->follow().version() != version_;
+      return has_switched ? Retry() : Fail(storage::NotServingError());
+    }
+    if (IsPassingRefusal(status) || (is_lost && may_repeat)) return Retry();
+    Fail(is_lost ? TimeoutError() : status);
+  }
+
+  // Calls `then` with a view that has the source's revision, which it gave after the routing. After
+  // a promotion, later revisions are not the source's.
+  void AwaitCopied(std::int64_t revision, std::function<void(const View&)> then) {
+    const auto is_decided = [revision, promotions = promotions_](const storage::ReadView& view) {
+      const stelepb::FollowPlan& plan = view.follow().plan();
+      return view.current_revision() >= revision || plan.promotions() != promotions ||
+             !plan.halt().empty();
+    };
+    if (revision < revision_) return Fail(TimeoutError());  // the source has been restored
+    around_.waits->Await(
+        is_decided, began_ + around_.request_timeout,
+        [self = shared_from_this(), revision, then = std::move(then)](absl::StatusOr<View> view) {
+          if (!view.ok()) return self->Fail(view.status());
+          const stelepb::FollowPlan& plan = (*view)->follow().plan();
+          const bool has_it = plan.promotions() == self->promotions_
+                                  ? (*view)->current_revision() >= revision
+                                  : plan.promotions() == self->promotions_ + 1 &&
+                                        plan.promoted_revision() >= revision;
+          has_it ? then(*view) : self->OnNotCopied();
+        });
+  }
+  virtual void OnNotCopied() { Retry(); }
+
+  const Surroundings& around_;
+
+ private:
+  void OnView(const absl::StatusOr<View>& view) {
+    if (!view.ok()) return Fail(view.status());
+    const stelepb::FollowState& state = (*view)->follow();
+    if (HoldsRequests(state.plan())) {
+      return around_.waits->Await(
+          [](const storage::ReadView& later) { return !HoldsRequests(later.follow().plan()); },
+          began_ + around_.request_timeout,
+          [self = shared_from_this()](const absl::StatusOr<View>& later) {
+            later.ok() ? self->OnView(later) : self->Fail(storage::NotServingError());
+          });
+    }
+    version_ = state.version();
+    promotions_ = state.plan().promotions();
+    revision_ = (*view)->current_revision();
+    if (storage::ServesAlone(state.plan())) return RunHere(*view);
+    MayForward(state) ? RunAtSource(*view) : Fail(storage::NotServingError());
+  }
+
+  const absl::Duration began_;
+  // Of the view by which it was routed.
+  std::uint64_t version_ = 0;
+  std::uint64_t promotions_ = 0;
+  std::int64_t revision_ = 0;
+};
+
+class Forwarder::Write final : public Errand {
+ public:
+  Write(Forwarder* forwarder, stelepb::Command command, Proposer::Done done)
+      : Errand(forwarder),
+        forwarder_(*forwarder),
+        command_(std::move(command)),
+        done_(std::move(done)) {}
+
+  void ProposeHere() {
+    stelepb::Command command = command_;
+    around_.proposer->Propose(&command, [self = Shared(this)](storage::CommandResult result) {
+      result.status == storage::NotServingError() ? self->Retry() : self->done_(std::move(result));
+    });
+  }
+
+ private:
+  void Fail(const absl::Status& status) override {
+    storage::CommandResult result;
+    result.status = status;
+    done_(std::move(result));
+  }
+  void OnNotCopied() override { Fail(TimeoutError()); }
+
+  // A source that is kept current gets changes of users first, and a compaction's revisions.
+  void RunHere(const View& view) override {
+    if (!ShipsToSource(view->follow().plan()) || is_at_source_) return ProposeHere();
+    if (command_.has_auth()) return RunAtSource(view);
+    if (!command_.has_compact() || Elapsed() > kCompactionDelayMax ||
+        command_.compact().revision() > view->current_revision()) {
+      return ProposeHere();
+    }
+    around_.source->Call(
+        BarrierCall(kRepeatableTimeout), [self = Shared(this)](absl::StatusOr<std::string> bytes) {
+          const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
+          const bool waits = source.ok()
+                                 ? source->header().revision() < self->command_.compact().revision()
+                                 : !IsUnreachable(source.status());
+          if (!waits) return self->ProposeHere();
+          self->around_.after(kCompactionPause, [self] { self->Route(); });
+        });
+  }
+
+  void RunAtSource(const View& view) override {
+    if (is_at_source_) return CopyRest();
+    const absl::Status refused = storage::CheckCommand(
+        view->auth(), command_,
+        [&](std::int64_t lease, std::string_view from) { return view->LeaseKeyPage(lease, from); });
+    if (!refused.ok()) return Fail(refused);
+    std::optional<SourceCall> call = CallOfCommand(command_, TimeLeft());
+    if (!call || TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());
+    const bool is_promoted = storage::ServesAlone(view->follow().plan());
+    around_.source->Call(*std::move(call),
+                         [self = Shared(this), is_promoted](absl::StatusOr<std::string> bytes) {
+                           if (!bytes.ok()) return self->OnSourceError(bytes.status(), false);
+                           self->OnResponse(*bytes, is_promoted);
+                         });
+  }
+
+  void OnResponse(const std::string& bytes, bool is_promoted) {
+    result_ = ResultOfCall(command_, bytes);
+    if (!result_.status.ok()) return Fail(result_.status);
+    is_at_source_ = true;
+    if (is_promoted) return ProposeHere();
+    if (HasWritten(result_)) {
+      const std::lock_guard lock(forwarder_.mutex_);
+      forwarder_.forwarded_.push_back(result_.revision);
+    }
+    AwaitCopied(result_.revision, [self = Shared(this)](const View&) { self->CopyRest(); });
+  }
+
+  void CopyRest() {
+    std::optional<stelepb::Command> rest = CopiedPartOf(command_, result_);
+    if (!rest) return done_(std::move(result_));
+    around_.proposer->Propose(&*rest, [self = Shared(this), is_lease = rest->has_follow()](
+                                          const storage::CommandResult& result) {
+      // A promotion in between has taken the leases from the source, but not the rest.
+      if (result.status == storage::FollowStateChangedError() && !is_lease) return self->Retry();
+      if (absl::IsUnavailable(result.status)) return self->Fail(result.status);
+      self->done_(std::move(self->result_));
+    });
+  }
+
+  Forwarder& forwarder_;
+  const stelepb::Command command_;
+  Proposer::Done done_;
+  bool is_at_source_ = false;  // it has been applied there
+  storage::CommandResult result_;
+};
+
+class Forwarder::Read final : public Errand {
+ public:
+  Read(Forwarder* forwarder, Reader::Done done) : Errand(forwarder), done_(std::move(done)) {}
+
+ private:
+  void Fail(const absl::Status& status) override { done_(status); }
+  void RunHere(const View& view) override { done_(view); }
+  void RunAtSource(const View& view) override {
+    if (Planted(Mutation::kReadsWithoutSource)) return done_(view);
+    around_.source->Call(BarrierCall(kRepeatableTimeout),
+                         [self = Shared(this)](absl::StatusOr<std::string> bytes) {
+                           const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
+                           if (!source.ok()) return self->OnSourceError(source.status(), true);
+                           self->AwaitCopied(source->header().revision(),
+                                             [self](const View& current) { self->done_(current); });
+                         });
+  }
+
+  Reader::Done done_;
+};
+
+class Forwarder::LeaseQuestion final : public Errand {
+ public:
+  LeaseQuestion(Forwarder* forwarder, std::int64_t lease_id, bool renews, LeaseClock::Done done)
+      : Errand(forwarder), lease_id_(lease_id), renews_(renews), done_(std::move(done)) {}
+
+  void AskHere() {
+    around_.leases->Ask(
+        lease_id_, renews_, [self = Shared(this)](absl::StatusOr<LeaseAnswer> answer) {
+          answer.status() == storage::NotServingError() ? self->Retry()
+                                                        : self->done_(std::move(answer));
+        });
+  }
+
+ private:
+  void Fail(const absl::Status& status) override { done_(status); }
+  void RunHere(const View& /*view*/) override { AskHere(); }
+  void RunAtSource(const View& /*view*/) override {
+    around_.source->Call((renews_ ? RenewalCall : TimeToLiveCall)(lease_id_, kRepeatableTimeout),
+                         [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
+                           self->OnResponse(bytes);
+                         });
+  }
+
+  // The response to a renewal has the first fields of the other one.
+  void OnResponse(const absl::StatusOr<std::string>& bytes) {
+    const auto response = Parsed<etcdserverpb::LeaseTimeToLiveResponse>(bytes);
+    if (response.status() == storage::LeaseNotFoundError()) return done_(LeaseAnswer{});
+    if (!response.ok()) return OnSourceError(response.status(), true);
+    const std::int64_t granted = renews_ ? response->ttl() : response->grantedttl();
+    done_(granted > 0 ? LeaseAnswer{true, response->ttl(), granted} : LeaseAnswer{});
+  }
+
+  const std::int64_t lease_id_;
+  const bool renews_;
+  LeaseClock::Done done_;
+};
+
+Forwarder::Forwarder(Surroundings around) : around_(std::move(around)) {}
+
+void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
+  is_plain_ = storage::ServesAlone(plan) && !plan.keeps_source();
+}
+
+std::vector<std::int64_t> Forwarder::TakeForwarded() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(forwarded_, {});
+}
+
+void Forwarder::Propose(stelepb::Command* command, Proposer::Done done) {
+  if (is_plain_ || !(storage::ChangesData(*command) || storage::ChangesUsers(*command))) {
+    return around_.proposer->Propose(command, std::move(done));
+  }
+  const auto write = std::make_shared<Write>(this, *command, std::move(done));
+  // Apply refuses it if the phase has changed.
+  const bool stays_here = storage::ServesAlone(Serializable()->follow().plan()) &&
+                          !command->has_auth() && !command->has_compact();
+  stays_here ? write->ProposeHere() : write->Route();
+}
+
+void Forwarder::Linearizable(Reader::Done done) {
+  if (!is_plain_) return std::make_shared<Read>(this, std::move(done))->Route();
+  around_.reader->Linearizable([this, done = std::move(done)](absl::StatusOr<View> view) mutable {
+    if (!view.ok() || storage::ServesAlone((*view)->follow().plan())) return done(std::move(view));
+    std::make_shared<Read>(this, std::move(done))->Route();
+  });
+}
+
+Reader::View Forwarder::LinearizableNow() {
+  View view = around_.reader->LinearizableNow();
+  return view != nullptr && storage::ServesAlone(view->follow().plan()) ? view : nullptr;
+}
+
+void Forwarder::Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) {
+  if (is_plain_) return around_.leases->Ask(lease_id, renew, std::move(done));
+  const auto question = std::make_shared<LeaseQuestion>(this, lease_id, renew, std::move(done));
+  storage::ServesAlone(Serializable()->follow().plan()) ? question->AskHere() : question->Route();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,67 @@
+// Stands between the handlers and the member. While the cluster follows, it passes writes and lease
+// calls to the source and makes reads wait for it; during a switch it holds them. Any thread.
+//
+// Each request first confirms the phase with a linearizable read of this cluster, and a write is
+// acknowledged only once the copy has it (docs/internals/follow.md).
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "src/server/follow/source.h"
+#include "src/server/follow/view_waits.h"
+#include "src/server/rpc/ports.h"
+
+namespace stele::server {
+
+class Forwarder final : public Proposer, public Reader, public LeaseClock {
+ public:
+  // All outlive this object.
+  struct Surroundings {
+    const Clock* clock;
+    Proposer* proposer;
+    Reader* reader;
+    LeaseClock* leases;
+    Source* source;
+    ViewWaits* waits;
+    std::function<void(absl::Duration, std::function<void()>)> after;
+    absl::Duration request_timeout;
+  };
+
+  explicit Forwarder(Surroundings around);
+
+  // After the plan has changed.
+  void OnPlan(const stelepb::FollowPlan& plan);
+  // The revisions that were written through this member since the last call.
+  std::vector<std::int64_t> TakeForwarded();
+
+  void Propose(stelepb::Command* command, Proposer::Done done) override;
+  bool needs_passwords() const override { return !is_plain_; }
+
+  void Linearizable(Reader::Done done) override;
+  View LinearizableNow() override;
+  View Serializable() override { return around_.reader->Serializable(); }
+  void SerializableLater(Reader::Done done) override {
+    around_.reader->SerializableLater(std::move(done));
+  }
+
+  void Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) override;
+  void List(ListDone done) override { around_.leases->List(std::move(done)); }
+
+ private:
+  class Errand;
+  class Write;
+  class Read;
+  class LeaseQuestion;
+
+  const Surroundings around_;
+  std::atomic<bool> is_plain_ = true;  // no request concerns another cluster
+  std::mutex mutex_;
+  std::vector<std::int64_t> forwarded_;  // guarded by mutex_
+};
+
+}  // namespace stele::server

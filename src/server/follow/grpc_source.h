@@ -1,0 +1,25 @@
+// The Source of --follow.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "src/server/flags/options.h"
+#include "src/server/follow/source.h"
+#include "src/storage/file_system.h"
+
+namespace stele::server {
+
+struct GrpcSourceSurroundings {
+  const Options* options = nullptr;
+  storage::FileSystem* files = nullptr;
+  std::string work_dir;                       // for snapshots
+  std::function<std::uint64_t()> cluster_id;  // of the source; 0 if it is not known yet
+};
+
+// Reads the files of the flags; the error begins with the flag. Without --follow, every call fails.
+absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceSurroundings around);
+
+}  // namespace stele::server

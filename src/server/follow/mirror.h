@@ -1,0 +1,32 @@
+// Proposes each revision of the source as one command, from a watch of all keys.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+inline constexpr char kCopyTask[] = "cannot copy the source";
+
+// On the leader. Blocks until following ends, this member stops leading, or something fails.
+absl::Status MirrorSource(const FollowMember& member);
+
+// A watch of all keys of the source.
+class SourceWatch {
+ public:
+  SourceWatch(Source* source, std::int64_t from);
+
+  // Nothing if no events came within `patience`. CompactedError if they cannot come any more.
+  absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> Next(absl::Duration patience);
+
+ private:
+  std::unique_ptr<SourceStream> stream_;
+};
+
+// Whether the keys of `view`, at the event's revision, show that event.
+absl::StatusOr<bool> HasEvent(const storage::ReadView& view, const mvccpb::Event& event);
+
+}  // namespace stele::server

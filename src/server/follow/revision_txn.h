@@ -1,0 +1,29 @@
+// The request that makes one revision of this store in etcd, with its changes in the same order.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "proto/rpc.pb.h"
+#include "src/server/follow/source_leases.h"
+#include "src/storage/state_machine/state_machine.h"
+
+namespace stele::server {
+
+struct RevisionTxn {
+  // Its compare fails once the revision is made.
+  etcdserverpb::TxnRequest txn;
+  // If not 0, the revision is made by revoking this lease instead.
+  std::int64_t revoked_lease = 0;
+  LeaseIds leases;  // that its puts need
+  // A compare that holds only once the revision is made, if it has a put.
+  std::optional<etcdserverpb::Compare> is_made;
+};
+
+// `batch` is from view.ReadEvents. OutOfRange if etcd's default limits allow no such request.
+absl::StatusOr<RevisionTxn> TxnOfRevision(const storage::ReadView& view,
+                                          const storage::EventBatch& batch);
+
+}  // namespace stele::server

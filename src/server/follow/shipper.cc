@@ -1,0 +1,192 @@
+#include "src/server/follow/shipper.h"
+
+#include <string>
+
+#include "absl/strings/match.h"
+#include "fmt/format.h"
+#include "src/server/follow/fence.h"
+#include "src/server/follow/mirror.h"
+#include "src/server/follow/switch_rules.h"
+#include "src/storage/mvcc/errors.h"
+
+namespace stele::server {
+namespace {
+
+// Longer than a request can be under way: one that a member forwarded before the promotion, or one
+// of an earlier leader, must not reach the source after it is unfrozen or has moved on.
+constexpr absl::Duration kQuietTime = absl::Seconds(8);
+constexpr absl::Duration kLeasesInterval = absl::Seconds(1);
+constexpr absl::Duration kShipWait = absl::Milliseconds(100);
+constexpr std::size_t kShipRevisions = 32;
+constexpr std::size_t kShipBytes = std::size_t{1} << 20U;
+
+absl::Status OwnWriteError(std::int64_t revision) {
+  return absl::DataLossError(fmt::format(
+      "the source has made a revision of its own near {}, because a client wrote to it or a lease "
+      "expired there",
+      revision));
+}
+
+}  // namespace
+
+bool Shipper::GoesOn() const {
+  const Reader::View view = member_.View();
+  return member_.Leads() && ShipsToSource(view->follow().plan()) &&
+         tenure_ ==
+             std::pair(member_.replica.facts->raft_term(), view->follow().plan().promotions());
+}
+
+absl::Status Shipper::Run() {
+  plan_ = member_.Plan();
+  const std::pair tenure(member_.replica.facts->raft_term(), plan_.promotions());
+  if (std::exchange(tenure_, tenure) != tenure) quiet_until_ = member_.Now() + kQuietTime;
+  if (member_.Now() < quiet_until_) return absl::OkStatus();
+  absl::Status status = Unfreeze();
+  if (status.ok()) status = FindPosition();
+  if (status.ok()) status = ShipWhileLeading();
+  if (!absl::IsDataLoss(status) || status == storage::CorruptError()) return status;
+  return member_.Halt(plan_, "there is no way back: " + std::string(status.message()));
+}
+
+absl::Status Shipper::Unfreeze() const {
+  const absl::StatusOr<SourceState> source = ReadSourceState(member_, kSourceTimeout);
+  if (!source.ok()) return source.status();
+  const absl::Status status = member_.Amend([&](stelepb::FollowPlan* plan) {
+    if (!ShipsToSource(*plan) || !source->Has(plan->fence()) ||
+        plan->request().action() == stelepb::FollowRequest::FINISH) {
+      return false;
+    }
+    ReplaceFence(member_.replica.host->RandomId(), plan);
+    return true;
+  });
+  return status.ok() ? LiftDeadFences(member_, *source, member_.Plan()) : status;
+}
+
+// An earlier leader may have missed that its last write got another revision.
+absl::Status Shipper::FindPosition() {
+  const auto barrier = member_.Barrier();
+  const auto view = barrier.ok() ? member_.replica.Read() : barrier.status();
+  if (!view.ok()) return view.status();
+  shipped_ = barrier->revision();
+  source_leases_.clear();
+  if (shipped_ < plan_.promoted_revision()) {
+    return absl::DataLossError("the source has been restored from a backup or set up again");
+  }
+  if (shipped_ > (*view)->current_revision()) return OwnWriteError(shipped_);
+  if (shipped_ == plan_.promoted_revision() || shipped_ <= (*view)->compact_revision()) {
+    return absl::OkStatus();
+  }
+  SourceWatch watch(member_.source, shipped_);
+  for (const absl::Duration end = member_.Now() + kSourceTimeout;
+       member_.Now() < end && GoesOn();) {
+    const auto response = watch.Next(kShipWait);
+    if (!response.ok()) return response.status();
+    if (!response->has_value()) continue;
+    const mvccpb::Event& event = (*response)->events(0);
+    const absl::StatusOr<bool> has = HasEvent(**view, event);
+    return has.value_or(true) ? has.status() : OwnWriteError(shipped_);
+  }
+  return absl::OkStatus();  // etcd may have compacted a deletion
+}
+
+absl::Status Shipper::ShipWhileLeading() {
+  absl::Status status;
+  for (absl::Duration leases_due; status.ok() && GoesOn();) {
+    member_.board->SetOutcome(kCopyTask, status);
+    member_.board->NoteArrived(shipped_);
+    if (member_.Now() < leases_due) {
+      const auto view = member_.AwaitRevision(shipped_ + 1, kShipWait);
+      if (view.ok() && GoesOn()) status = ShipSome(**view);
+      continue;
+    }
+    const absl::StatusOr<LeaseIds> listed = ListSourceLeases(member_, kSourceTimeout);
+    const auto barrier = listed.ok() ? member_.Barrier() : listed.status();
+    const auto view = barrier.ok() ? member_.replica.Read() : barrier.status();
+    if (!view.ok() || !GoesOn()) return view.status();
+    if (barrier->revision() != shipped_) return absl::AbortedError("its revision has moved");
+    status = ShipUpTo(**view);
+    if (status.ok()) status = ShipLeasesAndCompaction(member_, *listed, **view, kSourceTimeout);
+    source_leases_.clear();
+    for (const storage::LeaseChange& lease : (*view)->Leases()) source_leases_.insert(lease.id);
+    leases_due = member_.Now() + kLeasesInterval;
+  }
+  return status;
+}
+
+absl::Status Shipper::ShipUpTo(const storage::ReadView& view) {
+  absl::Status status;
+  while (status.ok() && shipped_ < view.current_revision()) {
+    status = GoesOn() ? ShipSome(view) : absl::CancelledError("shipping has ended");
+  }
+  return status;
+}
+
+absl::Status Shipper::ShipSome(const storage::ReadView& view) {
+  const std::string_view all("\0", 1);
+  std::vector<storage::EventBatch> batches;
+  std::int64_t next = 0;
+  const absl::Status read = view.ReadEvents(all, all, shipped_ + 1, /*with_prev_kv=*/false,
+                                            kShipBytes, kShipRevisions, &batches, &next);
+  if (read == storage::CompactedError()) {
+    return absl::DataLossError("this cluster has compacted revisions that the source lacks");
+  }
+  if (!read.ok()) return read;
+  std::vector<RevisionTxn> revisions;
+  LeaseTtls lacking;
+  for (const storage::EventBatch& batch : batches) {
+    absl::StatusOr<RevisionTxn> made = TxnOfRevision(view, batch);
+    if (!made.ok()) {
+      return absl::DataLossError(fmt::format("revision {} cannot be written to the source: {}",
+                                             batch.revision, std::string(made.status().message())));
+    }
+    // The source may run concurrent requests in any order, so each names its predecessor.
+    if (!revisions.empty()) {
+      if (!revisions.back().is_made || made->revoked_lease != 0) break;
+      *made->txn.add_compare() = *revisions.back().is_made;
+    }
+    for (const std::int64_t id : made->leases) {
+      const std::optional<storage::LeaseChange> lease = view.Lease(id);
+      if (source_leases_.insert(id).second) {
+        lacking[id] = lease ? lease->ttl_seconds : kGoneLeaseTtlSeconds;
+      }
+    }
+    revisions.push_back(*std::move(made));
+  }
+  const absl::Status granted = GrantAtSource(member_, lacking, kSourceTimeout);
+  return granted.ok() ? Send(revisions) : granted;
+}
+
+absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
+  std::vector<SourceCall> calls;
+  calls.reserve(revisions.size());
+  for (const RevisionTxn& each : revisions) {
+    calls.push_back(each.revoked_lease != 0
+                        ? RevokeCall(each.revoked_lease, kSourceTimeout)
+                        : SourceCall{"/etcdserverpb.KV/Txn", each.txn.SerializeAsString()});
+  }
+  const std::int64_t first = shipped_ + 1;
+  const std::vector<absl::StatusOr<std::string>> results = member_.CallAll(std::move(calls));
+  absl::Status status;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const std::int64_t revision = first + static_cast<std::int64_t>(i);
+    // The response to a revocation has the same header.
+    const auto response = Parsed<etcdserverpb::TxnResponse>(results[i]);
+    const absl::Status& error = response.status();
+    if (absl::IsInvalidArgument(error) || absl::StrContains(error.message(), "larger than max")) {
+      return absl::DataLossError(fmt::format("the source refuses revision {}: {}", revision,
+                                             std::string(error.message())));
+    }
+    if (absl::IsDeadlineExceeded(error) || (absl::IsUnavailable(error) && !IsUnreachable(error))) {
+      quiet_until_ = member_.Now() + kQuietTime;
+    }
+    status.Update(error);
+    if (!response.ok() || !(response->succeeded() || revisions[i].revoked_lease != 0)) continue;
+    if (response->header().revision() != revision) return OwnWriteError(revision);
+    shipped_ = revision;
+  }
+  member_.board->NoteArrived(shipped_);
+  if (shipped_ < first) status.Update(absl::AbortedError("its keys have changed"));
+  return status;
+}
+
+}  // namespace stele::server

@@ -1,0 +1,41 @@
+// After `promote --keep-source`, writes each revision to the former source, so that it can take
+// over again.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "src/server/follow/follow_member.h"
+#include "src/server/follow/revision_txn.h"
+
+namespace stele::server {
+
+// For one thread.
+class Shipper {
+ public:
+  // `member` outlives this object.
+  explicit Shipper(const FollowMember* member) : member_(*member) {}
+
+  // On the leader. Blocks until shipping ends, this member stops leading, or something fails.
+  absl::Status Run();
+
+ private:
+  bool GoesOn() const;
+  absl::Status Unfreeze() const;
+  // DataLoss from these: the source will never be equal again.
+  absl::Status FindPosition();
+  absl::Status ShipWhileLeading();
+  absl::Status ShipUpTo(const storage::ReadView& view);
+  absl::Status ShipSome(const storage::ReadView& view);
+  absl::Status Send(const std::vector<RevisionTxn>& revisions);
+
+  const FollowMember& member_;
+  stelepb::FollowPlan plan_;                        // when this run began
+  std::pair<std::uint64_t, std::uint64_t> tenure_;  // its term and promotion
+  absl::Duration quiet_until_;
+  std::int64_t shipped_ = 0;
+  LeaseIds source_leases_;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,18 @@
+// Saves the responses of Maintenance.Snapshot in a file, checks it and opens it.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "src/server/follow/source.h"
+#include "src/storage/file_system.h"
+
+namespace stele::server {
+
+// `dir` is made, and removed with the copy or after a failure. `fs` outlives the copy. Blocks.
+absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadSnapshot(SourceStream* stream,
+                                                             storage::FileSystem* fs,
+                                                             const std::string& dir,
+                                                             const Source::Progress& progress);
+
+}  // namespace stele::server

@@ -1,0 +1,69 @@
+// The followed cluster, as calls of etcd's API. The daemon has GrpcSource; the simulator has its
+// own.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
+#include "absl/time/time.h"
+#include "src/server/follow/source_copy.h"
+
+namespace stele::server {
+
+inline constexpr int kAnyEndpoint = -1;
+
+// A call that has one response. It may also be a stream, whose first message then counts.
+struct SourceCall {
+  std::string path;
+  std::string request;
+  absl::Duration timeout = absl::Seconds(5);
+  int endpoint = kAnyEndpoint;
+};
+
+// The call was not sent.
+inline absl::Status UnreachableError(const std::string& why) {
+  absl::Status status = absl::UnavailableError(why);
+  status.SetPayload("stele.not-sent", absl::Cord());
+  return status;
+}
+inline bool IsUnreachable(const absl::Status& status) {
+  return status.GetPayload("stele.not-sent").has_value();
+}
+
+// The responses of one stream. The source waits while they are not taken.
+class SourceStream {
+ public:
+  virtual ~SourceStream() = default;
+  // Blocks; nothing if no message came within `patience`. OutOfRange after the last one.
+  virtual absl::StatusOr<std::optional<std::string>> Next(absl::Duration patience) = 0;
+};
+
+// Any thread. Only members of the expected cluster are called.
+class Source {
+ public:
+  using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
+  // An error ends the work.
+  using Progress = std::function<absl::Status(std::uint64_t done, std::uint64_t total)>;
+
+  virtual ~Source() = default;
+
+  virtual const std::vector<std::string>& endpoints() const = 0;
+  // `done` is called once, maybe at once, and must not block.
+  virtual void Call(SourceCall call, Done done) = 0;
+  // Watch.Watch with this first request.
+  virtual std::unique_ptr<SourceStream> Watch(std::string request) = 0;
+  // These two block.
+  virtual absl::StatusOr<std::unique_ptr<SourceCopy>> Copy(const Progress& progress) = 0;
+  virtual absl::StatusOr<std::string> MetricsPage(int endpoint) = 0;
+  // Fails all calls, now and later.
+  virtual void Stop() = 0;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,113 @@
+#include "src/server/follow/source_clients.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "fmt/format.h"
+#include "src/base/absl_view.h"
+
+namespace stele::server {
+namespace {
+
+constexpr std::size_t kStreamSamples = 3;
+constexpr absl::Duration kLookTimeout = absl::Seconds(2);
+constexpr char kWatchStreamsMetric[] = "etcd_debugging_mvcc_watch_stream_total";
+
+}  // namespace
+
+double SumOfMetric(std::string_view page, std::string_view name, std::string_view label) {
+  double sum = 0;
+  for (const absl::string_view each : absl::StrSplit(ToAbsl(page), '\n')) {
+    const std::string_view line = ToStd(each);
+    double value = 0;
+    if (line.substr(0, line.find_first_of("{ ")) == name &&
+        line.find(label) != std::string_view::npos &&
+        absl::SimpleAtod(each.substr(each.rfind(' ') + 1), &value)) {
+      sum += value;
+    }
+  }
+  return sum;
+}
+
+SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Signs* signs) {
+  const std::vector<std::string>& endpoints = member.source->endpoints();
+  Sample sample{.time = member.Now(), .ranges = {}};
+  std::set<std::uint64_t> members;
+  std::size_t silent = 0;
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
+    // A member that cannot serve this cluster serves no other client either.
+    const auto barrier = member.Barrier(kLookTimeout, static_cast<int>(i));
+    silent += barrier.ok() ? 0 : 1;
+    if (!barrier.ok() || !members.insert(barrier->member_id()).second) continue;
+    const absl::StatusOr<std::string> page = member.source->MetricsPage(static_cast<int>(i));
+    if (!page.ok() || page->find(kWatchStreamsMetric) == std::string::npos) {
+      signs->lasting.push_back(
+          fmt::format("unknown, because {}/metrics cannot be read ({})", endpoints[i],
+                      page.ok() ? "it is another page" : std::string(page.status().message())));
+      continue;
+    }
+    const char* const renewal = "grpc_method=\"LeaseKeepAlive\"";
+    sample.watch_streams += SumOfMetric(*page, kWatchStreamsMetric);
+    sample.renewal_streams += SumOfMetric(*page, "grpc_server_started_total", renewal) -
+                              SumOfMetric(*page, "grpc_server_handled_total", renewal);
+    sample.ranges[i] = SumOfMetric(*page, "grpc_server_started_total", "grpc_method=\"Range\"");
+    signs->quota_bytes = SumOfMetric(*page, "etcd_server_quota_backend_bytes");
+  }
+  const auto listed = member.Call<etcdserverpb::MemberListResponse>(
+      {"/etcdserverpb.Cluster/MemberList", "", kLookTimeout});
+  if (!listed.ok()) {
+    signs->lasting.emplace_back("unknown, because the source does not answer");
+  } else if (std::cmp_greater(
+                 std::ranges::count(listed->members(), false, &etcdserverpb::Member::islearner),
+                 members.size() + silent)) {
+    signs->lasting.emplace_back("unknown, because --follow does not list every member");
+  }
+  return sample;
+}
+
+void SourceClients::Judge(Signs* signs) const {
+  const Sample& newest = samples_.back();
+  Sample least = newest;
+  for (std::size_t i = samples_.size() - std::min(samples_.size(), kStreamSamples);
+       i < samples_.size(); ++i) {
+    least.watch_streams = std::min(least.watch_streams, samples_[i].watch_streams);
+    least.renewal_streams = std::min(least.renewal_streams, samples_[i].renewal_streams);
+  }
+  // One watch is this cluster's.
+  if (least.watch_streams > 1) {
+    signs->lasting.push_back(fmt::format("watch streams: {}", least.watch_streams - 1));
+  }
+  if (least.renewal_streams > 0) {
+    signs->lasting.push_back(fmt::format("lease renewal streams: {}", least.renewal_streams));
+  }
+  const auto oldest = std::ranges::find_if(
+      samples_, [&](const Sample& each) { return newest.time - each.time <= kUnusedAfter; });
+  for (const auto& [endpoint, ranges] : oldest->ranges) {
+    if (!newest.ranges.contains(endpoint) || newest.ranges.at(endpoint) <= ranges) continue;
+    signs->recent.emplace_back("reads in the last 10 s");
+    break;
+  }
+}
+
+SourceClients::Signs SourceClients::Look(const FollowMember& member) {
+  Signs signs;
+  Sample sample = TakeSample(member, &signs);
+  {
+    const std::lock_guard lock(mutex_);
+    samples_.push_back(std::move(sample));
+    while (samples_.back().time - samples_.front().time > 2 * kUnusedAfter) samples_.pop_front();
+    Judge(&signs);
+  }
+  if (member.board->SinceDirectWrite() < kUnusedAfter) {
+    signs.recent.emplace_back("writes in the last 10 s");
+  }
+  std::vector<std::string> all = signs.recent;
+  all.insert(all.end(), signs.lasting.begin(), signs.lasting.end());
+  member.board->SetSourceClients(std::move(all));
+  return signs;
+}
+
+}  // namespace stele::server

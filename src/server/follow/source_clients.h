@@ -1,0 +1,48 @@
+// Finds signs of clients that use the source directly, in its metrics. Any thread.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+// The source counts as unused when no other client has read or written for so long.
+inline constexpr absl::Duration kUnusedAfter = absl::Seconds(10);
+
+// The sum of the samples with this name whose labels contain `label`. Pure.
+double SumOfMetric(std::string_view page, std::string_view name, std::string_view label = "");
+
+class SourceClients {
+ public:
+  struct Signs {
+    std::vector<std::string> lasting;  // open streams, and what cannot be seen
+    std::vector<std::string> recent;   // reads and writes, which will be forgotten
+    double quota_bytes = 0;            // 0 if unknown
+  };
+
+  // Reads the metrics of all members, and puts the signs on the board. Blocks. Streams count only
+  // if the last three calls all saw them, because this cluster's own come and go.
+  Signs Look(const FollowMember& member);
+
+ private:
+  struct Sample {
+    absl::Duration time;
+    double watch_streams = 0;
+    double renewal_streams = 0;
+    std::map<std::size_t, double> ranges;  // by endpoint
+  };
+
+  static Sample TakeSample(const FollowMember& member, Signs* signs);
+  void Judge(Signs* signs) const;
+
+  std::mutex mutex_;
+  std::deque<Sample> samples_;  // guarded by mutex_
+};
+
+}  // namespace stele::server

@@ -1,0 +1,163 @@
+#include "src/server/follow/source_leases.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "src/storage/mvcc/errors.h"
+
+namespace stele::server {
+namespace {
+
+// `harmless` counts as a success.
+absl::Status FirstFailure(const std::vector<absl::StatusOr<std::string>>& results,
+                          const absl::Status& harmless) {
+  for (const absl::StatusOr<std::string>& result : results) {
+    if (!result.ok() && result.status() != harmless) return result.status();
+  }
+  return absl::OkStatus();
+}
+
+template <class Request>
+SourceCall CallWithId(const char* path, std::int64_t lease, absl::Duration timeout) {
+  Request request;
+  request.set_id(lease);
+  return {path, request.SerializeAsString(), timeout};
+}
+
+}  // namespace
+
+SourceCall RenewalCall(std::int64_t lease, absl::Duration timeout) {
+  return CallWithId<etcdserverpb::LeaseKeepAliveRequest>("/etcdserverpb.Lease/LeaseKeepAlive",
+                                                         lease, timeout);
+}
+
+SourceCall TimeToLiveCall(std::int64_t lease, absl::Duration timeout) {
+  return CallWithId<etcdserverpb::LeaseTimeToLiveRequest>("/etcdserverpb.Lease/LeaseTimeToLive",
+                                                          lease, timeout);
+}
+
+SourceCall RevokeCall(std::int64_t lease, absl::Duration timeout) {
+  return CallWithId<etcdserverpb::LeaseRevokeRequest>("/etcdserverpb.Lease/LeaseRevoke", lease,
+                                                      timeout);
+}
+
+SourceCall GrantCall(std::int64_t lease, std::int64_t ttl_seconds, absl::Duration timeout) {
+  etcdserverpb::LeaseGrantRequest request;
+  request.set_id(lease);
+  request.set_ttl(ttl_seconds);
+  return {"/etcdserverpb.Lease/LeaseGrant", request.SerializeAsString(), timeout};
+}
+
+absl::StatusOr<LeaseIds> ListSourceLeases(const FollowMember& member, absl::Duration timeout) {
+  // A member lists what it has applied.
+  const auto barrier = member.Barrier(timeout);
+  if (!barrier.ok()) return barrier.status();
+  const auto listed = member.Call<etcdserverpb::LeaseLeasesResponse>(
+      {"/etcdserverpb.Lease/LeaseLeases", "", timeout});
+  if (!listed.ok()) return listed.status();
+  if (listed->header().member_id() != barrier->member_id()) {
+    return absl::UnavailableError("another member has listed the leases");
+  }
+  LeaseIds leases;
+  for (const etcdserverpb::LeaseStatus& lease : listed->leases()) leases.insert(lease.id());
+  return leases;
+}
+
+absl::StatusOr<LeaseTtls> ReadSourceTtls(const FollowMember& member, const LeaseIds& leases,
+                                         absl::Duration timeout) {
+  std::vector<SourceCall> calls;
+  for (const std::int64_t lease : leases) calls.push_back(TimeToLiveCall(lease, timeout));
+  LeaseTtls ttls;
+  for (const absl::StatusOr<std::string>& bytes : member.CallAll(std::move(calls))) {
+    const auto response = Parsed<etcdserverpb::LeaseTimeToLiveResponse>(bytes);
+    if (response.status() == storage::LeaseNotFoundError()) continue;
+    if (!response.ok()) return response.status();
+    if (response->grantedttl() > 0) ttls[response->id()] = response->grantedttl();
+  }
+  return ttls;
+}
+
+absl::Status TakeLeases(const FollowMember& member, const storage::ReadView& before,
+                        const LeaseTtls& source) {
+  stelepb::FollowCommand command;
+  stelepb::FollowCommand::Leases& changes = *command.mutable_leases();
+  LeaseTtls lacking = source;
+  for (const storage::LeaseChange& lease : before.Leases()) {
+    const auto found = source.find(lease.id);
+    if (found == source.end()) {
+      changes.add_gone(lease.id);
+    } else if (found->second == lease.ttl_seconds) {
+      lacking.erase(lease.id);
+    }
+  }
+  for (const auto& [id, ttl_seconds] : lacking) {
+    stelepb::CopiedLease* const granted = changes.add_granted();
+    granted->set_id(id);
+    granted->set_ttl_seconds(ttl_seconds);
+  }
+  return changes.ByteSizeLong() == 0 ? absl::OkStatus() : member.Propose(std::move(command));
+}
+
+absl::Status CopySourceLeases(const FollowMember& member, bool rereads_ttls,
+                              absl::Duration timeout) {
+  const Reader::View before = member.View();
+  absl::StatusOr<LeaseIds> unknown = ListSourceLeases(member, timeout);
+  if (!unknown.ok()) return unknown.status();
+  LeaseTtls known;
+  for (const storage::LeaseChange& lease : before->Leases()) {
+    if (!rereads_ttls && unknown->erase(lease.id) > 0) known[lease.id] = lease.ttl_seconds;
+  }
+  absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, *unknown, timeout);
+  if (!ttls.ok()) return ttls.status();
+  known.merge(*ttls);
+  return TakeLeases(member, *before, known);
+}
+
+absl::Status GrantAtSource(const FollowMember& member, const LeaseTtls& leases,
+                           absl::Duration timeout) {
+  std::vector<SourceCall> calls;
+  for (const auto& [id, ttl_seconds] : leases) calls.push_back(GrantCall(id, ttl_seconds, timeout));
+  return FirstFailure(member.CallAll(std::move(calls)), storage::LeaseExistsError());
+}
+
+absl::Status ShipLeasesAndCompaction(const FollowMember& member, const LeaseIds& listed,
+                                     const storage::ReadView& view, absl::Duration timeout) {
+  LeaseIds gone = listed;
+  LeaseTtls lacking;
+  for (const storage::LeaseChange& lease : view.Leases()) {
+    if (gone.erase(lease.id) == 0) lacking[lease.id] = lease.ttl_seconds;
+  }
+  std::vector<SourceCall> calls;
+  for (const std::int64_t lease : gone) calls.push_back(RevokeCall(lease, timeout));
+  absl::Status status =
+      FirstFailure(member.CallAll(std::move(calls)), storage::LeaseNotFoundError());
+  if (status.ok()) status = GrantAtSource(member, lacking, timeout);
+  if (!status.ok() || view.compact_revision() <= 0) return status;
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(view.compact_revision());
+  return FirstFailure(
+      member.CallAll({{"/etcdserverpb.KV/Compact", compaction.SerializeAsString(), timeout}}),
+      storage::CompactedError());
+}
+
+absl::Status LeaseUpkeep::Renew(const FollowMember& member, absl::Duration timeout) {
+  const absl::StatusOr<LeaseIds> leases = ListSourceLeases(member, timeout);
+  if (!leases.ok()) return leases.status();
+  std::erase_if(due_, [&](const auto& lease) { return !leases->contains(lease.first); });
+  const absl::Duration now = member.Now();
+  std::vector<SourceCall> calls;
+  for (const std::int64_t lease : *leases) {
+    if (due_.try_emplace(lease, now).first->second <= now) {
+      calls.push_back(RenewalCall(lease, timeout));
+    }
+  }
+  absl::Status status;
+  for (const absl::StatusOr<std::string>& bytes : member.CallAll(std::move(calls))) {
+    const auto response = Parsed<etcdserverpb::LeaseKeepAliveResponse>(bytes);
+    if (response.ok()) due_[response->id()] = now + absl::Seconds(response->ttl()) / 4;
+    status.Update(response.status());
+  }
+  return status;
+}
+
+}  // namespace stele::server

@@ -1,0 +1,160 @@
+#include "src/server/follow/source_link.h"
+
+#include <optional>
+#include <utility>
+
+#include "fmt/format.h"
+#include "proto/rpc.pb.h"
+#include "src/base/prefix.h"
+#include "src/server/rpc/errors.h"
+#include "src/storage/auth/auth_errors.h"
+
+namespace stele::server {
+namespace {
+
+constexpr std::int64_t kReconnectPauseNs = 250'000'000;
+constexpr char kLoginPath[] = "/etcdserverpb.Auth/Authenticate";
+
+// Some releases of etcd send these with another code.
+bool IsRefusedToken(const absl::Status& status) {
+  return status.message() == storage::InvalidAuthTokenError().message() ||
+         status.message() == storage::AuthOldRevisionError().message() ||
+         status.message() == storage::UserEmptyError().message();
+}
+
+}  // namespace
+
+class SourceLink::OpenCall final : public ClientStream::Events {
+ public:
+  OpenCall(SourceLink* link, Listener listener) : link_(link), listener_(std::move(listener)) {}
+
+  void OnMessage(std::string_view message) override { listener_.on_message(message); }
+  void OnEnd(const absl::Status& status) override {
+    listener_.on_end(status);
+    link_->loop_->Post([link = link_, at = position] { link->calls_.erase(at); });
+  }
+
+  std::list<std::unique_ptr<OpenCall>>::iterator position;
+
+ private:
+  SourceLink* const link_;
+  const Listener listener_;
+};
+
+SourceLink::SourceLink(EventLoop* loop, Options options, std::function<void()> on_change)
+    : loop_(loop),
+      options_(std::move(options)),
+      on_change_(std::move(on_change)),
+      connection_(loop, options_.connection, this) {}
+
+SourceLink::~SourceLink() {
+  is_closing_ = true;
+  connection_.Close();
+}
+
+void SourceLink::Connect() {
+  if (error_.ok() || is_connecting_ || EventLoop::SteadyNow() < retry_at_ns_) return;
+  is_connecting_ = true;
+  connection_.Close();
+  connection_.Connect();
+}
+
+absl::Status SourceLink::Usable() const {
+  const std::uint64_t expected = options_.cluster_id();
+  if (!error_.ok() || expected == 0 || expected == cluster_id_) return error_;
+  return absl::FailedPreconditionError(
+      fmt::format("it belongs to cluster {:x}, and the source is {:x}", cluster_id_, expected));
+}
+
+void SourceLink::OnConnected() {
+  token_.clear();
+  LogIn([this](const absl::Status& status) { status.ok() ? Identify() : Conclude(status); });
+}
+
+void SourceLink::OnConnectionLost(const absl::Status& reason) { Conclude(reason); }
+
+void SourceLink::Identify() {
+  CallOnce({"/etcdserverpb.Maintenance/Status", ""}, [this](absl::StatusOr<std::string> bytes) {
+    etcdserverpb::StatusResponse response;
+    if (IsRefusedToken(bytes.status()) || absl::IsPermissionDenied(bytes.status())) {
+      return Conclude(absl::PermissionDeniedError(
+          "it needs a user with the root role: set --follow-user, or --follow-cert"));
+    }
+    if (!bytes.ok()) return Conclude(bytes.status());
+    if (!response.ParseFromString(*bytes) || response.islearner()) {
+      return Conclude(absl::FailedPreconditionError("it is not a voting member"));
+    }
+    cluster_id_ = response.header().cluster_id();
+    Conclude(absl::OkStatus());
+  });
+}
+
+void SourceLink::Conclude(const absl::Status& status) {
+  if (is_closing_) return;
+  is_connecting_ = false;
+  error_ = status;
+  retry_at_ns_ = EventLoop::SteadyNow() + kReconnectPauseNs;
+  on_change_();
+}
+
+void SourceLink::LogIn(std::function<void(const absl::Status&)> then) {
+  if (options_.user.empty()) return then(absl::OkStatus());
+  awaiting_login_.push_back(std::move(then));
+  if (awaiting_login_.size() > 1) return;
+  const absl::StatusOr<std::string> password = options_.password();
+  if (!password.ok()) return OnLoggedIn(password.status());
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(options_.user);
+  request.set_password(*password);
+  CallOnce({kLoginPath, request.SerializeAsString()}, [this](absl::StatusOr<std::string> bytes) {
+    etcdserverpb::AuthenticateResponse response;
+    if (bytes.ok() && !response.ParseFromString(*bytes)) bytes = absl::DataLossError("no token");
+    token_ = response.token();
+    const bool is_open = bytes.status().message() == storage::AuthNotEnabledError().message();
+    OnLoggedIn(is_open ? absl::OkStatus() : Prefix("--follow-user: ", bytes.status()));
+  });
+}
+
+void SourceLink::OnLoggedIn(const absl::Status& status) {
+  for (const auto& then : std::exchange(awaiting_login_, {})) then(status);
+}
+
+void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Done done) {
+  const auto finish = std::make_shared<Source::Done>(std::move(done));
+  CallOnce(*call, [this, call, finish](absl::StatusOr<std::string> bytes) {
+    if (!IsRefusedToken(bytes.status()) || options_.user.empty())
+      return (*finish)(std::move(bytes));
+    LogIn([this, call, finish](const absl::Status& status) {
+      if (!status.ok()) return (*finish)(UnreachableError(std::string(status.message())));
+      CallOnce(*call, std::move(*finish));
+    });
+  });
+}
+
+void SourceLink::CallOnce(const SourceCall& call, Source::Done done) {
+  const auto finish = std::make_shared<Source::Done>(std::move(done));
+  const auto on_message = [finish](std::string_view message) {
+    if (*finish) std::exchange(*finish, nullptr)(std::string(message));
+  };
+  const auto on_end = [finish](const absl::Status& status) {
+    if (!*finish) return;
+    std::exchange(*finish, nullptr)(status.ok() ? absl::UnavailableError("no response") : status);
+  };
+  Open(call, /*is_last=*/true, {on_message, on_end});
+}
+
+void SourceLink::Open(const SourceCall& call, bool is_last, Listener listener) {
+  // A member without a leader then refuses at once.
+  GrpcClientConnection::Metadata metadata = {{"hasleader", "true"}};
+  if (!token_.empty() && call.path != kLoginPath) metadata.emplace_back("token", token_);
+  OpenCall& open = *calls_.emplace_front(std::make_unique<OpenCall>(this, std::move(listener)));
+  open.position = calls_.begin();
+  const auto stream = connection_.Open(call.path, metadata, call.timeout, &open);
+  if (stream == nullptr || !stream->Write(call.request)) {
+    if (stream != nullptr) stream->Cancel();
+    return open.OnEnd(NoLeaderError());  // like that refusal, it is worth another attempt
+  }
+  if (is_last) stream->HalfClose();
+}
+
+}  // namespace stele::server

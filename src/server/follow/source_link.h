@@ -1,0 +1,76 @@
+// A connection to one member of the followed cluster, which logs in and learns whose it is.
+//
+// Belongs to the loop's thread. It may be destroyed once the loop has stopped.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/server/follow/source.h"
+#include "src/server/front/grpc_client_connection.h"
+
+namespace stele::server {
+
+class SourceLink final : private ConnectionOwner {
+ public:
+  struct Options {
+    GrpcClientOptions connection;
+    std::string user;  // empty: no login
+    // Asked at each login, so that the password can change.
+    std::function<absl::StatusOr<std::string>()> password;
+    // The cluster that may be called; 0 for any.
+    std::function<std::uint64_t()> cluster_id;
+  };
+  struct Listener {
+    std::function<void(std::string_view)> on_message;
+    std::function<void(const absl::Status&)> on_end;
+  };
+
+  // `on_change` is called when an attempt to connect has ended, or the connection is lost.
+  SourceLink(EventLoop* loop, Options options, std::function<void()> on_change);
+  ~SourceLink() override;
+  SourceLink(const SourceLink&) = delete;
+  SourceLink& operator=(const SourceLink&) = delete;
+
+  // Does nothing while connected, or for a moment after a failure.
+  void Connect();
+  bool is_connecting() const { return is_connecting_; }
+  // Ok, or why calls cannot be made.
+  absl::Status Usable() const;
+
+  // Logs in again if the token has ended.
+  void Call(const std::shared_ptr<const SourceCall>& call, Source::Done done);
+  // `is_last`: no request follows this one.
+  void Open(const SourceCall& call, bool is_last, Listener listener);
+
+ private:
+  class OpenCall;
+
+  void OnConnected() override;
+  void OnConnectionLost(const absl::Status& reason) override;
+  void CallOnce(const SourceCall& call, Source::Done done);
+  void LogIn(std::function<void(const absl::Status&)> then);
+  void OnLoggedIn(const absl::Status& status);
+  void Identify();
+  void Conclude(const absl::Status& status);
+
+  EventLoop* const loop_;
+  const Options options_;
+  const std::function<void()> on_change_;
+  bool is_connecting_ = false;
+  bool is_closing_ = false;
+  absl::Status error_ = absl::UnavailableError("not connected");
+  std::int64_t retry_at_ns_ = 0;
+  std::uint64_t cluster_id_ = 0;
+  std::string token_;
+  std::vector<std::function<void(const absl::Status&)>> awaiting_login_;
+  std::list<std::unique_ptr<OpenCall>> calls_;
+  GrpcClientConnection connection_;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,63 @@
+// The steps of a switch between a follower and its source, as changes of the plan. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "proto/follow.pb.h"
+
+namespace stele::server {
+
+// Requests are held for so long at most. Then the switch is given up.
+inline constexpr absl::Duration kHoldMax = absl::Seconds(2);
+// What a forced promotion adds to the revision, so that clients notice what is lost.
+inline constexpr std::int64_t kForcedJump = 1'000'000'000;
+
+inline bool HoldsRequests(const stelepb::FollowPlan& plan) {
+  return plan.phase() == stelepb::FollowPlan::FREEZING ||
+         plan.phase() == stelepb::FollowPlan::RETURNING;
+}
+
+// Whether this cluster keeps its former source current.
+inline bool ShipsToSource(const stelepb::FollowPlan& plan) {
+  return plan.keeps_source() && plan.halt().empty();
+}
+
+// Gives the fence up, so that it is lifted, and takes `next` as the new one.
+void ReplaceFence(std::uint64_t next, stelepb::FollowPlan* plan);
+
+// The plan once the request is accepted. It is unchanged if there is nothing to do.
+absl::StatusOr<stelepb::FollowPlan> PlanWithRequest(const stelepb::FollowPlan& plan,
+                                                    const stelepb::FollowRequest& request);
+
+// What the leader has done for the plan's request. A new leader starts with none of it.
+struct SwitchAttempt {
+  bool is_prepared = false;
+  bool is_source_stele = false;
+  std::optional<absl::Duration> held_since;
+  // Both clusters have this revision and the same leases, and neither takes writes.
+  std::optional<std::int64_t> level_revision;
+  std::string failure;
+};
+
+enum class SwitchStep : std::uint8_t {
+  kNone,
+  kPrepare,  // all checks that take time
+  kHold,     // commit FREEZING or RETURNING
+  kLevel,    // freeze the source and copy the rest; or write the rest to it
+  kCommit,
+  kRefuse,
+};
+
+SwitchStep NextStep(const stelepb::FollowPlan& plan, const SwitchAttempt& attempt,
+                    absl::Duration now);
+
+// The plan after kHold, kCommit or kRefuse. `fence` is an ID that was never used.
+stelepb::FollowPlan PlanAfter(SwitchStep step, stelepb::FollowPlan plan,
+                              const SwitchAttempt& attempt, absl::Duration now,
+                              std::uint64_t fence);
+
+}  // namespace stele::server

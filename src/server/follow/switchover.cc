@@ -1,0 +1,239 @@
+#include "src/server/follow/switchover.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/str_join.h"
+#include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
+#include "src/server/follow/comparison.h"
+#include "src/server/follow/fence.h"
+#include "src/server/follow/source_leases.h"
+#include "src/server/follow/source_users.h"
+#include "src/server/runtime/mutation.h"
+#include "src/storage/follow/follow_rules.h"
+
+namespace stele::server {
+namespace {
+
+constexpr double kQuotaShareMax = 0.9;
+constexpr absl::Duration kLookInterval = absl::Milliseconds(300);
+constexpr absl::Duration kLevelTimeMax = absl::Seconds(30);
+// A compaction that has just been made takes a second to reach the other cluster.
+constexpr int kComparisonsMax = 4;
+constexpr absl::Duration kComparisonPause = absl::Milliseconds(700);
+
+absl::Status Obstacle(const std::string& text) { return absl::FailedPreconditionError(text); }
+
+}  // namespace
+
+absl::Status Switchover::Run() {
+  while (member_.Leads()) {
+    const stelepb::FollowPlan plan = member_.Plan();
+    const std::pair attempt_of(member_.replica.facts->raft_term(), plan.request().id());
+    if (std::exchange(attempt_of_, attempt_of) != attempt_of) attempt_ = {};
+    const SwitchStep step = NextStep(plan, attempt_, member_.Now());
+    absl::Status status;
+    if (step == SwitchStep::kNone) break;
+    if (step == SwitchStep::kPrepare) {
+      status = Prepare(plan);
+      member_.board->SetActivity("");
+      attempt_.is_prepared = true;
+    } else if (step == SwitchStep::kLevel) {
+      const bool freezes = plan.phase() == stelepb::FollowPlan::FREEZING;
+      status = Prefix("the switch was undone: ", freezes ? FreezeSource(plan) : HandBack());
+    } else {
+      status = CommitStep(step, plan);
+      if (!absl::IsAborted(status) && !status.ok()) return status;
+    }
+    if (!status.ok()) attempt_.failure = std::string(status.message());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Switchover::CommitStep(SwitchStep step, const stelepb::FollowPlan& plan) {
+  if (step == SwitchStep::kHold) attempt_.held_since = member_.Now();
+  const bool commits = step == SwitchStep::kCommit;
+  const bool is_forced = commits && plan.request().action() == stelepb::FollowRequest::FORCE;
+  absl::Status status = member_.Amend(
+      [&](stelepb::FollowPlan* next) {
+        if (next->request().id() != plan.request().id() ||
+            NextStep(*next, attempt_, member_.Now()) != step) {
+          return false;
+        }
+        *next = PlanAfter(step, *next, attempt_, member_.Now(), member_.replica.host->RandomId());
+        return true;
+      },
+      commits ? attempt_.level_revision.value_or(0) : 0, is_forced ? kForcedJump : 0);
+  if (const stelepb::FollowPlan now = member_.Plan(); status.ok() && !now.has_request()) {
+    spdlog::info("follow: {}: {}", stelepb::FollowRequest::Action_Name(plan.request().action()),
+                 now.refusal().empty() ? "done" : now.refusal());
+  }
+  return status;
+}
+
+absl::Status Switchover::Prepare(const stelepb::FollowPlan& plan) {
+  const stelepb::FollowRequest::Action action = plan.request().action();
+  if (action == stelepb::FollowRequest::FINISH) return PrepareFinish(plan);
+  if (!storage::HasReadableKeys(member_.View()->follow())) {
+    return Obstacle("the copy is not complete; `stele follow status` shows its progress");
+  }
+  if (action == stelepb::FollowRequest::FORCE) return PrepareForce(plan);
+  if (!plan.halt().empty()) return Obstacle(plan.halt());
+  return action == stelepb::FollowRequest::BACK ? PrepareReturn() : PreparePromotion(plan);
+}
+
+absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
+  const absl::StatusOr<SourceState> source = ReadSourceState(member_, kSourceTimeout);
+  if (!source.ok()) {
+    return Prefix("the source does not answer; only if it is lost, use --force: ", source.status());
+  }
+  attempt_.is_source_stele = source->is_stele;
+  if (source->IsFrozenByOther(plan))
+    return Obstacle("the source is frozen, or has a CORRUPT alarm");
+  const absl::StatusOr<double> quota = AwaitUnusedSource(plan.request().ignores_clients());
+  if (!quota.ok()) return quota.status();
+  // In etcd, a NOSPACE alarm undoes the freeze.
+  if (source->is_out_of_space ||
+      (*quota > 0 && static_cast<double>(source->bytes) > kQuotaShareMax * *quota)) {
+    return Obstacle("the source is near its quota; compact and defragment it first");
+  }
+  if (quota_bytes_ > 0 && static_cast<double>(member_.replica.facts->store_bytes()) >
+                              kQuotaShareMax * static_cast<double>(quota_bytes_)) {
+    return Obstacle("this cluster is near its quota; raise --quota-backend-bytes first");
+  }
+  absl::Status status = RefreshUsers(member_);
+  if (status.ok()) status = RequireEqualHashes();
+  if (status.ok()) status = CopySourceLeases(member_, /*rereads_ttls=*/true, kSourceTimeout);
+  // A lease that ran out during the freeze would make a revision when the source is unfrozen.
+  if (status.ok() && plan.request().keeps_source() && !source->is_stele) {
+    status = LeaseUpkeep().Renew(member_, kSourceTimeout);
+  }
+  const auto barrier = status.ok() ? member_.Barrier() : status;
+  if (!barrier.ok()) return barrier.status();
+  return member_.AwaitRevision(barrier->revision(), kHoldMax).ok()
+             ? absl::OkStatus()
+             : Obstacle("the copy lags behind the source");
+}
+
+absl::StatusOr<double> Switchover::AwaitUnusedSource(bool ignores_clients) const {
+  member_.board->SetActivity("waiting until no other client has used the source for 10 s");
+  const absl::Duration end = member_.Now() + kUnusedAfter + absl::Seconds(4);
+  for (int looks = 1;; ++looks) {
+    SourceClients::Signs signs = clients_.Look(member_);
+    if (ignores_clients) return signs.quota_bytes;
+    // The first looks may see this cluster's own streams.
+    const bool is_settled = looks >= 3;
+    if (is_settled && signs.lasting.empty() && signs.recent.empty()) return signs.quota_bytes;
+    if ((is_settled && !signs.lasting.empty()) || member_.Now() > end || !member_.Leads()) {
+      signs.recent.insert(signs.recent.end(), signs.lasting.begin(), signs.lasting.end());
+      return Obstacle("other clients may be using the source (" +
+                      absl::StrJoin(signs.recent, "; ") +
+                      "). Move them to this cluster, or use --ignore-clients");
+    }
+    member_.replica.host->Sleep(is_settled ? absl::Seconds(1) : kLookInterval);
+  }
+}
+
+absl::Status Switchover::RequireEqualHashes() const {
+  member_.board->SetActivity("comparing the hashes");
+  absl::StatusOr<Comparison> comparison = CompareWithSource(member_);
+  for (int i = 1; i < kComparisonsMax && !comparison.ok(); ++i) {
+    member_.replica.host->Sleep(kComparisonPause);
+    comparison = CompareWithSource(member_);
+  }
+  if (!comparison.ok()) return Prefix("cannot compare the hashes: ", comparison.status());
+  return comparison->difference.empty() ? absl::OkStatus() : Obstacle(comparison->difference);
+}
+
+absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {
+  const bool can_switch = plan.phase() == stelepb::FollowPlan::FOLLOWING && plan.halt().empty() &&
+                          !plan.is_source_frozen_by_other();
+  if (can_switch && member_.Barrier().ok()) {
+    return Obstacle("the source is working, so a promotion without --force loses nothing");
+  }
+  const absl::StatusOr<Reader::View> view = member_.replica.Read();
+  if (view.ok()) attempt_.level_revision = (*view)->current_revision();
+  return view.status();
+}
+
+absl::Status Switchover::PrepareReturn() const {
+  member_.board->SetActivity("waiting until the source is current");
+  absl::Status status = AwaitShipped(kLevelTimeMax);
+  if (status.ok()) status = RequireEqualHashes();
+  return status.ok() ? AwaitShipped(kHoldMax) : status;
+}
+
+// Once nothing keeps the source current, it must be frozen again. It may be gone, though.
+absl::Status Switchover::PrepareFinish(const stelepb::FollowPlan& plan) const {
+  if (plan.keeps_source()) RaiseFence(member_, false, plan, kSourceTimeout).IgnoreError();
+  return absl::OkStatus();
+}
+
+absl::Status Switchover::AwaitShipped(absl::Duration patience) const {
+  const std::int64_t revision = member_.View()->current_revision();
+  for (const absl::Duration end = member_.Now() + patience; member_.board->arrived() < revision;) {
+    const stelepb::FollowPlan plan = member_.Plan();
+    if (!plan.halt().empty()) return Obstacle(plan.halt());
+    if (member_.Now() >= end || !member_.Leads()) {
+      return Obstacle("the source lags behind; see `stele follow status`");
+    }
+    member_.replica.host->Sleep(absl::Milliseconds(2));
+  }
+  return absl::OkStatus();
+}
+
+absl::Duration Switchover::TimeLeft() const {
+  const absl::Duration now = member_.Now();
+  return std::max(attempt_.held_since.value_or(now) + kHoldMax - now, absl::Milliseconds(1));
+}
+
+absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
+  const auto frozen = RaiseFence(member_, attempt_.is_source_stele, plan, TimeLeft());
+  if (!frozen.ok()) return frozen.status();
+  std::int64_t revision = frozen->header().revision();
+  absl::StatusOr<std::optional<UsersVersion>> users =
+      std::optional(UsersVersion{frozen->auth_enabled(), frozen->auth_revision()});
+  if (!attempt_.is_source_stele) {
+    const auto barrier = member_.Barrier(TimeLeft());
+    const auto source = barrier.ok() ? ReadSourceState(member_, TimeLeft()) : barrier.status();
+    if (!source.ok()) return source.status();
+    if (!source->Has(plan.fence()) || source->IsFrozenByOther(plan) || source->is_out_of_space) {
+      return Obstacle("another program has changed the source's alarms");
+    }
+    revision = barrier->revision();
+    users = ReadUsersVersion(member_, TimeLeft());
+    if (!users.ok()) return users.status();
+  }
+  if (Planted(Mutation::kPromotesEarly)) revision = member_.View()->current_revision();
+  const absl::StatusOr<Reader::View> view = member_.AwaitRevision(revision, TimeLeft());
+  if (!view.ok()) return Obstacle("the source's last revisions did not arrive in time");
+  if (users->value_or(UsersVersionOf(**view)) != UsersVersionOf(**view)) {
+    return Obstacle("users or roles have just changed; try again");
+  }
+  LeaseTtls leases;
+  for (const stelepb::CopiedLease& each : frozen->leases()) leases[each.id()] = each.ttl_seconds();
+  absl::Status status = attempt_.is_source_stele
+                            ? TakeLeases(member_, **view, leases)
+                            : CopySourceLeases(member_, /*rereads_ttls=*/false, TimeLeft());
+  if (status.ok()) attempt_.level_revision = revision;
+  return status;
+}
+
+absl::Status Switchover::HandBack() {
+  const absl::StatusOr<LeaseIds> listed = ListSourceLeases(member_, TimeLeft());
+  const auto view = listed.ok() ? member_.replica.Read() : listed.status();
+  absl::Status status = view.ok() ? AwaitShipped(TimeLeft()) : view.status();
+  if (status.ok()) status = ShipLeasesAndCompaction(member_, *listed, **view, TimeLeft());
+  // The source must keep each lease for as long as this cluster has promised.
+  if (status.ok()) status = LeaseUpkeep().Renew(member_, TimeLeft());
+  const auto barrier = status.ok() ? member_.Barrier(TimeLeft()) : status;
+  if (!barrier.ok()) return barrier.status();
+  if (barrier->revision() != (*view)->current_revision()) {
+    return Obstacle("the source has made a revision of its own");
+  }
+  attempt_.level_revision = barrier->revision();
+  return absl::OkStatus();
+}
+
+}  // namespace stele::server

@@ -1,0 +1,45 @@
+// Carries out the plan's request on the leader, by the steps of switch_rules.h.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "src/server/follow/follow_member.h"
+#include "src/server/follow/source_clients.h"
+#include "src/server/follow/switch_rules.h"
+
+namespace stele::server {
+
+// For one thread.
+class Switchover {
+ public:
+  // The pointers outlive this object. A negative quota is none.
+  Switchover(const FollowMember* member, SourceClients* clients, std::int64_t quota_bytes)
+      : member_(*member), clients_(*clients), quota_bytes_(quota_bytes) {}
+
+  // Blocks until there is no request, or this member cannot commit the next step.
+  absl::Status Run();
+
+ private:
+  absl::Status CommitStep(SwitchStep step, const stelepb::FollowPlan& plan);
+  // An error of these is the reason for the refusal.
+  absl::Status Prepare(const stelepb::FollowPlan& plan);
+  absl::Status PreparePromotion(const stelepb::FollowPlan& plan);
+  absl::Status PrepareForce(const stelepb::FollowPlan& plan);
+  absl::Status PrepareReturn() const;
+  absl::Status PrepareFinish(const stelepb::FollowPlan& plan) const;
+  absl::StatusOr<double> AwaitUnusedSource(bool ignores_clients) const;
+  absl::Status RequireEqualHashes() const;
+  absl::Status AwaitShipped(absl::Duration patience) const;
+  absl::Status FreezeSource(const stelepb::FollowPlan& plan);
+  absl::Status HandBack();
+  absl::Duration TimeLeft() const;
+
+  const FollowMember& member_;
+  SourceClients& clients_;
+  const std::int64_t quota_bytes_;
+  std::pair<std::uint64_t, std::uint64_t> attempt_of_;  // the term and the request
+  SwitchAttempt attempt_;
+};
+
+}  // namespace stele::server

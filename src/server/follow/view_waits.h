@@ -1,0 +1,43 @@
+// Requests that wait until this member has applied something. Any thread.
+#pragma once
+
+#include <functional>
+#include <mutex>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "src/server/rpc/ports.h"
+#include "src/server/runtime/clock.h"
+
+namespace stele::server {
+
+class ViewWaits {
+ public:
+  using Condition = std::function<bool(const storage::ReadView&)>;
+
+  // Both outlive this object.
+  ViewWaits(const Clock* clock, Reader* reader) : clock_(*clock), reader_(*reader) {}
+
+  // Once the condition has held, `done` gets that view or a later one, on the thread that serves
+  // reads. After the deadline it gets a timeout.
+  void Await(Condition condition, absl::Duration deadline, Reader::Done done);
+  // After each apply, and a few times a second.
+  void Check();
+  // Fails all waits, now and later.
+  void Stop();
+
+ private:
+  struct Wait {
+    Condition condition;
+    absl::Duration deadline;
+    Reader::Done done;
+  };
+
+  const Clock& clock_;
+  Reader& reader_;
+  std::mutex mutex_;  // guards what follows
+  std::vector<Wait> waits_;
+  bool is_stopped_ = false;
+};
+
+}  // namespace stele::server

@@ -1,0 +1,33 @@
+#include "src/server/node/following.h"
+
+#include <utility>
+
+#include "src/server/recovery/node_parts.h"
+
+namespace stele::server {
+
+BlockingReplica BlockingReplicaOf(const Common& common, const ClusterMember& member) {
+  Replica& replica = member.replica();
+  return {&replica, &replica.reads(), &replica.proposals(), &member.peers().membership(),
+          &common.host};
+}
+
+Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember* member,
+                                            Source* source) {
+  return {
+      .replica = BlockingReplicaOf(common, *member),
+      .leases = &member->replica().lease_keeper(),
+      .source = source,
+      .is_leader = [member] { return member->replica().facts().is_leader.load(); },
+      .is_disk_short =
+          [member] { return member->storage().disk_space()->level() != DiskSpace::Level::kEnough; },
+      .after =
+          [member](absl::Duration delay, std::function<void()> task) {
+            member->threads().peer_loop().RunAfter(delay, std::move(task));
+          },
+      .request_timeout = RequestTimeout(common.options),
+      .check_interval = common.options.follow_check_interval,
+      .quota_bytes = QuotaBytes(common.options)};
+}
+
+}  // namespace stele::server
