@@ -707,6 +707,30 @@ tests:
   - eval_time: 80m
     alertname: SteleBackupAtRisk
     exp_alerts: []
+- name: SteleFollowerHasProblem, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_follow_problems{instance="a:2379",job="stele"}
+    values: 1x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleFollowerHasProblem
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: critical
+      exp_annotations:
+        summary: 'a:2379: following has a problem; run stele follow status'
+- name: SteleFollowerHasProblem, without
+  interval: 1m
+  input_series:
+  - series: stele_follow_problems{instance="a:2379",job="stele"}
+    values: 0x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleFollowerHasProblem
+    exp_alerts: []
 - name: SteleWatcherLags, with its cause
   interval: 1m
   input_series:

@@ -222,6 +222,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the backup has a problem; run stele backup status"
 
+      - alert: SteleFollowerHasProblem
+        expr: stele_follow_problems > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: following has a problem; run stele follow status"
+
       - alert: SteleWatcherLags
         expr: stele_watch_lag_revisions > 100000
         for: 10m

@@ -55,6 +55,11 @@ absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& calle
   return CallStele(caller, &Stub::ChangeSetting, change, CallKind::kWrite);
 }
 
+absl::StatusOr<stelepb::FollowResponse> Follow(const Caller& caller,
+                                               const stelepb::FollowRequest& request) {
+  return CallStele(caller, &Stub::Follow, request);
+}
+
 absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller) {
   return CallStele(caller, &Stub::Report, stelepb::ReportRequest());
 }

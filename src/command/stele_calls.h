@@ -29,6 +29,8 @@ absl::StatusOr<stelepb::ListSettingsResponse> ListSettings(const Caller& caller,
                                                            const std::string& prefix);
 absl::StatusOr<stelepb::ChangeSettingResponse> ChangeSetting(const Caller& caller,
                                                              const stelepb::SettingChange& change);
+absl::StatusOr<stelepb::FollowResponse> Follow(const Caller& caller,
+                                               const stelepb::FollowRequest& request);
 
 // These describe the member that answers, so use a client of one endpoint.
 absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller);

@@ -8,6 +8,7 @@
 #include "src/stele/delivery/commands.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/status_section.h"
+#include "src/stele/follow/commands.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/quota/commands.h"
 #include "src/stele/status/commands.h"
@@ -26,7 +27,7 @@ std::vector<Command> ExtensionCommands() {
         backup::Commands,          quota::Commands,         cluster::InviteCommands,
         cluster::CertCommands,     cluster::RenewCommands,  cluster::RevokeCommands,
         cluster::RotateCommands,   cluster::PolicyCommands, cluster::ClusterAuthCommands,
-        cluster::FinalizeCommands}) {
+        cluster::FinalizeCommands, follow::Commands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

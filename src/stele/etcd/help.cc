@@ -27,7 +27,7 @@ constexpr std::array<HelpSubject, 10> kHelpSubjects = {{
     {"Leases, locks and elections", "lease lock elect"},
     {"Cluster", "member move-leader endpoint cluster cert"},
     {"Maintenance", "compaction defrag alarm downgrade hashkv check quota"},
-    {"Backup, mirroring and moving from etcd", "snapshot backup make-mirror migrate"},
+    {"Backup, mirroring and moving from etcd", "snapshot backup make-mirror migrate follow"},
     {"Authentication", "auth user role"},
     {"Containers, services and hosts", "fleet service reboot-lock"},
     {"Other", ""},

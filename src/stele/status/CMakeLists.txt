@@ -2,6 +2,6 @@
 stele_library(stele_status
   SOURCES activity.cc backup_text.cc list_commands.cc protection_findings.cc queues.cc quota_use.cc status_command.cc status_text.cc survey.cc
           top_command.cc verdict.cc
-          fleet_section.cc slow_findings.cc spare_findings.cc
+          fleet_section.cc follow_text.cc slow_findings.cc spare_findings.cc
   LIBS stele_cluster_proto stele_history_commands)
 stele_optimize(0 stele_status)

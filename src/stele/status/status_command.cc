@@ -27,7 +27,9 @@ class StatusCommand {
     const Survey survey = surveyor.Run();
     const Verdict verdict = Judge(survey, absl::Now());
     std::optional<FleetSection> fleet;
-    if (survey.has_quorum) fleet = read_fleet_(*surveyor.BestCaller(survey).client);
+    if (survey.has_quorum && !survey.lacks_source) {
+      fleet = read_fleet_(*surveyor.BestCaller(survey).client);
+    }
     if (session.format() == cli::Format::kJson) {
       nlohmann::json json = StatusJson(survey, verdict);
       if (fleet) json["fleet"] = FleetJson(*fleet);

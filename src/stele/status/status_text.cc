@@ -10,6 +10,7 @@
 #include "src/command/listing.h"
 #include "src/stele/history/point.h"
 #include "src/stele/status/backup_text.h"
+#include "src/stele/status/follow_text.h"
 
 namespace stele::status {
 namespace {
@@ -99,6 +100,7 @@ std::string StatusText(const Survey& survey, const Verdict& verdict) {
     for (const MemberState& member : survey.members) rows.push_back(MemberRow(survey, member));
     absl::StrAppend(&text, "\n", text::Columns(rows), "\n", Totals(survey));
     if (const auto backup = BackupOf(survey)) text += BackupLine(*backup);
+    if (const auto follow = FollowOf(survey)) text += FollowLine(*follow);
   }
   return text + FindingsText(verdict.findings);
 }
@@ -123,6 +125,7 @@ nlohmann::json StatusJson(const Survey& survey, const Verdict& verdict) {
     json["members"].push_back(MemberJson(survey, member));
   }
   if (const auto backup = BackupOf(survey)) json["backup"] = BackupJson(*backup);
+  if (const auto follow = FollowOf(survey)) json["follow"] = FollowJson(*follow);
   return json;
 }
 

@@ -195,6 +195,10 @@ Survey Surveyor::Run() {
   informed = BestInformed(survey.members);
   if (informed == nullptr) return survey;
   survey.has_quorum = informed->report->leader() != 0 && HasQuorum(CallerOf(*informed));
+  if (!survey.has_quorum && informed->report->leader() != 0 && informed->report->has_follow()) {
+    survey.lacks_source = survey.has_quorum =
+        CallerOf(*informed).client->MemberList(/*linearizable=*/true, options_).ok();
+  }
   AddAdoption(CallerOf(*informed), &survey);
   AddAlarms(CallerOf(*informed), *informed, &survey);
   return survey;

@@ -50,6 +50,8 @@ struct Survey {
   Refusal refusal = Refusal::kNone;
   // The names of the members that have yet to adopt managed TLS, if known.
   std::optional<std::vector<std::string>> unadopted = std::nullopt;
+  // The members have a quorum, but cannot read keys, because they follow another cluster.
+  bool lacks_source = false;
 };
 
 // Keeps its connections from one survey to the next. One thread at a time.

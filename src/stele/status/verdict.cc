@@ -10,6 +10,7 @@
 #include "src/base/finalization.h"
 #include "src/command/go_text.h"
 #include "src/stele/status/backup_text.h"
+#include "src/stele/status/follow_text.h"
 #include "src/stele/status/protection_findings.h"
 #include "src/stele/status/slow_findings.h"
 #include "src/stele/status/spare_findings.h"
@@ -84,6 +85,9 @@ class Findings {
     const stelepb::BackupReport backup = BackupOf(survey_).value_or(stelepb::BackupReport());
     for (const std::string& problem : backup.problems()) {
       Problem(problem, "correct that, then run: stele backup now");
+    }
+    if (const auto follow = FollowOf(survey_)) {
+      for (Finding& finding : FollowFindings(*follow)) findings_.push_back(std::move(finding));
     }
     CheckQuotas();
     if (versions.size() > 1) {
@@ -286,6 +290,11 @@ Verdict Judge(const Survey& survey, absl::Time now) {
     return verdict;
   }
   verdict.can_lose = static_cast<int>(std::max<std::ptrdiff_t>(0, voting - majority));
+  if (survey.lacks_source) {
+    verdict.health = Health::kUnavailable;
+    verdict.headline = "unavailable, requests cannot be passed on to the followed cluster";
+    return verdict;
+  }
   const bool has_problem = std::ranges::any_of(verdict.findings, &Finding::is_problem);
   verdict.health = has_problem ? Health::kDegraded : Health::kHealthy;
   verdict.headline =

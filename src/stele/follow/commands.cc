@@ -1,0 +1,211 @@
+#include "src/stele/follow/commands.h"
+
+#include <cstdint>
+#include <cstdio>
+#include <optional>
+#include <random>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "nlohmann/json.hpp"
+#include "src/command/runner.h"
+#include "src/stele/status/commands.h"
+#include "src/stele/status/follow_text.h"
+#include "src/stele/status/status_text.h"
+#include "src/text/json_fields.h"
+#include "src/text/printable.h"
+
+namespace stele::follow {
+namespace {
+
+using stelepb::FollowPlan;
+using stelepb::FollowRequest;
+
+constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
+constexpr absl::Duration kActivityInterval = absl::Seconds(2);
+// The outcome is unknown if the cluster does not answer for so long.
+constexpr absl::Duration kSilenceMax = absl::Seconds(30);
+
+absl::Status RefuseArguments(const cli::Arguments& arguments) {
+  if (arguments.empty()) return absl::OkStatus();
+  return cli::Failure(cli::kExitBadArguments, "this command takes no arguments");
+}
+
+bool IsWorthRepeating(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsAborted(status);
+}
+
+// Shows on the standard error what the leader is doing.
+class ActivityLines {
+ public:
+  explicit ActivityLines(const cli::Session& session) : surveyor_(status::SurveyorOf(session)) {}
+
+  void Update() {
+    if (absl::Now() < due_) return;
+    const auto report = status::FollowOf(surveyor_.Run());
+    const std::string activity = report ? status::FollowActivity(*report) : "";
+    if (!activity.empty() && activity != shown_) std::fprintf(stderr, "%s\n", activity.c_str());
+    shown_ = activity;
+    due_ = absl::Now() + kActivityInterval;
+  }
+
+ private:
+  status::Surveyor surveyor_;
+  absl::Time due_ = absl::Now() + kActivityInterval;
+  std::string shown_;
+};
+
+// Returns the plan once the request has succeeded. Sending it again does no harm.
+absl::StatusOr<FollowPlan> Request(const cli::Session& session, const client::Caller& caller,
+                                   FollowRequest request) {
+  std::random_device device;
+  const std::uint64_t id = std::uniform_int_distribution<std::uint64_t>(1, UINT64_MAX)(device);
+  request.set_id(id);
+  ActivityLines activity(session);
+  // Nothing is repeated until the cluster has been reached.
+  absl::StatusOr<stelepb::FollowResponse> response = client::Follow(caller, FollowRequest());
+  if (absl::IsUnimplemented(response.status())) {
+    return cli::Failure(cli::kExitError,
+                        "these endpoints are not a follower; give those of the new cluster");
+  }
+  if (!response.ok()) return response.status();
+  for (absl::Time heard = absl::Now();; absl::SleepFor(kPollInterval)) {
+    response = client::Follow(caller, request);
+    if (!response.ok() && !IsWorthRepeating(response.status())) return response.status();
+    if (response.ok()) heard = absl::Now();
+    if (absl::Now() - heard > kSilenceMax) {
+      return cli::Failure(cli::kExitError,
+                          "the cluster does not answer, so the outcome is unknown; see `stele "
+                          "follow status` once it does");
+    }
+    if (!response.ok()) continue;
+    if (response->plan().request().id() != id) break;
+    request.set_action(FollowRequest::STATUS);
+    activity.Update();
+  }
+  const FollowPlan& plan = response->plan();
+  if (plan.answered_request() != id) {
+    return cli::Failure(cli::kExitError, "another request has followed; see `stele follow status`");
+  }
+  if (plan.refusal().empty()) return plan;
+  return cli::Failure(cli::kExitError, text::Printable(plan.refusal()));
+}
+
+void PrintOutcome(const cli::Session& session, const FollowPlan& plan, const std::string& lines) {
+  const nlohmann::json json = {{"promoted_revision", plan.promoted_revision()},
+                               {"pause_ms", plan.pause_ms()},
+                               {"keeps_source", plan.keeps_source()}};
+  cli::Session::Write(session.format() == cli::Format::kJson ? text::JsonText(json) + "\n" : lines);
+}
+
+struct StatusCommand {
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
+                          const cli::Arguments& arguments) {
+    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    const status::Survey survey = status::SurveyorOf(session).Run();
+    if (survey.members.empty()) return cli::Failure(cli::kExitError, text::Printable(survey.error));
+    std::optional<stelepb::FollowReport> report = status::FollowOf(survey);
+    if (!report) return cli::Failure(cli::kExitError, "this cluster follows no other");
+    if (!report->leads()) report->add_problems("no leader has answered; see `stele status`");
+    const std::vector<status::Finding> findings = status::FollowFindings(*report);
+    cli::Session::Write(session.format() == cli::Format::kJson
+                            ? text::JsonText(status::FollowJson(*report)) + "\n"
+                            : status::FollowDetails(*report) + status::FindingsText(findings));
+    return findings.empty() ? absl::OkStatus() : cli::Failure(cli::kExitError, "");
+  }
+};
+
+class PromoteCommand {
+ public:
+  void Register(cli::FlagSet& flags) {
+    flags.Add("keep-source", &keeps_source_,
+              "Keep writing every change to etcd, so that `stele follow back` works");
+    flags.Add("ignore-clients", &ignores_clients_,
+              "Promote although other clients may be using the source");
+    flags.Add("force", &forces_, "The source is lost: give up the writes that have not arrived");
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
+    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    if (forces_ && keeps_source_) {
+      return cli::Failure(cli::kExitBadArguments, "--force cannot keep the source");
+    }
+    FollowRequest request;
+    request.set_action(forces_ ? FollowRequest::FORCE : FollowRequest::PROMOTE);
+    request.set_keeps_source(keeps_source_);
+    request.set_ignores_clients(ignores_clients_);
+    const absl::StatusOr<FollowPlan> plan = Request(session, caller, request);
+    if (!plan.ok()) return plan.status();
+    PrintOutcome(session, *plan, Outcome(*plan));
+    return absl::OkStatus();
+  }
+
+ private:
+  static std::string Outcome(const FollowPlan& plan) {
+    if (plan.is_forced()) {
+      return absl::StrCat(
+          "Promoted by force. The last revision that arrived is ", plan.promoted_revision(),
+          "; any later write to the source is lost.\nKeep clients away from the source. If it "
+          "returns, this cluster freezes it, and `stele follow status` names the lost "
+          "revisions.\n");
+    }
+    return absl::StrCat(
+        "Promoted at revision ", plan.promoted_revision(), ". Requests were held for ",
+        plan.pause_ms(), " ms.\n",
+        plan.keeps_source()
+            ? "In a few seconds the source accepts writes again, so that it can be kept current. "
+              "Keep all clients away from it.\nTo return to it: stele follow back\n"
+            : "The source takes no more writes of its own.\n");
+  }
+
+  bool keeps_source_ = false;
+  bool ignores_clients_ = false;
+  bool forces_ = false;
+};
+
+template <FollowRequest::Action kAction>
+struct PlainCommand {
+  void Register(cli::FlagSet& /*flags*/) {}
+
+  static absl::Status Run(cli::Session& session, const client::Caller& caller,
+                          const cli::Arguments& arguments) {
+    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    FollowRequest request;
+    request.set_action(kAction);
+    const absl::StatusOr<FollowPlan> plan = Request(session, caller, request);
+    if (!plan.ok()) return plan.status();
+    PrintOutcome(session, *plan,
+                 kAction == FollowRequest::BACK
+                     ? absl::StrCat("The source has taken over again. Requests were held for ",
+                                    plan->pause_ms(),
+                                    " ms.\nThis cluster follows it, so clients can move back one "
+                                    "at a time.\n")
+                     : "The former source is no longer contacted. Shut it down, and remove the "
+                       "--follow flags.\n");
+    return absl::OkStatus();
+  }
+};
+
+}  // namespace
+
+std::vector<cli::Command> Commands() {
+  return {{"follow status", "", "Shows whether this cluster has all the data of the one it follows",
+           "The exit code is 1 if there is a problem, or the first copy is not complete.\n",
+           cli::Prepare<StatusCommand>},
+          {"follow promote", "", "Lets this cluster take over from the one that it follows",
+           "  stele follow promote --keep-source\n"
+           "  stele follow promote --force\n\n"
+           "Move all clients to this cluster first. Their requests are held for a moment.\n",
+           cli::Prepare<PromoteCommand>},
+          {"follow back", "", "Lets etcd take over again, after `follow promote --keep-source`", "",
+           cli::Prepare<PlainCommand<FollowRequest::BACK>>},
+          {"follow finish", "", "Forgets the former source after a promotion", "",
+           cli::Prepare<PlainCommand<FollowRequest::FINISH>>}};
+}
+
+}  // namespace stele::follow
