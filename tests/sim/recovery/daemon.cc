@@ -4,6 +4,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/server/flags/command_line.h"
+#include "src/server/node/following.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {
@@ -67,21 +68,34 @@ absl::Status Daemon::Start() {
   auto data_dir = server::DataDir::Open(around_.disk->files(), options_.data_dir);
   if (!data_dir.ok()) return data_dir.status();
   data_dir_ = *std::move(data_dir);
-  const auto on_settings = [this] { backup_->archiver().OnSettings(); };
-  const auto applied = [on_settings](const storage::ApplyOutput& output) {
-    if (output.settings_changed) on_settings();
+  const auto applied = [this](const storage::ApplyOutput& output) {
+    if (output.settings_changed) backup_->archiver().OnSettings();
+    if (follower_ != nullptr) follower_->OnApplied(output);
+  };
+  const auto replaced = [this] {
+    backup_->archiver().OnSettings();
+    if (follower_ != nullptr) follower_->OnPlanChanged();
   };
   member_ = std::make_unique<server::ClusterMember>(server::ClusterMember::Surroundings{
-      &common_, around_.disk, &network_, data_dir_.get(), &lifecycle_, applied, on_settings});
+      &common_, around_.disk, &network_, data_dir_.get(), &lifecycle_, applied, replaced});
   if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
   has_parts_ = true;
   backup_ = std::make_unique<server::Backup>(
       &common_, around_.disk, member_.get(), nullptr,
       [this](const auto&...) { return around_.program.open_archive(&host_); });
+  if (around_.program.open_source) {
+    source_ = around_.program.open_source(scheduler_, &host_);
+    follower_ = std::make_unique<server::Follower>(
+        server::FollowerSurroundings(common_, member_.get(), source_.get()));
+  }
   around_.switchboard->Listen(options_.listen_peer_urls.front(),
                               {around_.machine, scheduler_, member_->peers().methods()});
-  const absl::Status status = member_->Join(give_up);
-  return status.ok() ? member_->AwaitReady(give_up) : status;
+  absl::Status status = member_->Join(give_up);
+  if (status.ok()) status = member_->AwaitReady(give_up);
+  while (status.ok() && follower_ != nullptr && !follower_->Prepare().ok() && !give_up()) {
+    host_.Sleep(absl::Milliseconds(200));
+  }
+  return status;
 }
 
 void Daemon::Main() {
@@ -93,6 +107,7 @@ void Daemon::Main() {
   while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
   if (lifecycle_.raft_runs()) {
     backup_->Stop();
+    if (follower_ != nullptr) follower_->Stop();
     member_->Stop([this] { is_ready_ = false; }, [] {});
   }
   if (lifecycle_.removed()) {

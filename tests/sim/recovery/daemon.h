@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "src/server/flags/options.h"
+#include "src/server/follow/follower.h"
 #include "src/server/node/backup.h"
 #include "src/server/node/cluster_member.h"
 #include "tests/sim/recovery/sim_host.h"
@@ -22,6 +23,9 @@ struct Program {
   storage::ApplyRule apply_rule = storage::kNewestApplyRule;
   // Takes the place of the backup's URL.
   std::function<archive::Location(server::Host*)> open_archive = {};
+  // Takes the place of --follow.
+  std::function<std::unique_ptr<server::Source>(const std::shared_ptr<Scheduler>&, server::Host*)>
+      open_source = {};
   // Runs on a thread of its own once the member is ready.
   std::function<void(Daemon*)> background = {};
 };
@@ -57,6 +61,7 @@ class Daemon {
   bool is_ready() const { return is_alive() && is_ready_; }
   // REQUIRES: is_ready().
   server::ClusterMember& member() const { return *member_; }
+  server::Follower& follower() const { return *follower_; }  // only with a source
   SimHost& host() { return host_; }
   // Runs `task` in the process, unless that ends first.
   void Post(Scheduler::Task task) { scheduler_->After(0, std::move(task)); }
@@ -76,6 +81,8 @@ class Daemon {
   std::unique_ptr<server::DataDir> data_dir_;
   std::unique_ptr<server::ClusterMember> member_;
   std::unique_ptr<server::Backup> backup_;
+  std::unique_ptr<server::Source> source_;
+  std::unique_ptr<server::Follower> follower_;
   bool has_parts_ = false;
   bool is_ready_ = false;
   bool stop_asked_ = false;

@@ -20,6 +20,7 @@
 #include "src/storage/mutation.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/feature_history.h"
+#include "tests/sim/recovery/follow_history.h"
 #include "tests/sim/recovery/process_log.h"
 #include "tests/sim/recovery/recovery_history.h"
 #include "tests/sim/recovery/spare_history.h"
@@ -100,6 +101,7 @@ int Main(int argc, char** argv) {
   bool trace = false;
   bool spares = false;
   bool features = false;
+  bool follows = false;
   bool mutants = false;
   bool from_known_seeds = false;
   CLI::App app("Simulates operator actions and recovery with the daemon's own code");
@@ -111,6 +113,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--spares", spares, "Histories in which spares replace lost machines");
   app.add_flag("--features", features,
                "Histories with backup, CA rotation, a quota and an upgrade");
+  app.add_flag("--follow", follows, "Histories in which the cluster follows and replaces an etcd");
   app.add_flag("--mutants", mutants, "Search for the planted bugs");
   app.add_flag("--from-known-seeds", from_known_seeds, "--mutants: start where they were found");
   CLI11_PARSE(app, argc, argv);
@@ -121,6 +124,7 @@ int Main(int argc, char** argv) {
   if (!mutants) {
     RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
     if (features) run = RunFeatureHistory;
+    if (follows) run = RunFollowHistory;
     return seed != 0 ? RunSeeds(run, seed, 1, 1, trace)
                      : RunSeeds(run, first, count, threads, trace);
   }
@@ -132,10 +136,16 @@ int Main(int argc, char** argv) {
   const bool by_rotation =
       FindMutant("a rotation leaves a member behind", server::Mutation::kRotationByMajority, 1,
                  RunFeatureHistory, "distrust:");
+  const bool by_promotion =
+      FindMutant("a promotion does not wait for the last revision",
+                 server::Mutation::kPromotesEarly, 1, RunFollowHistory, "split:");
+  const bool by_read =
+      FindMutant("a follower's read does not ask the source", server::Mutation::kReadsWithoutSource,
+                 1, RunFollowHistory, "stale:");
   storage::planted_mutation = storage::Mutation::kRetentionForgetsChunks;
   const bool by_retention = FindMutant("retention removes needed chunks", server::Mutation::kNone,
                                        1, RunFeatureHistory, "unrestorable:");
-  return by_repair && by_snapshot && by_rotation && by_retention ? 0 : 1;
+  return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_retention ? 0 : 1;
 }
 
 }  // namespace

@@ -1,0 +1,267 @@
+#include "tests/sim/recovery/follow_history.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/server/follow/follow_method.h"
+#include "src/storage/follow/follow_rules.h"
+#include "tests/sim/journal.h"
+#include "tests/sim/recovery/follow_clients.h"
+
+namespace stele::sim {
+namespace {
+
+using stelepb::FollowPlan;
+using stelepb::FollowRequest;
+
+class FollowHistory {
+ public:
+  FollowHistory(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally)
+      : random_(*random),
+        site_(*site),
+        tally_(*tally),
+        etcd_(&site->queue(), seed),
+        clients_(seed, site, &etcd_, tally) {}
+  // The processes use the model and the clients.
+  ~FollowHistory() {
+    for (Machine* machine : site_.machines()) machine->Kill(/*cut_power=*/false);
+  }
+  FollowHistory(const FollowHistory&) = delete;
+  FollowHistory& operator=(const FollowHistory&) = delete;
+
+  void Play() {
+    SetUp();
+    for (int round = 0; round < 8; ++round) {
+      if (random_.Chance(0.7)) Switch();
+      Disturb();
+      site_.RunFor(random_.Between(0, 4 * kSecond));
+      if (random_.Chance(0.6)) Heal();
+      site_.RunFor(random_.Between(0, 4 * kSecond));
+      clients_.Check();
+    }
+    Settle();
+    if (Plan().phase() == FollowPlan::FOLLOWING && random_.Chance(0.6)) {
+      random_.Chance(0.5) ? RestoreEtcd() : LoseEtcd();
+    }
+  }
+
+ private:
+  Machine* Any() { return site_.machines()[random_.Below(site_.machines().size())]; }
+  Machine* Leader() const {
+    const auto leader = std::ranges::find_if(site_.machines(), [](const Machine* machine) {
+      return machine->is_ready() && machine->daemon()->member().replica().facts().is_leader;
+    });
+    return leader == site_.machines().end() ? nullptr : *leader;
+  }
+  // The newest that a ready member has.
+  server::Reader::View Newest() const {
+    server::Reader::View newest;
+    for (const Machine* machine : site_.machines()) {
+      if (!machine->is_ready()) continue;
+      const server::Reader::View view = machine->daemon()->member().replica().View();
+      if (newest == nullptr || view->applied_index() > newest->applied_index()) newest = view;
+    }
+    return newest;
+  }
+  FollowPlan Plan() const { return Newest() == nullptr ? FollowPlan() : Newest()->follow().plan(); }
+
+  void Await(const std::string& otherwise, const std::function<bool()>& done) {
+    if (site_.RunUntil(done, 90 * kSecond)) return;
+    throw Violation(absl::StrCat("stuck: ", otherwise, ": ", Plan().ShortDebugString()));
+  }
+
+  void SetUp() {
+    for (Machine* machine : site_.machines()) {
+      machine->flags().initial_cluster = InitialClusterOf(site_.machines());
+      machine->program().open_source = [this, machine](const auto& scheduler, server::Host* host) {
+        return etcd_.Connect(machine->number(), scheduler, host);
+      };
+    }
+    clients_.set_running(true);
+    clients_.set_bypassing(true);
+    site_.RunFor(random_.Between(0, 10 * kSecond));
+    Heal();
+    if (random_.Chance(0.3)) Any()->CrashAtOperation(1 + random_.Below(150));
+    site_.RunFor(random_.Between(2 * kSecond, 6 * kSecond));
+  }
+
+  void Request(FollowRequest::Action action) {
+    FollowRequest request;
+    request.set_action(action);
+    request.set_id(random_.Next());
+    request.set_keeps_source(keeps_source_);
+    request.set_ignores_clients(random_.Chance(0.9));
+    Machine* const machine = Any();
+    if (!machine->is_ready()) return;
+    machine->daemon()->Post([daemon = machine->daemon(), request] {
+      server::Replica& replica = daemon->member().replica();
+      server::AnswerFollowRequest(&replica.reads(), &replica.proposals(), request, [](auto) {});
+    });
+  }
+
+  // Returns at a random moment of the switch.
+  void Switch() {
+    // While the source is kept current, it takes every write that reaches it.
+    if (keeps_source_) clients_.set_bypassing(false);
+    const bool is_promoted = Plan().phase() == FollowPlan::PROMOTED;
+    if (is_promoted && !keeps_source_) return;
+    Request(is_promoted ? FollowRequest::BACK : FollowRequest::PROMOTE);
+    const Micros patience = (is_promoted ? 10 : 2) * kSecond;
+    if (site_.RunUntil([this] { return server::HoldsRequests(Plan()); }, patience)) {
+      ++tally_[is_promoted ? "returns disturbed or not" : "promotions disturbed or not"];
+    }
+    site_.RunFor(random_.Pick<Micros>({0, 2, 10, 50, 200}) * kMillisecond);
+  }
+
+  void Disturb() {
+    Machine* const machine = Leader() != nullptr && random_.Chance(0.6) ? Leader() : Any();
+    switch (random_.Below(10)) {
+      case 0:
+      case 1:
+        machine->Kill(random_.Chance(0.5));
+        return machine->StartAfter(random_.Between(0, 6 * kSecond));
+      case 2:
+        return machine->CrashAtOperation(1 + random_.Below(20));
+      case 3:
+        return site_.switchboard().Partition({machine->number()});
+      case 4:
+        return etcd_.SetUp(false);
+      case 5:
+        return etcd_.Cut(random_.Chance(0.5) ? std::set{machine->number()} : std::set{1, 2, 3});
+      case 6:
+        return etcd_.set_loss_rate(random_.Pick({0.02, 0.2}));
+      case 7:
+        for (Machine* each : site_.machines()) each->Kill(/*cut_power=*/true);
+        return;
+      default:
+        return;
+    }
+  }
+
+  void Heal() {
+    etcd_.SetUp(true);
+    etcd_.Cut({});
+    etcd_.set_loss_rate(0);
+    site_.switchboard().Partition({});
+    for (Machine* machine : site_.machines()) machine->CrashAtOperation(0);
+    site_.RunFor(1);
+    for (Machine* machine : site_.machines()) machine->Start();
+  }
+
+  bool IsCalm() const {
+    return std::ranges::all_of(site_.machines(), &Machine::is_ready) && Leader() != nullptr &&
+           !Plan().has_request() && storage::HasReadableKeys(Newest()->follow());
+  }
+
+  // A source that is kept current is lost by an outage that outlasts a lease or a compaction.
+  void CheckHalt(const FollowPlan& plan) {
+    const bool has_cause =
+        plan.keeps_source() && (etcd_.expired_revision() > plan.promoted_revision() ||
+                                absl::StrContains(plan.halt(), "compacted"));
+    if (!plan.halt().empty() && !has_cause) throw Violation("halt: " + plan.halt());
+    if (!plan.halt().empty()) ++tally_["ways back lost by an outage"];
+  }
+
+  void Settle() {
+    Heal();
+    site_.RunFor(3 * kSecond);
+    clients_.set_running(false);
+    site_.RunFor(12 * kSecond);  // for late calls, and for the leases
+    Await("the sides do not settle", [this] {
+      const FollowPlan plan = Plan();
+      if (!IsCalm()) return false;
+      if (!storage::TakesCopies(plan) && !server::ShipsToSource(plan)) return etcd_.is_frozen();
+      return !etcd_.is_frozen() && Newest()->current_revision() == etcd_.View()->current_revision();
+    });
+    const FollowPlan plan = Plan();
+    clients_.Check();
+    CheckHalt(plan);
+    clients_.CheckComplete("the follower", *Newest());
+    tally_["promotions"] = plan.promotions();
+    tally_["copies replaced or compacted"] = Newest()->follow().copy().history_from() > 0 ? 1 : 0;
+    if (etcd_.is_frozen()) return;
+    clients_.CheckComplete("etcd", *etcd_.View());
+    const std::int64_t now_ms = site_.now() / kMillisecond;
+    Await("the hashes are not found equal", [&] { return Plan().equal_time_ms() > now_ms; });
+    if (Newest()->HashKv(0)->hash != etcd_.View()->HashKv(0)->hash) {
+      throw Violation("unequal: the hashes are reported as equal");
+    }
+  }
+
+  void WriteFor(Micros time) {
+    clients_.set_running(true);
+    site_.RunFor(time);
+    clients_.set_running(false);
+    site_.RunFor(kSecond);
+  }
+
+  void RestoreEtcd() {
+    ++tally_["action: restore etcd"];
+    etcd_.SaveBackup();
+    const std::int64_t saved = etcd_.View()->current_revision();
+    while (Newest()->current_revision() <= saved) WriteFor(kSecond);
+    const std::int64_t kept = Newest()->current_revision();
+    etcd_.Cut({1, 2, 3});
+    etcd_.RestoreBackup();
+    stelepb::Command put;
+    put.mutable_put()->set_key("after the restore");
+    for (std::int64_t i = random_.Between(0, 60); i > 0; --i) etcd_.Apply(put);
+    stelepb::Command compact;
+    compact.mutable_compact()->set_revision(etcd_.View()->current_revision());
+    if (random_.Chance(0.5)) etcd_.Apply(compact);
+    etcd_.Cut({});
+    Await("the restore is not noticed", [this] { return !Plan().halt().empty(); });
+    if (Plan().equal_revision() != 0 || Newest()->current_revision() != kept) {
+      throw Violation("unequal: the copy has followed a restored source");
+    }
+    clients_.CheckComplete("the follower", *Newest());
+  }
+
+  void LoseEtcd() {
+    ++tally_["action: promote by force"];
+    clients_.set_bypassing(true);
+    clients_.set_running(true);
+    site_.RunFor(kSecond);
+    etcd_.Cut({1, 2, 3});
+    site_.RunFor(kSecond);
+    clients_.set_running(false);
+    while (!site_.RunUntil([this] { return Plan().is_forced(); }, 5 * kSecond)) {
+      Request(FollowRequest::FORCE);
+    }
+    const FollowPlan plan = Plan();
+    clients_.Forget(plan.promoted_revision());
+    clients_.set_bypassing(false);
+    WriteFor(2 * kSecond);
+    etcd_.Cut({});
+    Await("the old site is not frozen, or its writes are not reported", [&] {
+      const std::int64_t last = etcd_.View()->current_revision();
+      return etcd_.is_frozen() &&
+             (last == plan.promoted_revision() || Plan().unmatched_revision() == last);
+    });
+    clients_.Check();
+    clients_.CheckComplete("the promoted cluster", *Newest());
+  }
+
+  RandomStream& random_;
+  Site& site_;
+  Tally& tally_;
+  SimEtcd etcd_;
+  FollowClients clients_;
+  const bool keeps_source_ = random_.Chance(0.6);
+};
+
+}  // namespace
+
+HistoryResult RunFollowHistory(std::uint64_t seed, bool prints_trace) {
+  RandomStream random(seed, "follow");
+  const std::vector<std::string> flags = {
+      absl::StrCat("--snapshot-count=", random.Pick({50, 100000})), "--snapshot-catchup-entries=5",
+      "--disk-reserve-bytes=0", "--heartbeat-interval=200", "--follow-check-interval=5s"};
+  Site site(seed, random.Pick({1, 3, 3, 3}), flags, prints_trace);
+  return ResultOf(&site, [&](Tally* tally) { FollowHistory(seed, &random, &site, tally).Play(); });
+}
+
+}  // namespace stele::sim
