@@ -5,10 +5,12 @@ work during a fault, and runs the checks if `stele status` says healthy even the
 
 import contextlib
 import datetime
+import json
 import secrets
 import shutil
 import signal
 import subprocess
+import threading
 import time
 
 import slow_syncs
@@ -241,6 +243,63 @@ def lose_a_certificate(drill, site):
 def upgrade(drill, _site):
     """Goes back first, if the cluster can. Otherwise this is a rolling restart."""
     drill.roll(*filter(None, [drill.way_back, drill.options.server]))
+
+
+def switch_to(drill, site, members, others):
+    """Promotes `members`, with a member of either side killed at a random moment."""
+    def follow(side, *words):
+        return site.as_root("follow", *words, members=side)
+
+    def is_promoted():
+        said = follow(members, "status", "-w", "json")[1]
+        return said.startswith("{") and json.loads(said)["phase"] == "promoted"
+
+    site.admin("follow", "status", members=members)
+    victim = drill.random.choice(members + others)
+    killer = threading.Timer(drill.random.uniform(0, 0.6), victim.end)
+    killer.start()
+    follow(members, "promote", "--ignore-clients")
+    killer.join()
+    victim.start().ready()
+    wait_until("the promotion succeeds",
+               lambda: follow(members, "promote", "--ignore-clients")[0] == 0 or is_promoted())
+    site.admin("put", "/drill/switch", "new side", members=members)
+    # The other side may refuse the write or pass it on, but must not keep it for itself.
+    if site.as_root("put", "/drill/switch", "old side", members=others)[0] == 0:
+        assert "old side" in site.admin("get", "/drill/switch", members=members), "two sides write"
+
+
+def restart_following(members, source):
+    """A rolling restart with the flags for `source`, or without any."""
+    for member in members:
+        member.stop()
+        member.flags = [flag for flag in member.flags if not flag.startswith("--follow")]
+        member.flags += follow_flags(source) if source else []
+        member.start().ready()
+
+
+def follow_flags(source):
+    files = source[0].root_files
+    return ["--follow=" + ",".join(f"https://{each.address}" for each in source),
+            f"--follow-cacert={files}/ca.crt", f"--follow-cert={files}/client.crt",
+            f"--follow-key={files}/client.key"]
+
+
+@action
+def switch_to_a_standby_and_back(drill, site):
+    drill.finalize()
+    standby = site.new_member()
+    standby.flags += follow_flags(site.members)
+    standby.start("--init").ready()
+    switch_to(drill, site, [standby], site.members)
+    acknowledged = dict(drill.load.acknowledged)
+    expect_state(site.keys(LOG, standby), drill.load, acknowledged)
+    restart_following(site.members, [standby])
+    drill.endure()
+    switch_to(drill, site, site.members, [standby])
+    site.admin("follow", "finish")
+    standby.wipe()
+    restart_following(site.members, None)
 
 
 @action

@@ -16,6 +16,8 @@ stele_python_test(stele_patroni_and_kubernetes_test patroni_and_kubernetes_test.
   WEIGHT 4 LONG)
 stele_python_test(stele_patroni_and_kubernetes_slow_disk_test slow_member_clients_test.py TIMEOUT 600
   WEIGHT 4 LONG)
+stele_python_test(stele_patroni_and_kubernetes_follow_test follow_clients_test.py TIMEOUT 1200
+  SERIAL LONG ARGS --etcd ${CMAKE_SOURCE_DIR}/build/bench-reference/usr/bin/etcd)
 stele_python_test(stele_kubernetes_test kubernetes_test.py TIMEOUT 600 WEIGHT 4 LONG)
 stele_python_test(stele_go_clientv3_test go_clientv3_test.py TIMEOUT 600 WEIGHT 2 LONG
   ARGS ${CMAKE_CURRENT_BINARY_DIR}/go_clientv3)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Data directories that earlier programs left must open, with all that was in them.
 
-    golden_data_test.py --server PATH [--write NAME [--etcd PATH]]
+    golden_data_test.py --server PATH [--write NAME [--etcd PATH | --promoted]]
 
 Data of a format that is yet to come must be refused by its version, and stay as it is.
 
@@ -9,6 +9,7 @@ Each directory below golden_data/ has data.tar.xz, the data directory of a membe
 expected.json, what the commands in it printed then. --write makes a new one with this program (as
 root: a small disk makes the log small); a new format of the log, the store or the boot record is a
 reason to do so, and the old ones stay. With --etcd, the member begins as that etcd and is imported.
+With --promoted, it begins as the follower of another member.
 """
 
 import argparse
@@ -32,13 +33,13 @@ CHANGING = {"header", "raft_term", "ttl"}
 
 
 class Member(MemberProcess):
-    def __init__(self, binary, directory, etcd=None):
+    def __init__(self, binary, directory, etcd=None, flags=()):
         self.client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         self.stele = pathlib.Path(binary).parent / "stele"
         super().__init__(f"{directory}.log")
         command = [etcd or binary, "--name=golden", f"--data-dir={directory}",
                    f"--listen-client-urls={self.client}", f"--advertise-client-urls={self.client}",
-                   f"--listen-peer-urls={peer}", "--bcrypt-cost=4",
+                   f"--listen-peer-urls={peer}", "--bcrypt-cost=4", *flags,
                    *([] if etcd else ["--disk-reserve-bytes=0", "--import-etcd-data"])]
         self.launch(command).ready()
 
@@ -138,18 +139,34 @@ def without_endpoint(answer):
     return answer
 
 
-def write(binary, name, etcd):
+def promoted_follower(binary, directory):
+    with tempfile.TemporaryDirectory(prefix="stele-golden-") as work:
+        source = Member(binary, f"{work}/source")
+        fill(source, first=True)
+        pathlib.Path(work, "password").write_text("secret")
+        member = Member(binary, directory, flags=[f"--follow={source.client}", "--follow-user=root",
+                                                  f"--follow-password-file={work}/password"])
+        member.run("put", "key/forwarded", "to the source")
+        member.run("follow", "promote", "--ignore-clients")
+        source.stop()
+    return member
+
+
+def write(binary, name, etcd, is_promoted):
     """The first life ends in order, the second is cut off: the log has what the store lacks."""
     disk = pathlib.Path(tempfile.mkdtemp(prefix="stele-golden-"))
     size = "size=256m" if etcd else "size=64m"
     subprocess.run(["mount", "-t", "tmpfs", "-o", size, "golden", disk], check=True)
     try:
-        member = Member(binary, disk / "data", etcd)
-        fill(member, first=True)
+        if is_promoted:
+            member = promoted_follower(binary, disk / "data")
+        else:
+            member = Member(binary, disk / "data", etcd)
+            fill(member, first=True)
         member.stop()
         member = Member(binary, disk / "data")
         fill(member, first=False)
-        asked = questions(member)
+        asked = questions(member) + [{"words": ["follow", "status"]}] * is_promoted
         for question in asked:
             question["answer"] = without_endpoint(ask(member, question))
         member.kill()
@@ -225,9 +242,10 @@ def main():
     parser.add_argument("--server", required=True)
     parser.add_argument("--write", metavar="NAME")
     parser.add_argument("--etcd")
+    parser.add_argument("--promoted", action="store_true")
     arguments = parser.parse_args()
     if arguments.write:
-        write(arguments.server, arguments.write, arguments.etcd)
+        write(arguments.server, arguments.write, arguments.etcd, arguments.promoted)
     directories = sorted(GOLDEN.iterdir())
     assert directories, "there is no golden data"
     for golden in directories:

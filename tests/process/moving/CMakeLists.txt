@@ -19,3 +19,7 @@ stele_python_test(stele_move_back_3_5_test move_back_test.py TIMEOUT 120 LONG AR
 stele_python_test(stele_move_large_test large_test.py TIMEOUT 900 SERIAL LONG)
 stele_python_test(stele_move_large_3_5_test large_test.py TIMEOUT 900 SERIAL LONG
   ARGS ${etcd_3_5} MillionKeysTest)
+stele_python_test(stele_follow_test follow_test.py TIMEOUT 600 SHARDS 4 WEIGHT 2
+  SHORT_ARGS CopyTest SecurityTest SwitchTest)
+stele_python_test(stele_follow_3_5_test follow_test.py TIMEOUT 900 WEIGHT 2 LONG ARGS ${etcd_3_5})
+stele_python_test(stele_standby_test standby_test.py TIMEOUT 240 SHARDS 3)

@@ -1,0 +1,257 @@
+"""Stele follows a real etcd, takes over and hands back.
+
+usage: follow_test.py [--etcd ETCD] --server STELED [TEST...]"""
+
+import random
+import shutil
+import subprocess
+import time
+
+from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
+from gateway_client import GatewayClient
+from moving_case import EVERYTHING, PATIENCE_S, Member, enable_auth, end_all, main, write_history
+from tls_certificates import Authority
+from wire_client import WireClient, failure_of
+
+REFUSED = ("UNAVAILABLE", "there is no connection available")
+
+
+def put_many(member, prefix, count, **fields):
+    for first in range(0, count, 100):
+        member.call("KV", "Txn", success=[
+            {"request_put": {"key": b"%s%06d" % (prefix, number), "value": b"v" * 20, **fields}}
+            for number in range(first, min(count, first + 100))])
+
+
+class CopyTest(FollowTest):
+    def test_it_copies_history_and_leases_and_changes_nothing(self):
+        source = self.etcd_cluster(3)
+        write_history(source[0], b"before/")
+        put_many(source[0], b"many/", 40_000)
+        before = source[0].revision(), source[0].hash_kv(), source[0].leases()
+        members = self.follow(source, 3)
+        self.assertEqual((source[0].revision(), source[0].hash_kv(), source[0].leases()), before)
+        self.assertEqual(members[1].keys(revision=before[0] - 402),
+                         source[0].keys(revision=before[0] - 402))
+        source[1].call("KV", "DeleteRange", key=b"many/", range_end=b"many0")
+        write_history(source[1], b"after/")
+        source[1].put(b"large", b"x" * 1_500_000)
+        self.expect_equal(members, source)
+        self.assertIn("after/leased", self.at(members, "history", "--prefix", "after/"))
+        self.assertIn("Follow: following cluster", self.at(members, "status"))
+        self.assertEqual(leader_of(members).metric("stele_follow_problems"), 0)
+        self.assertNotEqual(members[0].identity()[0], source[0].identity()[0])
+
+    def test_a_lease_expires_only_in_the_source(self):
+        source = self.etcd_cluster(1)
+        lease = source[0].call("Lease", "LeaseGrant", TTL=6).ID
+        source[0].put(b"leased", lease=lease)
+        (member,) = self.follow(source)
+        end_all(source)
+        self.await_problem([member], "cannot reach the source")
+        self.assertEqual(failure_of(lambda: member.client.put(b"k")), REFUSED)
+        self.assertEqual(failure_of(lambda: member.client.range(b"leased")), REFUSED)
+        time.sleep(5)
+        self.assertTrue(member.client.range(b"leased", serializable=True).kvs)
+        source[0].start_etcd().connect()
+        member.wait_until("saw the expiry", lambda: not member.keys(serializable=True))
+        self.expect_equal([member], source)
+
+    def test_it_copies_again_after_a_compaction(self):
+        source = self.etcd_cluster(1)
+        write_history(source[0], b"old/")
+        members = self.follow(source, 3)
+        self.at(members, "quota", "set", "--prefix=old/", "--keys=1")
+        end_all(members)
+        source[0].call("KV", "DeleteRange", key=b"old/1")
+        source[0].call("KV", "DeleteRange", key=b"old/leased")
+        source[0].put(b"old/2", b"changed")
+        write_history(source[0], b"new/")
+        for member in members:
+            start_steled(member)
+        self.expect_equal(members, source)
+        self.assertIn("a new snapshot", "".join(member.log() for member in members))
+        self.assertIn('"keys":3', self.at(members, "quota", "list", "-w", "json").replace(" ", ""))
+
+    def test_it_stops_when_the_source_is_restored(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        etcd.put(b"saved")
+        snapshot = self.root / "snapshot"
+        self.run_program("etcdctl", f"--endpoints={etcd.address}", "snapshot", "save", snapshot)
+        etcd.put(b"only in the follower")
+        (member,) = self.follow(source)
+        end_all([member, etcd])
+        shutil.rmtree(etcd.data_dir)
+        self.etcd_snapshot("restore", snapshot, f"--name={etcd.name}", f"--data-dir={etcd.data_dir}",
+                           f"--initial-cluster={etcd.initial_cluster}",
+                           f"--initial-advertise-peer-urls={etcd.peer_url}")
+        put_many(etcd.start_etcd(), b"new/", 3000)
+        start_steled(member).connect()
+        self.await_problem([member], "restored from a backup")
+        self.assertEqual(failure_of(lambda: member.client.put(b"k")), REFUSED)
+        self.at([member], "follow", "promote", code=1)
+        self.at([member], "follow", "promote", "--force")
+        self.expect_keys(member, b"only in the follower", b"saved")
+
+    def test_a_cluster_with_keys_does_not_follow_and_nor_does_a_restored_one(self):
+        source = self.etcd_cluster(1)
+        source[0].put(b"in etcd")
+        members = self.follow(source)
+        snapshot = self.root / "snapshot"
+        self.at(members, "snapshot", "save", snapshot)
+        (copy,) = self.prepare(1)
+        self.stele("snapshot", "restore", snapshot, f"--name={copy.name}",
+                   f"--data-dir={copy.data_dir}", f"--initial-cluster={copy.initial_cluster}",
+                   f"--initial-advertise-peer-urls={copy.peer_url}")
+        self.assertIn("keys of its own", start_steled(copy, f"--follow={urls(source)}").refusal())
+        start_steled(copy).put(b"in the copy")
+        self.expect_keys(copy, b"in etcd", b"in the copy")
+        self.expect_keys(source[0], b"in etcd")
+
+
+class SecurityTest(FollowTest):
+    def test_users_are_copied_and_checked_here(self):
+        source = self.etcd_cluster(1)
+        enable_auth(source)
+        password = self.root / "password"
+        password.write_bytes(b"root's password\r\n")
+        (member,) = self.follow(source, flags=["--follow-user=root",
+                                               f"--follow-password-file={password}"])
+        alice = WireClient(member.address)
+        self.addCleanup(alice.close)
+        self.assertEqual(failure_of(lambda: alice.put(b"a/1"))[0], "INVALID_ARGUMENT")
+        alice.login("alice", "alice's password")
+        alice.put(b"a/1")
+        self.assertEqual(failure_of(lambda: alice.put(b"b/1"))[0], "PERMISSION_DENIED")
+        member.call("Auth", "UserAdd", name="bob", password="a secret", options={})
+        for side in member, source[0]:
+            side.call("Auth", "Authenticate", name="bob", password="a secret")
+        source[0].call("Auth", "UserRevokeRole", name="alice", role="alice")
+        member.wait_until("refused alice", lambda: failure_of(lambda: alice.range(b"a/1")))
+        self.at([member], "follow", "promote", "--ignore-clients", "--keep-source")
+        member.call("Auth", "UserChangePassword", name="bob", password="another secret")
+        for side in member, source[0]:
+            side.call("Auth", "Authenticate", name="bob", password="another secret")
+        end_all([member])
+        for path in member.data_dir.rglob("*"):
+            self.assertFalse(path.is_file() and b"secret" in path.read_bytes(), path)
+
+    def test_it_follows_over_mutual_tls(self):
+        authority = Authority(self.root, "ca")
+        pair = authority.issue("member", "root")
+        (etcd,) = self.prepare(1)
+        url = f"https://{etcd.address}"
+        etcd.start_etcd(f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
+                        f"--cert-file={pair.certificate}", f"--key-file={pair.key}",
+                        f"--trusted-ca-file={authority.certificate}", "--client-cert-auth").ready()
+        (member,) = self.prepare(1, [f"--follow={url}", f"--follow-cacert={authority.certificate}"])
+        start_steled(member).wait_for_log(f"--follow: {url}")
+        member.end()
+        start_steled(member, f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}")
+        member.put(b"k")
+        self.assertIn("Promoted at revision 2", self.at([member], "follow", "promote"))
+
+
+class SwitchTest(FollowTest):
+    def test_clients_notice_neither_promotion_nor_return(self):
+        source = self.etcd_cluster(3)
+        write_history(source[0], b"before/")
+        members = self.follow(source, 3)
+        clients = self.clients(members)
+        for _ in range(2):
+            print(self.at(members, "follow", "promote", "--keep-source"))
+            write_history(members[1], b"promoted%d/" % len(clients.acknowledged))
+            clients.await_writes()
+            print(self.at(members, "follow", "back"))
+            clients.await_writes()
+        self.expect_undisturbed(clients, source[0])
+        self.expect_equal(members, source)
+
+    def test_large_revisions_reach_the_source(self):
+        source = self.etcd_cluster(1)
+        (member,) = members = self.follow(source)
+        self.at(members, "follow", "promote", "--keep-source", "--ignore-clients")
+        few, many = (member.call("Lease", "LeaseGrant", TTL=600).ID for _ in range(2))
+        put_many(member, b"range/", 3000)
+        for lease, prefix, count in (few, b"few/", 2000), (many, b"many/", 21_000):
+            put_many(member, prefix, count, lease=lease)
+            member.put(prefix + b"000500 stays")
+            member.call("Lease", "LeaseRevoke", ID=lease)
+        member.call("KV", "DeleteRange", key=b"range/", range_end=b"range0")
+        self.at(members, "follow", "back")
+        self.expect_equal(members, source)
+
+    def test_a_promotion_waits_for_all_clients_and_keeps_the_source_frozen(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        members = self.follow(source)
+        watch = etcd.client.watch(**EVERYTHING)
+        next(watch)
+        self.assertIn("watch streams: 1", self.at(members, "follow", "promote", code=1))
+        watch.cancel()
+        etcd.put(b"directly")
+        self.await_status(members, "saw it", lambda now: "writes" in str(now["source_clients"]))
+        self.assertFalse(is_frozen(etcd))
+        self.at(members, "follow", "promote")
+        self.assertEqual(failure_of(lambda: etcd.client.put(b"k"))[0], "DATA_LOSS")
+        self.assertIn("not kept current", self.at(members, "follow", "back", code=1))
+        end_all(members)
+        self.run_program("etcdctl", f"--endpoints={etcd.address}", "alarm", "disarm")
+        revision = etcd.put(b"too late")
+        start_steled(members[0]).connect()
+        self.await_problem(members, f"revisions {revision} to {revision}")
+        self.assertTrue(is_frozen(etcd))
+        self.at(members, "follow", "finish")
+        self.at(members, "status")
+
+    def test_a_write_to_the_kept_source_ends_the_way_back(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        members = self.follow(source)
+        self.at(members, "follow", "promote", "--keep-source", "--ignore-clients")
+        etcd.wait_until("was unfrozen", lambda: not is_frozen(etcd))
+        etcd.put(b"directly")
+        self.await_problem(members, "no way back")
+        etcd.wait_until("was frozen", lambda: is_frozen(etcd))
+        self.at(members, "follow", "back", code=1)
+        members[0].put(b"still serving")
+
+
+class KillTest(FollowTest):
+    def switch_with_a_kill(self, members, victim, start, words):
+        """Kills during the checks, while requests are held, or right after the switch."""
+        gateway = GatewayClient(members[0].address)
+        with subprocess.Popen(self.command(members, "follow", *words), stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True) as command:
+            step = random.choice(["checks", "hold", "hold", "end"])
+            if step == "end":
+                command.wait(PATIENCE_S)
+            deadline = time.monotonic() + PATIENCE_S
+            while step == "hold" and command.poll() is None and time.monotonic() < deadline:
+                plan = gateway.post("/v3/stele/follow", {}).body.get("plan", {})
+                if plan.get("phase") in ("FREEZING", "RETURNING"):
+                    break
+            time.sleep(random.random() * (0.1 if step == "checks" else 0.005))
+            end_all([victim])
+            print(words[0], step, victim.name, command.communicate(timeout=2 * PATIENCE_S)[0])
+        start(victim).connect()
+
+    def test_kills_on_both_sides_lose_no_write(self):
+        source = self.etcd_cluster(3)
+        members = self.follow(source, 3)
+        clients = self.clients(members)
+        for round_number in range(10):
+            is_promoted = self.await_status(members, "settled", lambda now: now["phase"] in (
+                "following", "promoted") and not now["problems"])["phase"] == "promoted"
+            words = ["back"] if is_promoted else ["promote", "--keep-source", "--ignore-clients"]
+            if round_number % 3 == 2:
+                self.switch_with_a_kill(members, leader_of(source), Member.start_etcd, words)
+            else:
+                self.switch_with_a_kill(members, leader_of(members), start_steled, words)
+            clients.await_writes()
+        clients.end()
+        self.expect_equal(members, source)
+        for side in members, source:
+            self.expect_written(clients, side[0])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,85 @@
+"""A Stele follows another as a standby site. usage: standby_test.py --server STELED [TEST...]"""
+
+import shutil
+
+from follow_case import FollowTest, start_steled, urls
+from moving_case import EVERYTHING, Programs, end_all, main, start_all, write_history
+from secure_members import SecureTest
+from wire_client import failure_of
+
+REFUSED = ("UNAVAILABLE", "there is no connection available")
+
+
+class StandbyTest(FollowTest):
+    def sites(self, count):
+        first = self.prepare(count)
+        start_all(first, start_steled)
+        write_history(first[0], b"first/")
+        return first, self.follow(first, count)
+
+    def test_a_planned_switch_and_the_switch_back_lose_nothing(self):
+        first, second = self.sites(3)
+        clients = self.clients(second)
+        print(self.at(second, "follow", "promote", "--ignore-clients"))
+        self.assertEqual(failure_of(lambda: first[0].client.put(b"k")), REFUSED)
+        self.assertEqual(failure_of(lambda: first[1].client.range(b"held")), REFUSED)
+        self.await_problem(first, "without --follow")
+        for member in first:
+            end_all([member])
+            start_steled(member, f"--follow={urls(second)}", "--follow-check-interval=2s").connect()
+        self.expect_undisturbed(clients, first[0])
+        clients.close()
+        clients = self.clients(first)
+        self.await_status(first, "equal", lambda now: "equal_revision" in now)
+        print(self.at(first, "follow", "promote", "--ignore-clients"))
+        clients.await_writes()
+        self.expect_undisturbed(clients, second[0])
+        self.expect_equal(second, first)
+
+    def test_a_forced_promotion_names_the_loss_and_freezes_the_old_site(self):
+        (old,), (new,) = self.sites(1)
+        self.assertIn("source is working", self.at([new], "follow", "promote", "--force", code=1))
+        arrived = new.revision()
+        end_all([new])
+        lost = old.put(b"lost")
+        end_all([old])
+        watch = start_steled(new).connect().watch(**EVERYTHING)
+        next(watch)
+        self.assertIn("--force", self.at([new], "follow", "promote", code=1))
+        self.assertIn(f"arrived is {arrived};", self.at([new], "follow", "promote", "--force"))
+        self.assertGreater(next(watch).compact_revision, lost)
+        new.put(b"after")
+        start_steled(old).connect()
+        self.await_problem([new], f"revisions {lost} to {lost}")
+        self.await_problem([old], "has frozen this one")
+        self.assertEqual(failure_of(lambda: old.client.put(b"k")), REFUSED)
+        self.assertTrue(old.client.range(b"lost", serializable=True).kvs)
+        end_all([old])
+        shutil.rmtree(old.data_dir)
+        start_steled(old, f"--follow={urls([new])}", "--follow-check-interval=2s").connect()
+        self.expect_equal([old], [new])
+        self.await_status([new], "forgot the loss", lambda now: not now["problems"])
+
+
+class SecureStandbyTest(SecureTest):
+    def test_a_secure_cluster_follows_another(self):
+        self.server = Programs.steled
+        source = self.init()
+        self.stele("put", "k", "first")
+        files = source.root_files
+        flags = [f"--follow=https://{source.address}", f"--follow-cacert={files}/ca.crt",
+                 f"--follow-cert={files}/client.crt", f"--follow-key={files}/client.key"]
+        standby = self.init(*flags)
+        self.joiner(None, *flags).start().ready()
+        standby.wait_until("had a copy", lambda: self.run_client(
+            "stele", "follow", "status").returncode == 0)
+        self.stele("put", "k", "second")
+        self.assertIn("second", self.stele("get", "k", files=files))
+        self.stele("follow", "promote", "--ignore-clients")
+        self.stele("put", "k", "third")
+        self.assertIn("healthy", self.stele("status"))
+        self.assertIn("true", self.stele("auth", "status"))
+
+
+if __name__ == "__main__":
+    main()
