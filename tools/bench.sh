@@ -4,7 +4,7 @@
 bench() {
   bootstrap_with_references
   case ${1:-} in
-    side-by-side | scale | slow-disk | sustained | two-builds)
+    side-by-side | scale | slow-disk | sustained | follow | two-builds)
       local script=bench/comparison/${1//-/_}
       shift
       build steled stele-bench
