@@ -121,8 +121,9 @@ class EnableTest(ArchiveCase):
         self.assertTrue(self.status(member)["encrypted"], "a forgotten flag changes nothing")
         for i in range(3):
             put(member, "plain-key", f"plain-value-{i}")
-            member.wait_until("made a checkpoint", lambda count=i + 2: sum(
-                "/checkpoints/" in name for name in list(s3.objects)) >= count)
+            member.wait_until("made a checkpoint of that put", lambda revision=str(i + 3): any(
+                "/checkpoints/" in name and name.rpartition("/")[2].split("-")[2] == revision
+                for name in list(s3.objects)))
         chunks = [name for name in s3.puts if "/chunks/" in name]
         self.assertEqual(len(chunks), len(set(chunks)))
         self.assertFalse(any(b"plain-" in data for data in list(s3.objects.values())))
