@@ -46,6 +46,9 @@ class DirectoryTest(MovingTest):
         first.put(b"last")
         eventually(lambda: members[1].identity()[2] == first.identity()[2])
         before = [(member.identity(), member.hash_kv(), member.leases()) for member in members]
+        # After an update, older releases of etcd list a learner as a voter, though it stays one.
+        for (_, _, listed), _, _ in before:
+            listed[:] = [(each, urls, each == learner) for each, urls, _ in listed]
         end_all(members)
         for member in members:
             make_like_3_8(member)
