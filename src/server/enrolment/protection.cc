@@ -117,8 +117,10 @@ absl::Status Protection::RunOnce() {
   absl::Status status = FollowAdoption();
   const Reader::View view = around_.replica.reader->Serializable();
   if (MonotonicNow() >= next_warning_ && LacksProtection(*view, true)) Warn(*view);
-  // An operator has enabled it, so disabling it later is a decision too.
-  if (view->auth().enabled() && !IsAuthDecided(*view)) {
+  // An operator has enabled it, so disabling it later is a decision too. A follower's users are its
+  // source's.
+  if (view->auth().enabled() && !IsAuthDecided(*view) &&
+      storage::ServesAlone(view->follow().plan())) {
     status.Update(around_.replica.Put(pki::kAuthInitializedSetting, ""));
   }
   if (!around_.pki->state().belongs_with_others() && view->Members().size() > 1) {

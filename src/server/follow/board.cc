@@ -78,6 +78,22 @@ absl::Duration Board::SinceDirectWrite() {
   return clock_.Now() - direct_write_at_;
 }
 
+void Board::NoteLeasesUsed(const std::vector<std::int64_t>& leases) {
+  const std::lock_guard lock(mutex_);
+  const absl::Duration now = clock_.Now();
+  for (const std::int64_t lease : leases) leases_used_at_[lease] = now;
+  if (now < forget_leases_at_) return;
+  std::erase_if(leases_used_at_,
+                [now](const auto& each) { return now - each.second > kLongLease; });
+  forget_leases_at_ = now + absl::Minutes(1);
+}
+
+absl::Duration Board::SinceLeaseUsed(std::int64_t lease) const {
+  const std::lock_guard lock(mutex_);
+  const auto used = leases_used_at_.find(lease);
+  return used == leases_used_at_.end() ? absl::InfiniteDuration() : clock_.Now() - used->second;
+}
+
 void Board::SetActivity(std::string activity, std::uint64_t done, std::uint64_t total) {
   const std::lock_guard lock(mutex_);
   activity_ = std::move(activity);
@@ -96,8 +112,10 @@ void Board::SetOutcome(const std::string& task, const absl::Status& status) {
     return;
   }
   const auto failure = failures_.try_emplace(task, Failure{"", clock_.Now()}).first;
-  failure->second.message =
-      absl::StrCat(IsUnreachable(status) ? kReachTask : task, ": ", status.message());
+  failure->second.message = absl::StrCat(IsRefusal(status)       ? "the source refuses this member"
+                                         : IsUnreachable(status) ? kReachTask
+                                                                 : task,
+                                         ": ", status.message());
 }
 
 void Board::Report(bool keeps_equal, stelepb::FollowReport* report) const {

@@ -2,6 +2,7 @@
 // Any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -18,6 +19,10 @@
 #include "src/server/runtime/clock.h"
 
 namespace stele::server {
+
+// A lease with at least this TTL is taken for an expiry date, such as that of Kubernetes' events,
+// and not for the session of a client.
+inline constexpr absl::Duration kLongLease = absl::Hours(1);
 
 inline constexpr char kReachTask[] = "cannot reach the source";
 
@@ -41,6 +46,14 @@ class Board {
   // The time since the last write to the source that no member has forwarded.
   absl::Duration SinceDirectWrite();
 
+  void NoteLeasesUsed(const std::vector<std::int64_t>& leases);
+  // The time since a member has granted or renewed the lease at the source.
+  absl::Duration SinceLeaseUsed(std::int64_t lease) const;
+
+  // Whether the last poll was refused. The users here may then be out of date.
+  void set_is_refused(bool is_refused) { is_refused_ = is_refused; }
+  bool is_refused() const { return is_refused_; }
+
   // An empty text ends it.
   void SetActivity(std::string activity, std::uint64_t done = 0, std::uint64_t total = 0);
   void SetSourceClients(std::vector<std::string> signs);
@@ -58,6 +71,7 @@ class Board {
   void SweepWrites();
 
   const Clock& clock_;
+  std::atomic<bool> is_refused_ = false;
   mutable std::mutex mutex_;  // guards what follows
   std::int64_t written_ = 0;
   std::int64_t arrived_ = 0;
@@ -67,6 +81,8 @@ class Board {
   std::map<std::int64_t, absl::Duration> unclaimed_;
   std::set<std::int64_t> claims_;  // of revisions that have not arrived
   absl::Duration direct_write_at_ = -absl::InfiniteDuration();
+  std::map<std::int64_t, absl::Duration> leases_used_at_;
+  absl::Duration forget_leases_at_;
   std::string activity_;
   int percent_ = 0;
   std::vector<std::string> source_clients_;

@@ -48,22 +48,20 @@ absl::StatusOr<HashResult> CompareMember(const FollowMember& member, int endpoin
     return absl::UnavailableError(
         fmt::format("the source is not yet compacted at revision {}", view->compact_revision()));
   }
-  const absl::StatusOr<storage::KvHash> ours = view->HashKv(revision);
+  const absl::StatusOr<storage::KvHash> ours = view->HashKvAsSource(revision);
   if (!ours.ok()) return ours.status();
   return HashResult{revision, ours->hash == theirs->hash()};
 }
 
 absl::Status RecordComparison(const FollowMember& member, const stelepb::FollowPlan& before,
                               const Comparison& comparison, std::int64_t revision) {
-  const auto barrier = member.Barrier();
-  const auto index = barrier.ok() ? ReadSourceIndex(member, *barrier) : barrier.status();
-  const std::uint64_t applied = index.ok() ? index->value_or(0) : 0;
+  const SourcePosition position = ReadSourcePosition(member).value_or(SourcePosition());
   return member.Amend([&](stelepb::FollowPlan* plan) {
     const bool is_equal = comparison.difference.empty();
     plan->set_difference(comparison.difference);
     plan->set_equal_revision(is_equal ? revision : 0);
     plan->set_equal_time_ms(is_equal ? member.replica.host->UnixMilliseconds() : 0);
-    plan->set_source_index(std::max(plan->source_index(), applied));
+    position.RecordIn(plan);
     return plan->halt().empty() && plan->phase() == before.phase() &&
            plan->promotions() == before.promotions();
   });

@@ -106,6 +106,11 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
                                    "copied; it has probably been restored from a backup",
                                    old.current_revision()));
   }
+  status = member.Amend([&copy](stelepb::FollowPlan* plan) {
+    plan->set_blank_revision(copy.blank_revision());
+    return true;
+  });
+  if (!status.ok()) return status;
   stelepb::FollowCommand command;
   stelepb::CopyLoad& load = *command.mutable_load();
   load.set_stage_id(stager.stage_id());

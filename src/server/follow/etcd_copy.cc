@@ -26,12 +26,14 @@ class EtcdCopy final : public SourceCopy {
   }
 
   absl::StatusOr<std::int64_t> ForEachChange(Visit visit) const override {
-    return storage::ForEachEtcdChange(file_, visit);
+    return storage::ForEachEtcdChange(file_, visit, &blank_revision_);
   }
+  std::int64_t blank_revision() const override { return blank_revision_; }
 
  private:
   const std::shared_ptr<const void> owner_;
   const storage::BoltFile file_;
+  mutable std::int64_t blank_revision_ = 0;
 };
 
 }  // namespace

@@ -5,12 +5,15 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "fmt/format.h"
 #include "spdlog/spdlog.h"
 
 namespace stele::server {
 namespace {
 
 using stelepb::FollowRequest;
+
+constexpr std::int64_t kKeeperMarkPrefix = 0x57e1e000'00000000;
 
 absl::StatusOr<stelepb::FollowResponse> TellStele(const FollowMember& member,
                                                   FollowRequest::Action action, std::uint64_t fence,
@@ -66,6 +69,7 @@ absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Du
   if (!status.ok()) return status.status();
   SourceState state;
   state.revision = status->header().revision();
+  state.applied_index = status->raftappliedindex();
   state.bytes = status->dbsize();
   for (const std::string& error : status->errors()) {
     if (absl::StrContains(error, "CORRUPT")) state.fences.push_back(MemberOfAlarm(error));
@@ -109,6 +113,27 @@ absl::Status LiftDeadFences(const FollowMember& member, const SourceState& sourc
             : SetAlarm(member, etcdserverpb::AlarmRequest::DEACTIVATE, fence, kSourceTimeout));
   }
   return status;
+}
+
+std::string OtherKeeperText(std::int64_t mark) {
+  return fmt::format(
+      "another follower has taken over from the source, and keeps it current; follow that cluster "
+      "instead. Only if it is gone, run `etcdctl lease revoke {:016x}` at the source",
+      mark);
+}
+
+std::int64_t KeeperMarkOf(const FollowMember& member) {
+  return kKeeperMarkPrefix | static_cast<std::uint32_t>(member.replica.facts->cluster_id());
+}
+
+std::int64_t OtherKeeperOf(const FollowMember& member) {
+  for (const storage::LeaseChange& lease : member.View()->Leases()) {
+    if (lease.id >> 32 == kKeeperMarkPrefix >> 32 && lease.ttl_seconds == kKeeperMarkTtlSeconds &&
+        lease.id != KeeperMarkOf(member)) {
+      return lease.id;
+    }
+  }
+  return 0;
 }
 
 absl::Status ConfirmDemotion(const FollowMember& member, const stelepb::FollowPlan& plan) {

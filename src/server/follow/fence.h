@@ -16,7 +16,8 @@ struct SourceState {
   bool is_out_of_space = false;
   bool follows_this_cluster = false;
   std::uint64_t generation = 0;
-  std::int64_t revision = 0;  // of the member that has answered
+  std::int64_t revision = 0;        // of the member that has answered
+  std::uint64_t applied_index = 0;  // the same
   std::int64_t bytes = 0;
 
   bool Has(std::uint64_t fence) const;
@@ -32,6 +33,13 @@ absl::StatusOr<stelepb::FollowResponse> RaiseFence(const FollowMember& member, b
 // Lifts those of the source's fences that the plan has given up.
 absl::Status LiftDeadFences(const FollowMember& member, const SourceState& source,
                             const stelepb::FollowPlan& plan);
+// An etcd that is kept current cannot stay frozen. A lease without keys marks it instead, so that
+// no other follower takes it for a source. Returns the ID of another cluster's mark, or 0.
+std::int64_t OtherKeeperOf(const FollowMember& member);
+std::string OtherKeeperText(std::int64_t mark);
+std::int64_t KeeperMarkOf(const FollowMember& member);
+inline constexpr std::int64_t kKeeperMarkTtlSeconds = 3'000'000'000;
+
 // Lets a frozen Stele follow this cluster.
 absl::Status ConfirmDemotion(const FollowMember& member, const stelepb::FollowPlan& plan);
 

@@ -8,6 +8,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/server/follow/comparison.h"
+#include "src/server/follow/fence.h"
 #include "src/server/follow/mirror.h"
 #include "src/server/follow/source_poll.h"
 #include "src/server/follow/source_users.h"
@@ -30,15 +31,23 @@ absl::Status HasOwnKeysError() {
       "all members with empty data directories to follow");
 }
 
+absl::Status OpenSourceError() {
+  return absl::FailedPreconditionError(
+      "--follow: the source has authentication off, and a follower takes that over. Turn it on "
+      "there, or remove --initial-root-password-file and turn it on after the promotion");
+}
+
 bool KeepsEqual(const stelepb::FollowPlan& plan) {
   return storage::TakesCopies(plan) || ShipsToSource(plan);
 }
 
-std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan) {
+std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan, std::int64_t other_keeper) {
   std::vector<std::string> problems;
   if (!plan.halt().empty()) problems.push_back(plan.halt());
   if (!plan.difference().empty() && plan.halt().empty()) problems.push_back(plan.difference());
-  if (plan.is_source_frozen_by_other()) {
+  if (plan.is_source_frozen_by_other() && other_keeper != 0) {
+    problems.push_back(OtherKeeperText(other_keeper));
+  } else if (plan.is_source_frozen_by_other()) {
     problems.emplace_back(
         "the source takes no writes: it has a CORRUPT alarm, another follower has been promoted, "
         "or it follows this cluster");
@@ -60,6 +69,7 @@ std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan) {
 Follower::Follower(const Surroundings& around)
     : after_(around.after),
       check_interval_(around.check_interval),
+      has_root_password_(around.has_root_password),
       waits_(around.replica.host, around.replica.reader),
       board_(around.replica.host),
       member_{around.replica,   around.source,        &waits_,      &board_,
@@ -80,24 +90,26 @@ absl::Status Follower::Prepare() {
   return absl::UnavailableError("clients are served once the source's snapshot is downloaded");
 }
 
-bool Follower::IsFinal(const absl::Status& status) { return status == HasOwnKeysError(); }
+bool Follower::IsFinal(const absl::Status& status) {
+  return status == HasOwnKeysError() || status == OpenSourceError();
+}
 
 absl::Status Follower::Begin() const {
   const absl::StatusOr<Reader::View> view = member_.replica.Read();
   if (!view.ok()) return view.status();
   if ((*view)->follow().plan().phase() != stelepb::FollowPlan::ALONE) return absl::OkStatus();
   if ((*view)->current_revision() != 1) return HasOwnKeysError();
-  const auto barrier = member_.Barrier();
-  const auto index = barrier.ok() ? ReadSourceIndex(member_, *barrier) : barrier.status();
-  const auto users = index.ok() ? ReadUsersVersion(member_, kSourceTimeout) : index.status();
-  absl::Status status = users.status();
+  const absl::StatusOr<SourcePosition> position = ReadSourcePosition(member_);
+  const auto has_auth = position.ok() ? IsSourceAuthOn(member_) : position.status();
+  absl::Status status = LacksRootRole(has_auth.status()) ? NeedsRootError() : has_auth.status();
+  if (status.ok() && !*has_auth && has_root_password_) return OpenSourceError();
   if (status.ok()) {
     status = member_.Amend([&](stelepb::FollowPlan* plan) {
       if (plan->phase() != stelepb::FollowPlan::ALONE) return false;
       plan->set_phase(stelepb::FollowPlan::FOLLOWING);
-      plan->set_source_cluster_id(barrier->cluster_id());
-      plan->set_source_index(index->value_or(0));
-      plan->set_awaits_users(!users->has_value() || (*users)->is_enabled);
+      plan->set_source_cluster_id(position->cluster_id);
+      position->RecordIn(plan);
+      plan->set_awaits_users(*has_auth);
       return true;
     });
   }
@@ -120,6 +132,7 @@ void Follower::OnApplied(const storage::ApplyOutput& output) {
   if (!output.copied_writes.empty() || !output.forwarded_writes.empty()) {
     board_.NoteWrites(output.copied_writes, output.forwarded_writes, output.current_revision);
   }
+  if (!output.forwarded_leases.empty()) board_.NoteLeasesUsed(output.forwarded_leases);
   if (storage::TakesCopies(member_.View()->follow().plan())) {
     board_.NoteArrived(output.current_revision);
   }
@@ -169,12 +182,11 @@ void Follower::Tick() {
   const std::tuple lag_of(member_.replica.facts->raft_term(), member_.is_leader(), ships);
   if (std::exchange(lag_of_, lag_of) != lag_of) board_.ResetLag();
   if (ships) board_.NoteWritten(view->current_revision());
-  const std::vector<std::int64_t> revisions = forwarder_.TakeForwarded();
-  if (!revisions.empty()) {
+  stelepb::FollowCommand::Forwarded forwarded = forwarder_.TakeForwarded();
+  if (forwarded.ByteSizeLong() > 0) {
     stelepb::Command command;
     command.mutable_caller()->set_server(true);
-    command.mutable_follow()->mutable_forwarded()->mutable_revisions()->Assign(revisions.begin(),
-                                                                               revisions.end());
+    *command.mutable_follow()->mutable_forwarded() = std::move(forwarded);
     member_.replica.proposer->Propose(&command, [](const storage::CommandResult&) {});
   }
   if (!is_stopping_) after_(kTickInterval, [this] { Tick(); });
@@ -219,10 +231,9 @@ absl::Status Follower::Check() {
   absl::Status status;
   const bool looks = storage::TakesCopies(state.plan()) && member_.Now() >= look_due_;
   if (looks) {
-    clients_.Look(member_);
     const absl::Duration began = member_.Now();
-    status = CheckUsers();
-    // Snapshots for the users take a fifth of the time at most.
+    status = CheckUsers(clients_.Look(member_).auth_revision);
+    // Many leases, and snapshots for the users, take a fifth of the time at most.
     look_due_ = began + std::max(kSourceLookInterval, 5 * (member_.Now() - began));
   }
   const bool is_unproven = state.plan().equal_revision() == 0 && check_status_.ok() && looks;
@@ -235,12 +246,15 @@ absl::Status Follower::Check() {
   return status;
 }
 
-absl::Status Follower::CheckUsers() {
+absl::Status Follower::CheckUsers(std::uint64_t revision_in_metrics) {
   const auto version = ReadUsersVersion(member_, kSourceTimeout);
   if (!version.ok()) return version.status();
-  // etcd 3.4 does not tell of a change, so its users are copied with each comparison.
+  // etcd 3.4 has no call for this. Its metrics may be unreadable, so each comparison copies too.
   if (!version->has_value()) {
-    return member_.Now() >= hashes_due_ ? RefreshUsers(member_) : absl::OkStatus();
+    const UsersVersion here = UsersVersionOf(*member_.View());
+    const bool has_changed = revision_in_metrics > here.revision ||
+                             (!here.is_enabled && IsSourceAuthOn(member_).value_or(false));
+    return has_changed || member_.Now() >= hashes_due_ ? RefreshUsers(member_) : absl::OkStatus();
   }
   // A forwarded change reaches this cluster a moment after the source.
   const auto is_equal = [wanted = **version](const storage::ReadView& view) {
@@ -273,7 +287,8 @@ void Follower::Report(stelepb::FollowReport* report) const {
   report->set_leads(member_.is_leader());
   if (state.plan().is_finished()) return;
   if (report->leads()) {
-    for (std::string& problem : ProblemsOf(state.plan())) report->add_problems(std::move(problem));
+    for (std::string& problem : ProblemsOf(state.plan(), OtherKeeperOf(member_)))
+      report->add_problems(std::move(problem));
   }
   board_.Report(KeepsEqual(state.plan()), report);
   const absl::Duration lag = absl::Milliseconds(report->lag_ms());

@@ -32,6 +32,7 @@ class Follower {
     absl::Duration request_timeout;
     absl::Duration check_interval;
     std::int64_t quota_bytes;
+    bool has_root_password;  // --initial-root-password-file
   };
 
   explicit Follower(const Surroundings& around);
@@ -62,12 +63,13 @@ class Follower {
   absl::Status MoveData();
   absl::Status KeepLeases();
   absl::Status Check();
-  absl::Status CheckUsers();
+  absl::Status CheckUsers(std::uint64_t revision_in_metrics);
   absl::Status CheckHashes();
   void Tick();
 
   const std::function<void(absl::Duration, std::function<void()>)> after_;
   const absl::Duration check_interval_;
+  const bool has_root_password_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_active_ = false;
   ViewWaits waits_;

@@ -196,7 +196,10 @@ class Forwarder::Write final : public Errand {
     if (is_promoted) return ProposeHere();
     if (HasWritten(result_)) {
       const std::lock_guard lock(forwarder_.mutex_);
-      forwarder_.forwarded_.push_back(result_.revision);
+      forwarder_.forwarded_.add_revisions(result_.revision);
+    }
+    if (const auto* grant = std::get_if<etcdserverpb::LeaseGrantResponse>(&result_.response)) {
+      forwarder_.NoteLease(grant->id());
     }
     AwaitCopied(result_.revision, [self = Shared(this)](const View&) { self->CopyRest(); });
   }
@@ -244,7 +247,11 @@ class Forwarder::Read final : public Errand {
 class Forwarder::LeaseQuestion final : public Errand {
  public:
   LeaseQuestion(Forwarder* forwarder, std::int64_t lease_id, bool renews, LeaseClock::Done done)
-      : Errand(forwarder), lease_id_(lease_id), renews_(renews), done_(std::move(done)) {}
+      : Errand(forwarder),
+        forwarder_(*forwarder),
+        lease_id_(lease_id),
+        renews_(renews),
+        done_(std::move(done)) {}
 
   void AskHere() {
     around_.leases->Ask(
@@ -270,9 +277,11 @@ class Forwarder::LeaseQuestion final : public Errand {
     if (response.status() == storage::LeaseNotFoundError()) return done_(LeaseAnswer{});
     if (!response.ok()) return OnSourceError(response.status(), true);
     const std::int64_t granted = renews_ ? response->ttl() : response->grantedttl();
+    if (renews_ && granted > 0) forwarder_.NoteLease(lease_id_);
     done_(granted > 0 ? LeaseAnswer{true, response->ttl(), granted} : LeaseAnswer{});
   }
 
+  Forwarder& forwarder_;
   const std::int64_t lease_id_;
   const bool renews_;
   LeaseClock::Done done_;
@@ -284,7 +293,12 @@ void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
   is_plain_ = storage::ServesAlone(plan) && !plan.keeps_source();
 }
 
-std::vector<std::int64_t> Forwarder::TakeForwarded() {
+void Forwarder::NoteLease(std::int64_t lease_id) {
+  const std::lock_guard lock(mutex_);
+  forwarded_.add_leases(lease_id);
+}
+
+stelepb::FollowCommand::Forwarded Forwarder::TakeForwarded() {
   const std::lock_guard lock(mutex_);
   return std::exchange(forwarded_, {});
 }

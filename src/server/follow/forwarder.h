@@ -36,8 +36,8 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
 
   // After the plan has changed.
   void OnPlan(const stelepb::FollowPlan& plan);
-  // The revisions that were written through this member since the last call.
-  std::vector<std::int64_t> TakeForwarded();
+  // What was done through this member since the last call.
+  stelepb::FollowCommand::Forwarded TakeForwarded();
 
   void Propose(stelepb::Command* command, Proposer::Done done) override;
   bool needs_passwords() const override { return !is_plain_; }
@@ -58,10 +58,12 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   class Read;
   class LeaseQuestion;
 
+  void NoteLease(std::int64_t lease_id);
+
   const Surroundings around_;
   std::atomic<bool> is_plain_ = true;  // no request concerns another cluster
   std::mutex mutex_;
-  std::vector<std::int64_t> forwarded_;  // guarded by mutex_
+  stelepb::FollowCommand::Forwarded forwarded_;  // guarded by mutex_
 };
 
 }  // namespace stele::server

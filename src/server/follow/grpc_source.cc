@@ -212,6 +212,7 @@ class GrpcSource final : public Source {
     const std::size_t first =
         is_pinned ? static_cast<std::size_t>(unsent->call->endpoint) : preferred_.load();
     bool is_connecting = false;
+    bool is_refused = false;
     std::string reasons;
     for (std::size_t i = 0; i < (is_pinned ? 1 : links_.size()); ++i) {
       const std::size_t endpoint = (first + i) % links_.size();
@@ -222,6 +223,7 @@ class GrpcSource final : public Source {
         if (!is_pinned) preferred_ = endpoint;
         return SendTo(endpoint, unsent.get());
       }
+      is_refused |= IsRefusal(usable);
       is_connecting |= link.is_connecting();
       absl::StrAppend(&reasons, i == 0 ? "" : "; ", endpoints()[endpoint], ": ", usable.message());
     }
@@ -229,7 +231,8 @@ class GrpcSource final : public Source {
         absl::Nanoseconds(EventLoop::SteadyNow() - unsent->made_ns) < kConnectTimeout) {
       return waiting_.push_back(std::move(unsent));
     }
-    std::exchange(unsent->done, nullptr)(UnreachableError(reasons));
+    std::exchange(unsent->done, nullptr)(is_refused ? AsRefusal(UnreachableError(reasons))
+                                                    : UnreachableError(reasons));
   }
 
   void SendTo(std::size_t endpoint, UnsentCall* unsent) {

@@ -56,7 +56,9 @@ class Mirror {
  private:
   bool GoesOn() const {
     const Reader::View view = member_.View();
-    return member_.Leads() && storage::TakesCopies(view->follow().plan()) &&
+    // An open watch outlives its permission, and would deliver keys that are protected by now.
+    return member_.Leads() && !member_.board->is_refused() &&
+           storage::TakesCopies(view->follow().plan()) &&
            view->follow().plan().promotions() == plan_.promotions();
   }
 

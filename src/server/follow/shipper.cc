@@ -51,6 +51,9 @@ absl::Status Shipper::Run() {
 absl::Status Shipper::Unfreeze() const {
   const absl::StatusOr<SourceState> source = ReadSourceState(member_, kSourceTimeout);
   if (!source.ok()) return source.status();
+  if (source->IsFrozenByOther(member_.Plan())) {
+    return absl::FailedPreconditionError("it has a CORRUPT alarm that is not this cluster's");
+  }
   const absl::Status status = member_.Amend([&](stelepb::FollowPlan* plan) {
     if (!ShipsToSource(*plan) || !source->Has(plan->fence()) ||
         plan->request().action() == stelepb::FollowRequest::FINISH) {

@@ -14,6 +14,7 @@
 #include "absl/strings/cord.h"
 #include "absl/time/time.h"
 #include "src/server/follow/source_copy.h"
+#include "src/storage/auth/auth_errors.h"
 
 namespace stele::server {
 
@@ -35,6 +36,29 @@ inline absl::Status UnreachableError(const std::string& why) {
 }
 inline bool IsUnreachable(const absl::Status& status) {
   return status.GetPayload("stele.not-sent").has_value();
+}
+
+// The source is running, but does not accept this member's password or certificate.
+inline absl::Status AsRefusal(absl::Status status) {
+  status.SetPayload("stele.refused", absl::Cord());
+  return status;
+}
+inline bool IsRefusal(const absl::Status& status) {
+  return status.GetPayload("stele.refused").has_value();
+}
+
+// Some releases of etcd send these with another code.
+inline bool IsRefusedToken(const absl::Status& status) {
+  return status.message() == storage::InvalidAuthTokenError().message() ||
+         status.message() == storage::AuthOldRevisionError().message() ||
+         status.message() == storage::UserEmptyError().message();
+}
+inline bool LacksRootRole(const absl::Status& status) {
+  return IsRefusedToken(status) || absl::IsPermissionDenied(status);
+}
+inline absl::Status NeedsRootError() {
+  return AsRefusal(absl::PermissionDeniedError(
+      "it needs a user with the root role: set --follow-user, or --follow-cert"));
 }
 
 // The responses of one stream. The source waits while they are not taken.

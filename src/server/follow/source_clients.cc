@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
 #include "src/base/absl_view.h"
+#include "src/server/follow/source_leases.h"
 
 namespace stele::server {
 namespace {
@@ -15,6 +16,33 @@ namespace {
 constexpr std::size_t kStreamSamples = 3;
 constexpr absl::Duration kLookTimeout = absl::Seconds(2);
 constexpr char kWatchStreamsMetric[] = "etcd_debugging_mvcc_watch_stream_total";
+
+// A frozen etcd goes on renewing leases, so their holders would not learn of a promotion. They may
+// be silent for most of a TTL, so each lease must show that its last use came through this cluster.
+std::vector<std::int64_t> LeasesUsedDirectly(const FollowMember& member) {
+  constexpr absl::Duration kTtlPrecision = absl::Seconds(3);
+  const Reader::View view = member.View();
+  std::vector<SourceCall> calls;
+  for (const storage::LeaseChange& lease : view->Leases()) {
+    if (absl::Seconds(lease.ttl_seconds) >= kLongLease ||
+        member.board->SinceLeaseUsed(lease.id) < kTtlPrecision) {
+      continue;
+    }
+    const absl::StatusOr<storage::KeyPage> keys = view->LeaseKeyPage(lease.id, "");
+    if (keys.ok() && !keys->keys.empty()) calls.push_back(TimeToLiveCall(lease.id, kLookTimeout));
+  }
+  const absl::Duration began = member.Now();
+  const std::vector<absl::StatusOr<std::string>> results = member.CallAll(std::move(calls));
+  const absl::Duration margin = kTtlPrecision + (member.Now() - began);
+  std::vector<std::int64_t> leases;
+  for (const absl::StatusOr<std::string>& bytes : results) {
+    const auto lease = Parsed<etcdserverpb::LeaseTimeToLiveResponse>(bytes);
+    if (!lease.ok() || lease->grantedttl() <= 0) continue;
+    const absl::Duration age = absl::Seconds(lease->grantedttl() - lease->ttl());
+    if (age + margin < member.board->SinceLeaseUsed(lease->id())) leases.push_back(lease->id());
+  }
+  return leases;
+}
 
 }  // namespace
 
@@ -38,9 +66,11 @@ SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Sign
   std::set<std::uint64_t> members;
   std::size_t silent = 0;
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
-    // A member that cannot serve this cluster serves no other client either.
     const auto barrier = member.Barrier(kLookTimeout, static_cast<int>(i));
-    silent += barrier.ok() ? 0 : 1;
+    if (!barrier.ok()) {
+      ++silent;
+      signs->lasting.push_back(fmt::format("unknown, because {} does not answer", endpoints[i]));
+    }
     if (!barrier.ok() || !members.insert(barrier->member_id()).second) continue;
     const absl::StatusOr<std::string> page = member.source->MetricsPage(static_cast<int>(i));
     if (!page.ok() || page->find(kWatchStreamsMetric) == std::string::npos) {
@@ -54,12 +84,15 @@ SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Sign
     sample.renewal_streams += SumOfMetric(*page, "grpc_server_started_total", renewal) -
                               SumOfMetric(*page, "grpc_server_handled_total", renewal);
     sample.ranges[i] = SumOfMetric(*page, "grpc_server_started_total", "grpc_method=\"Range\"");
+    signs->auth_revision =
+        std::max(signs->auth_revision,
+                 static_cast<std::uint64_t>(SumOfMetric(*page, "etcd_debugging_auth_revision")));
     signs->quota_bytes = SumOfMetric(*page, "etcd_server_quota_backend_bytes");
   }
   const auto listed = member.Call<etcdserverpb::MemberListResponse>(
       {"/etcdserverpb.Cluster/MemberList", "", kLookTimeout});
   if (!listed.ok()) {
-    signs->lasting.emplace_back("unknown, because the source does not answer");
+    if (silent == 0) signs->lasting.emplace_back("unknown, because the source does not answer");
   } else if (std::cmp_greater(
                  std::ranges::count(listed->members(), false, &etcdserverpb::Member::islearner),
                  members.size() + silent)) {
@@ -103,6 +136,10 @@ SourceClients::Signs SourceClients::Look(const FollowMember& member) {
   }
   if (member.board->SinceDirectWrite() < kUnusedAfter) {
     signs.recent.emplace_back("writes in the last 10 s");
+  }
+  if (const std::vector<std::int64_t> leases = LeasesUsedDirectly(member); !leases.empty()) {
+    signs.recent.push_back(fmt::format("leases last granted or renewed there: {}, such as {:016x}",
+                                       leases.size(), leases.front()));
   }
   std::vector<std::string> all = signs.recent;
   all.insert(all.end(), signs.lasting.begin(), signs.lasting.end());

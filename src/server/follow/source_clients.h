@@ -24,6 +24,7 @@ class SourceClients {
     std::vector<std::string> lasting;  // open streams, and what cannot be seen
     std::vector<std::string> recent;   // reads and writes, which will be forgotten
     double quota_bytes = 0;            // 0 if unknown
+    std::uint64_t auth_revision = 0;   // the same
   };
 
   // Reads the metrics of all members, and puts the signs on the board. Blocks. Streams count only

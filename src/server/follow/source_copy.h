@@ -32,6 +32,8 @@ class SourceCopy {
   virtual absl::StatusOr<CopyHead> Head() const = 0;
   // Visits the changes that the snapshot keeps, oldest first. Returns the last revision in it.
   virtual absl::StatusOr<std::int64_t> ForEachChange(Visit visit) const = 0;
+  // After ForEachChange; see FollowPlan.
+  virtual std::int64_t blank_revision() const { return 0; }
 };
 
 // `owner` keeps the file, or the engine, until the copy is destroyed.

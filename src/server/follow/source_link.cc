@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "proto/rpc.pb.h"
 #include "src/base/prefix.h"
@@ -14,13 +15,6 @@ namespace {
 
 constexpr std::int64_t kReconnectPauseNs = 250'000'000;
 constexpr char kLoginPath[] = "/etcdserverpb.Auth/Authenticate";
-
-// Some releases of etcd send these with another code.
-bool IsRefusedToken(const absl::Status& status) {
-  return status.message() == storage::InvalidAuthTokenError().message() ||
-         status.message() == storage::AuthOldRevisionError().message() ||
-         status.message() == storage::UserEmptyError().message();
-}
 
 }  // namespace
 
@@ -71,15 +65,14 @@ void SourceLink::OnConnected() {
   LogIn([this](const absl::Status& status) { status.ok() ? Identify() : Conclude(status); });
 }
 
-void SourceLink::OnConnectionLost(const absl::Status& reason) { Conclude(reason); }
+void SourceLink::OnConnectionLost(const absl::Status& reason) {
+  Conclude(absl::StrContains(reason.message(), "certificate") ? AsRefusal(reason) : reason);
+}
 
 void SourceLink::Identify() {
   CallOnce({"/etcdserverpb.Maintenance/Status", ""}, [this](absl::StatusOr<std::string> bytes) {
     etcdserverpb::StatusResponse response;
-    if (IsRefusedToken(bytes.status()) || absl::IsPermissionDenied(bytes.status())) {
-      return Conclude(absl::PermissionDeniedError(
-          "it needs a user with the root role: set --follow-user, or --follow-cert"));
-    }
+    if (LacksRootRole(bytes.status())) return Conclude(NeedsRootError());
     if (!bytes.ok()) return Conclude(bytes.status());
     if (!response.ParseFromString(*bytes) || response.islearner()) {
       return Conclude(absl::FailedPreconditionError("it is not a voting member"));
@@ -102,7 +95,7 @@ void SourceLink::LogIn(std::function<void(const absl::Status&)> then) {
   awaiting_login_.push_back(std::move(then));
   if (awaiting_login_.size() > 1) return;
   const absl::StatusOr<std::string> password = options_.password();
-  if (!password.ok()) return OnLoggedIn(password.status());
+  if (!password.ok()) return OnLoggedIn(AsRefusal(password.status()));
   etcdserverpb::AuthenticateRequest request;
   request.set_name(options_.user);
   request.set_password(*password);
@@ -111,7 +104,9 @@ void SourceLink::LogIn(std::function<void(const absl::Status&)> then) {
     if (bytes.ok() && !response.ParseFromString(*bytes)) bytes = absl::DataLossError("no token");
     token_ = response.token();
     const bool is_open = bytes.status().message() == storage::AuthNotEnabledError().message();
-    OnLoggedIn(is_open ? absl::OkStatus() : Prefix("--follow-user: ", bytes.status()));
+    const absl::Status status =
+        is_open ? absl::OkStatus() : Prefix("--follow-user: ", bytes.status());
+    OnLoggedIn(absl::IsInvalidArgument(status) ? AsRefusal(status) : status);
   });
 }
 
@@ -125,8 +120,9 @@ void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Don
     if (!IsRefusedToken(bytes.status()) || options_.user.empty())
       return (*finish)(std::move(bytes));
     LogIn([this, call, finish](const absl::Status& status) {
-      if (!status.ok()) return (*finish)(UnreachableError(std::string(status.message())));
-      CallOnce(*call, std::move(*finish));
+      if (status.ok()) return CallOnce(*call, std::move(*finish));
+      const absl::Status unsent = UnreachableError(std::string(status.message()));
+      (*finish)(IsRefusal(status) ? AsRefusal(unsent) : unsent);
     });
   });
 }

@@ -16,11 +16,13 @@ using stelepb::FollowPlan;
 
 // Short, so that another member is asked soon.
 constexpr absl::Duration kPollTimeout = absl::Seconds(2);
+constexpr char kWritesTask[] = "writes fail";
 
 absl::Status WatchFollowed(const FollowMember& member, const SourceState& source) {
-  const absl::Status status = member.Amend([&](FollowPlan* plan) {
+  const bool is_kept = !source.is_stele && OtherKeeperOf(member) != 0;
+  absl::Status status = member.Amend([&](FollowPlan* plan) {
     if (plan->phase() != FollowPlan::FOLLOWING) return false;
-    plan->set_is_source_frozen_by_other(source.IsFrozenByOther(*plan));
+    plan->set_is_source_frozen_by_other(is_kept || source.IsFrozenByOther(*plan));
     plan->set_generation(std::max(plan->generation(), source.generation));
     return true;
   });
@@ -58,15 +60,60 @@ absl::Status GuardFormerSource(const FollowMember& member, const SourceState& so
   });
 }
 
+absl::StatusOr<etcdserverpb::StatusResponse> ReadSourceStatus(const FollowMember& member) {
+  return member.Call<etcdserverpb::StatusResponse>(
+      {"/etcdserverpb.Maintenance/Status", "", kPollTimeout});
+}
+
+// Whether the source's log is shorter than the recorded one can be. `barrier` was read just now.
+absl::StatusOr<bool> HasNewLog(const FollowMember& member, const FollowPlan& plan,
+                               const etcdserverpb::ResponseHeader& barrier) {
+  const auto status = ReadSourceStatus(member);
+  if (!status.ok()) return status.status();
+  if (status->header().member_id() != barrier.member_id()) return false;
+  const auto surplus = static_cast<std::int64_t>(status->raftappliedindex()) - barrier.revision();
+  return status->raftappliedindex() < plan.source_index() ||
+         (plan.has_source_surplus() && surplus < plan.source_surplus());
+}
+
+absl::Status PollAsLeader(const FollowMember& member, const FollowPlan& plan) {
+  const bool follows = plan.phase() == FollowPlan::FOLLOWING;
+  const absl::StatusOr<SourceState> source = ReadSourceState(member, kPollTimeout);
+  member.board->SetOutcome(
+      kWritesTask, follows && source.ok() && source->is_out_of_space
+                       ? absl::ResourceExhaustedError(
+                             "the source has a NOSPACE alarm; compact, defragment and disarm it "
+                             "at its own endpoints")
+                       : absl::OkStatus());
+  // A former source may be shut down.
+  if (!source.ok()) {
+    const bool matters = follows || ShipsToSource(plan) || IsRefusal(source.status());
+    return matters ? source.status() : absl::OkStatus();
+  }
+  absl::Status status = LiftDeadFences(member, *source, plan);
+  status.Update(follows ? WatchFollowed(member, *source) : GuardFormerSource(member, *source));
+  return status;
+}
+
 }  // namespace
 
-absl::StatusOr<std::optional<std::uint64_t>> ReadSourceIndex(
-    const FollowMember& member, const etcdserverpb::ResponseHeader& barrier) {
-  const auto status = member.Call<etcdserverpb::StatusResponse>(
-      {"/etcdserverpb.Maintenance/Status", "", kPollTimeout});
-  if (!status.ok()) return status.status();
-  const bool is_same_member = status->header().member_id() == barrier.member_id();
-  return is_same_member ? std::optional(status->raftappliedindex()) : std::nullopt;
+void SourcePosition::RecordIn(FollowPlan* plan) const {
+  plan->set_source_index(std::max(plan->source_index(), index));
+  if (!surplus || (plan->has_source_surplus() && plan->source_surplus() > *surplus)) return;
+  plan->set_source_surplus(*surplus);
+}
+
+// The index is read before the revision, so that the surplus is not too high.
+absl::StatusOr<SourcePosition> ReadSourcePosition(const FollowMember& member) {
+  const absl::StatusOr<SourceState> source = ReadSourceState(member, kSourceTimeout);
+  const auto barrier = source.ok() ? member.Barrier() : source.status();
+  if (!barrier.ok()) return barrier.status();
+  SourcePosition position{barrier->cluster_id(), source->applied_index, std::nullopt};
+  // A Stele skips revisions when it loads a copy or is promoted by force.
+  if (!source->is_stele) {
+    position.surplus = static_cast<std::int64_t>(source->applied_index) - barrier->revision();
+  }
+  return position;
 }
 
 absl::Status VerifySource(const FollowMember& member) {
@@ -74,11 +121,15 @@ absl::Status VerifySource(const FollowMember& member) {
   const FollowPlan& plan = before->follow().plan();
   if (!storage::TakesCopies(plan)) return absl::OkStatus();
   const auto barrier = member.Barrier(kPollTimeout);
-  if (!barrier.ok()) return barrier.status();
-  const auto index = ReadSourceIndex(member, *barrier);
-  if (!index.ok()) return index.status();
-  if (barrier->revision() >= before->current_revision() &&
-      index->value_or(plan.source_index()) >= plan.source_index()) {
+  absl::StatusOr<bool> is_new = barrier.ok() ? HasNewLog(member, plan, *barrier) : barrier.status();
+  // etcd shows a revision a moment before the index of its entry.
+  if (is_new.value_or(false)) {
+    member.replica.host->Sleep(absl::Milliseconds(200));
+    const auto later = member.Barrier(kPollTimeout);
+    is_new = later.ok() ? HasNewLog(member, plan, *later) : later.status();
+  }
+  if (!is_new.ok()) return is_new.status();
+  if (barrier->revision() >= before->current_revision() && !*is_new) {
     member.board->NoteArrived(member.View()->current_revision());
     member.board->NoteWritten(barrier->revision());
     return absl::OkStatus();
@@ -98,13 +149,13 @@ absl::Status PollSource(const FollowMember& member) {
   if (!follows && (plan.phase() != FollowPlan::PROMOTED || plan.is_finished())) {
     return absl::OkStatus();
   }
+  absl::Status status;
   // Every member forwards requests, so each one tests its own way to the source.
-  if (!member.Leads()) return follows ? member.Barrier(kPollTimeout).status() : absl::OkStatus();
-  const absl::StatusOr<SourceState> source = ReadSourceState(member, kPollTimeout);
-  // A former source may be shut down.
-  if (!source.ok()) return follows || ShipsToSource(plan) ? source.status() : absl::OkStatus();
-  absl::Status status = LiftDeadFences(member, *source, plan);
-  status.Update(follows ? WatchFollowed(member, *source) : GuardFormerSource(member, *source));
+  if (follows && !member.Leads()) status = member.Barrier(kPollTimeout).status();
+  if (member.Leads()) status = PollAsLeader(member, plan);
+  if (!member.Leads()) member.board->SetOutcome(kWritesTask, absl::OkStatus());
+  if (LacksRootRole(status)) status = NeedsRootError();
+  member.board->set_is_refused(IsRefusal(status));
   return status;
 }
 

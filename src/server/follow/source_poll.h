@@ -11,9 +11,14 @@ absl::Status PollSource(const FollowMember& member);
 // For the leader of a following cluster. Halts, and fails, if the source has gone back in time.
 absl::Status VerifySource(const FollowMember& member);
 
-// The index that one member of the source has applied, at least that of any earlier answer.
-// Nothing if that cannot be told.
-absl::StatusOr<std::optional<std::uint64_t>> ReadSourceIndex(
-    const FollowMember& member, const etcdserverpb::ResponseHeader& barrier);
+// How far the source's log has come at least. A restore begins a new log, so these then fall.
+struct SourcePosition {
+  std::uint64_t cluster_id = 0;
+  std::uint64_t index = 0;
+  std::optional<std::int64_t> surplus;  // see FollowPlan
+
+  void RecordIn(stelepb::FollowPlan* plan) const;
+};
+absl::StatusOr<SourcePosition> ReadSourcePosition(const FollowMember& member);
 
 }  // namespace stele::server

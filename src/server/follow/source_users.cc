@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "src/pki/setting_names.h"
+#include "src/storage/auth/auth_errors.h"
+
 namespace stele::server {
 
 absl::StatusOr<std::optional<UsersVersion>> ReadUsersVersion(const FollowMember& member,
@@ -13,8 +16,26 @@ absl::StatusOr<std::optional<UsersVersion>> ReadUsersVersion(const FollowMember&
   return std::optional(UsersVersion{status->enabled(), status->authrevision()});
 }
 
+absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member) {
+  const auto version = ReadUsersVersion(member, kSourceTimeout);
+  if (!version.ok()) return version.status();
+  if (version->has_value()) return (*version)->is_enabled;
+  const absl::Status login =
+      member.Call<etcdserverpb::AuthenticateResponse>({"/etcdserverpb.Auth/Authenticate", ""})
+          .status();
+  if (login.message() == storage::AuthNotEnabledError().message()) return false;
+  if (login.message() == storage::AuthFailedError().message()) return true;
+  return login.ok() ? absl::InternalError("a login without a name has succeeded") : login;
+}
+
 absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& before,
                        const stelepb::CopiedUsers& users) {
+  // No operator of this cluster has decided that, so a member with --init is to report it.
+  if (!users.enabled() && FindSetting(before, pki::kAuthInitializedSetting) &&
+      before.auth().enabled()) {
+    absl::Status removed = member.replica.Remove(pki::kAuthInitializedSetting);
+    if (!removed.ok()) return removed;
+  }
   stelepb::FollowCommand command;
   *command.mutable_users() = users;
   command.mutable_users()->set_if_revision(before.auth().revision());

@@ -23,6 +23,9 @@ inline UsersVersion UsersVersionOf(const storage::ReadView& view) {
 absl::StatusOr<std::optional<UsersVersion>> ReadUsersVersion(const FollowMember& member,
                                                              absl::Duration timeout);
 
+// etcd 3.4 tells it only by refusing a login, which it logs.
+absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member);
+
 // Replaces the users, unless they have changed here since `before`.
 absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& before,
                        const stelepb::CopiedUsers& users);

@@ -25,6 +25,11 @@ constexpr absl::Duration kComparisonPause = absl::Milliseconds(700);
 
 absl::Status Obstacle(const std::string& text) { return absl::FailedPreconditionError(text); }
 
+absl::Status RequireNoOtherKeeper(const FollowMember& member, bool is_source_stele) {
+  const std::int64_t mark = is_source_stele ? 0 : OtherKeeperOf(member);
+  return mark == 0 ? absl::OkStatus() : Obstacle(OtherKeeperText(mark));
+}
+
 }  // namespace
 
 absl::Status Switchover::Run() {
@@ -34,7 +39,7 @@ absl::Status Switchover::Run() {
     if (std::exchange(attempt_of_, attempt_of) != attempt_of) attempt_ = {};
     const SwitchStep step = NextStep(plan, attempt_, member_.Now());
     absl::Status status;
-    if (step == SwitchStep::kNone) break;
+    if (step == SwitchStep::kNone) return RemoveKeeperMark(plan);
     if (step == SwitchStep::kPrepare) {
       status = Prepare(plan);
       member_.board->SetActivity("");
@@ -49,6 +54,20 @@ absl::Status Switchover::Run() {
     if (!status.ok()) attempt_.failure = std::string(status.message());
   }
   return absl::OkStatus();
+}
+
+// On this thread, so that it cannot overtake the next promotion.
+absl::Status Switchover::RemoveKeeperMark(const stelepb::FollowPlan& plan) const {
+  const std::int64_t mark = KeeperMarkOf(member_);
+  if (plan.keeps_source() || !member_.View()->Lease(mark)) return absl::OkStatus();
+  if (plan.phase() == stelepb::FollowPlan::FOLLOWING) {
+    member_.CallAll({RevokeCall(mark, kHoldMax)});
+    return absl::OkStatus();  // the copy loses it with the next list of leases
+  }
+  stelepb::Command command;
+  command.mutable_lease_revoke()->set_id(mark);
+  return storage::ServesAlone(plan) ? member_.replica.Propose(std::move(command))
+                                    : absl::OkStatus();
 }
 
 absl::Status Switchover::CommitStep(SwitchStep step, const stelepb::FollowPlan& plan) {
@@ -86,11 +105,15 @@ absl::Status Switchover::Prepare(const stelepb::FollowPlan& plan) {
 absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
   const absl::StatusOr<SourceState> source = ReadSourceState(member_, kSourceTimeout);
   if (!source.ok()) {
-    return Prefix("the source does not answer; only if it is lost, use --force: ", source.status());
+    const bool may_be_lost = !IsRefusal(source.status()) && !member_.source->endpoints().empty();
+    return Prefix(may_be_lost ? "the source does not answer; only if it is lost, use --force: "
+                              : "cannot use the source: ",
+                  source.status());
   }
   attempt_.is_source_stele = source->is_stele;
   if (source->IsFrozenByOther(plan))
     return Obstacle("the source is frozen, or has a CORRUPT alarm");
+  if (absl::Status own = RequireNoOtherKeeper(member_, source->is_stele); !own.ok()) return own;
   const absl::StatusOr<double> quota = AwaitUnusedSource(plan.request().ignores_clients());
   if (!quota.ok()) return quota.status();
   // In etcd, a NOSPACE alarm undoes the freeze.
@@ -104,11 +127,13 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
   }
   absl::Status status = RefreshUsers(member_);
   if (status.ok()) status = RequireEqualHashes();
-  if (status.ok()) status = CopySourceLeases(member_, /*rereads_ttls=*/true, kSourceTimeout);
-  // A lease that ran out during the freeze would make a revision when the source is unfrozen.
   if (status.ok() && plan.request().keeps_source() && !source->is_stele) {
-    status = LeaseUpkeep().Renew(member_, kSourceTimeout);
+    status =
+        GrantAtSource(member_, {{KeeperMarkOf(member_), kKeeperMarkTtlSeconds}}, kSourceTimeout);
+    // A lease that ran out during the freeze would make a revision when the source is unfrozen.
+    if (status.ok()) status = LeaseUpkeep().Renew(member_, kSourceTimeout);
   }
+  if (status.ok()) status = CopySourceLeases(member_, /*rereads_ttls=*/true, kSourceTimeout);
   const auto barrier = status.ok() ? member_.Barrier() : status;
   if (!barrier.ok()) return barrier.status();
   return member_.AwaitRevision(barrier->revision(), kHoldMax).ok()
@@ -147,9 +172,21 @@ absl::Status Switchover::RequireEqualHashes() const {
 }
 
 absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {
-  const bool can_switch = plan.phase() == stelepb::FollowPlan::FOLLOWING && plan.halt().empty() &&
-                          !plan.is_source_frozen_by_other();
-  if (can_switch && member_.Barrier().ok()) {
+  if (member_.source->endpoints().empty()) {
+    return Obstacle(
+        "without --follow, this cluster can neither check that the other one is lost nor freeze "
+        "it; restart the members with its URLs first");
+  }
+  if (absl::Status own = RequireNoOtherKeeper(member_, false); !own.ok()) return own;
+  const absl::Status answer = member_.Barrier().status();
+  if (IsRefusal(answer) || LacksRootRole(answer)) {
+    return Prefix("the source is running, and could not be frozen; correct this, or shut it down: ",
+                  Obstacle(std::string(answer.message())));
+  }
+  if (answer.ok() && plan.phase() == stelepb::FollowPlan::DEMOTED) {
+    return Obstacle("the cluster that has replaced this one is serving; shut it down first");
+  }
+  if (answer.ok() && plan.halt().empty() && !plan.is_source_frozen_by_other()) {
     return Obstacle("the source is working, so a promotion without --force loses nothing");
   }
   const absl::StatusOr<Reader::View> view = member_.replica.Read();
@@ -216,6 +253,7 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
   absl::Status status = attempt_.is_source_stele
                             ? TakeLeases(member_, **view, leases)
                             : CopySourceLeases(member_, /*rereads_ttls=*/false, TimeLeft());
+  if (status.ok()) status = RequireNoOtherKeeper(member_, attempt_.is_source_stele);
   if (status.ok()) attempt_.level_revision = revision;
   return status;
 }

@@ -21,6 +21,7 @@ class Switchover {
   absl::Status Run();
 
  private:
+  absl::Status RemoveKeeperMark(const stelepb::FollowPlan& plan) const;
   absl::Status CommitStep(SwitchStep step, const stelepb::FollowPlan& plan);
   // An error of these is the reason for the refusal.
   absl::Status Prepare(const stelepb::FollowPlan& plan);

@@ -27,7 +27,8 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
           },
       .request_timeout = RequestTimeout(common.options),
       .check_interval = common.options.follow_check_interval,
-      .quota_bytes = QuotaBytes(common.options)};
+      .quota_bytes = QuotaBytes(common.options),
+      .has_root_password = !common.options.initial_root_password_file.empty()};
 }
 
 }  // namespace stele::server

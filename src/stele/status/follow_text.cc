@@ -3,6 +3,7 @@
 #include <map>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
@@ -45,6 +46,25 @@ std::string FollowState(const FollowReport& report) {
 std::string FollowLagText(const FollowReport& report) {
   return report.lag_ms() < 10'000 ? absl::StrCat(report.lag_ms(), " ms")
                                   : absl::StrCat(report.lag_ms() / 1000, " s");
+}
+
+std::string FollowFix(const FollowPlan& plan, const std::string& problem) {
+  if (absl::StrContains(problem, "without --follow")) {
+    return "restart the member with --follow and the client URLs of the other cluster";
+  }
+  if (absl::StrContains(problem, "refuses this member")) {
+    return "correct the member's --follow-user, --follow-password-file or certificates";
+  }
+  if (plan.phase() == FollowPlan::PROMOTED) {
+    return "see following.md; to forget the former source: stele follow finish";
+  }
+  if (!plan.halt().empty() || plan.phase() == FollowPlan::DEMOTED) {
+    return "to take the other cluster's data, save a snapshot and start all members with empty "
+           "data directories and --follow. To give that data up: stele follow promote --force";
+  }
+  return absl::StrContains(problem, "cannot reach")
+             ? "repair the source or the network; only if it is lost: stele follow promote --force"
+             : "see Problems in following.md";
 }
 
 }  // namespace
@@ -135,17 +155,10 @@ nlohmann::json FollowJson(const FollowReport& report) {
 }
 
 std::vector<Finding> FollowFindings(const FollowReport& report) {
-  const FollowPlan& plan = report.plan();
-  std::string fix = "see following.md; only if the source is lost: stele follow promote --force";
-  if (plan.phase() == FollowPlan::PROMOTED) {
-    fix = "see following.md; to forget the former source: stele follow finish";
-  } else if (!plan.halt().empty() || plan.phase() == FollowPlan::DEMOTED) {
-    fix =
-        "to go on with this cluster's data: stele follow promote --force. To take the other's, "
-        "save a snapshot and start all members with empty data directories and --follow";
-  }
   std::vector<Finding> findings;
-  for (const std::string& problem : report.problems()) findings.push_back({true, problem, fix});
+  for (const std::string& problem : report.problems()) {
+    findings.push_back({true, problem, FollowFix(report.plan(), problem)});
+  }
   if (!report.has_copy()) {
     findings.push_back({true, "the copy of the source is not complete, so no keys are served",
                         "wait; stele follow status"});

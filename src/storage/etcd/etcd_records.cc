@@ -86,7 +86,8 @@ absl::StatusOr<EtcdTables> ReadEtcdTables(const BoltFile& file) {
 }
 
 absl::StatusOr<std::int64_t> ForEachEtcdChange(
-    const BoltFile& file, absl::FunctionRef<absl::Status(Revision, mvccpb::Event*)> visit) {
+    const BoltFile& file, absl::FunctionRef<absl::Status(Revision, mvccpb::Event*)> visit,
+    std::int64_t* blank_revision) {
   Revision last;
   mvccpb::Event event;
   const absl::Status status =
@@ -96,7 +97,8 @@ absl::StatusOr<std::int64_t> ForEachEtcdChange(
           return CorruptRecord("the order of changes");
         }
         last = *revision;
-        if (value.empty()) return absl::OkStatus();  // left by a restore with --bump-revision
+        if (value.empty() && blank_revision != nullptr) *blank_revision = last.main;
+        if (value.empty()) return absl::OkStatus();
         mvccpb::KeyValue& kv = *event.mutable_kv();
         if (!ParseRecord(value, &kv, "").ok() || kv.key().empty()) {
           return CorruptRecord("a change of a key");

@@ -30,8 +30,10 @@ struct EtcdTables {
 absl::StatusOr<EtcdTables> ReadEtcdTables(const BoltFile& file);
 
 // Visits the changes of keys in their order, and returns the last revision that the bucket names.
-// `visit` may take the event apart, and its error ends the walk.
+// `visit` may take the event apart, and its error ends the walk. `blank_revision` gets that of the
+// last empty record, which a restore with --bump-revision leaves.
 absl::StatusOr<std::int64_t> ForEachEtcdChange(
-    const BoltFile& file, absl::FunctionRef<absl::Status(Revision, mvccpb::Event*)> visit);
+    const BoltFile& file, absl::FunctionRef<absl::Status(Revision, mvccpb::Event*)> visit,
+    std::int64_t* blank_revision = nullptr);
 
 }  // namespace stele::storage

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "proto/mvcc.pb.h"
@@ -42,11 +43,13 @@ class ChangeHasher {
  public:
   ChangeHasher() : crc_(wal::Crc32c("key")) {}
 
+  void AddBlank(std::int64_t revision) {
+    Begin(Revision{revision, 0});
+    crc_ = wal::ExtendCrc32c(crc_, bytes_);
+  }
+
   void Add(const ChangeRecord& change) {
-    bytes_.clear();
-    AppendBigEndian64(static_cast<std::uint64_t>(change.meta.mod.main), &bytes_);
-    bytes_.push_back('_');
-    AppendBigEndian64(change.meta.mod.sub, &bytes_);
+    Begin(change.meta.mod);
     kv_.Clear();
     if (change.tombstone) {
       bytes_.push_back('t');
@@ -62,6 +65,13 @@ class ChangeHasher {
   std::uint32_t crc() const { return crc_; }
 
  private:
+  void Begin(Revision revision) {
+    bytes_.clear();
+    AppendBigEndian64(static_cast<std::uint64_t>(revision.main), &bytes_);
+    bytes_.push_back('_');
+    AppendBigEndian64(revision.sub, &bytes_);
+  }
+
   std::uint32_t crc_;
   std::string bytes_;
   mvccpb::KeyValue kv_;
@@ -96,7 +106,8 @@ absl::StatusOr<std::vector<Revision>> Superseded(const EngineSnapshot& snapshot,
 }  // namespace
 
 absl::StatusOr<KvHash> HashKeyValues(const EngineSnapshot& snapshot, std::int64_t revision,
-                                     std::int64_t current_revision, std::int64_t compact_revision) {
+                                     std::int64_t current_revision, std::int64_t compact_revision,
+                                     std::int64_t blank_revision) {
   if (revision > 0 && revision < compact_revision) return CompactedError();
   if (revision > current_revision) return FutureRevisionError();
   if (revision == 0) revision = current_revision;
@@ -121,9 +132,13 @@ absl::StatusOr<KvHash> HashKeyValues(const EngineSnapshot& snapshot, std::int64_
       }
       if (next_superseded != superseded.end() && *next_superseded == change.meta.mod) return;
     }
+    if (blank_revision > 0 && change.meta.mod.main > blank_revision) {
+      hasher.AddBlank(std::exchange(blank_revision, 0));
+    }
     hasher.Add(change);
   });
   if (!status.ok()) return status;
+  if (blank_revision > 0 && blank_revision <= revision) hasher.AddBlank(blank_revision);
   result.hash = hasher.crc();
   return result;
 }

@@ -238,6 +238,9 @@ absl::Status ApplyFollow(ApplyPass& pass, raft::Index index, FollowCommand* comm
       for (const std::int64_t revision : command->forwarded().revisions()) {
         pass.output.forwarded_writes.push_back(revision);
       }
+      for (const std::int64_t lease : command->forwarded().leases()) {
+        pass.output.forwarded_leases.push_back(lease);
+      }
       return absl::OkStatus();
     case FollowCommand::CHANGE_NOT_SET:
       break;

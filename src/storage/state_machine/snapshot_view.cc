@@ -190,6 +190,11 @@ class SnapshotView : public ReadView {
     if (!IsReadable()) return IncompleteCopyError();
     return HashKeyValues(*snapshot_, revision, state_.current_revision, state_.compact_revision);
   }
+  absl::StatusOr<KvHash> HashKvAsSource(std::int64_t revision) const override {
+    if (!IsReadable()) return IncompleteCopyError();
+    return HashKeyValues(*snapshot_, revision, state_.current_revision, state_.compact_revision,
+                         follow().plan().blank_revision());
+  }
   absl::StatusOr<std::uint32_t> HashAll() const override;
 
  private:

@@ -156,6 +156,7 @@ struct ApplyOutput {
   // that members have forwarded.
   std::vector<std::int64_t> copied_writes;
   std::vector<std::int64_t> forwarded_writes;
+  std::vector<std::int64_t> forwarded_leases;
   // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
   bool spilled = false;
   std::vector<StateCheckResult> state_checks;
@@ -305,6 +306,10 @@ class ReadView {
   // See kv_hash.h; `revision` 0 is the current one. Both hashes read the whole store.
   virtual absl::StatusOr<KvHash> HashKv(std::int64_t /*revision*/) const {
     return absl::UnimplementedError("this view has no hash");
+  }
+  // As the followed cluster computes it.
+  virtual absl::StatusOr<KvHash> HashKvAsSource(std::int64_t revision) const {
+    return HashKv(revision);
   }
   // CRC-32C of all that is replicated and does not depend on how far garbage was removed: HashKv at
   // the current revision, then the tables of leases, members and alarms, records in key order.

@@ -9,7 +9,8 @@ import time
 
 from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
-from moving_case import EVERYTHING, PATIENCE_S, Member, enable_auth, end_all, main, write_history
+from moving_case import (EVERYTHING, PATIENCE_S, Member, Programs, enable_auth, end_all, main,
+                         write_history)
 from tls_certificates import Authority
 from wire_client import WireClient, failure_of
 
@@ -73,19 +74,51 @@ class CopyTest(FollowTest):
         self.assertIn("a new snapshot", "".join(member.log() for member in members))
         self.assertIn('"keys":3', self.at(members, "quota", "list", "-w", "json").replace(" ", ""))
 
-    def test_it_stops_when_the_source_is_restored(self):
+    def restore_behind_a_follower(self, *flags):
+        """Returns the follower, which is down, and the restored etcd."""
         (etcd,) = source = self.etcd_cluster(1)
+        etcd.put(b"saved")
         etcd.put(b"saved")
         snapshot = self.root / "snapshot"
         self.run_program("etcdctl", f"--endpoints={etcd.address}", "snapshot", "save", snapshot)
-        etcd.put(b"only in the follower")
         (member,) = self.follow(source)
+        member.put(b"only in the follower")
         end_all([member, etcd])
         shutil.rmtree(etcd.data_dir)
         self.etcd_snapshot("restore", snapshot, f"--name={etcd.name}", f"--data-dir={etcd.data_dir}",
                            f"--initial-cluster={etcd.initial_cluster}",
-                           f"--initial-advertise-peer-urls={etcd.peer_url}")
-        put_many(etcd.start_etcd(), b"new/", 3000)
+                           f"--initial-advertise-peer-urls={etcd.peer_url}", *flags)
+        return member, etcd.start_etcd()
+
+    def test_it_keeps_its_copy_if_the_restored_source_has_compacted(self):
+        member, etcd = self.restore_behind_a_follower()
+        etcd.call("KV", "Compact", revision=[etcd.put(b"saved") for _ in range(30)][-1])
+        start_steled(member).connect()
+        self.await_problem([member], "restored from a backup")
+        self.assertTrue(member.client.range(b"only in the follower", serializable=True).kvs)
+
+    def test_a_source_that_was_restored_with_a_higher_revision(self):
+        if "3.4." in self.run_program(Programs.etcd, "--version").stdout:
+            return  # it has no such flags
+        member, etcd = self.restore_behind_a_follower("--bump-revision=1000000", "--mark-compacted")
+        for _ in range(30):
+            etcd.put(b"saved")
+        start_steled(member).connect()
+        self.await_problem([member], "restored from a backup")
+        end_all([member])
+        members = self.follow([etcd])
+        etcd.call("KV", "Compact", revision=etcd.put(b"later"), physical=True)
+        self.at(members, "follow", "promote", "--ignore-clients")
+
+    def test_it_reports_a_source_that_is_out_of_space(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        members = self.follow(source)
+        etcd.call("Maintenance", "Alarm", action="ACTIVATE", alarm="NOSPACE", memberID=1)
+        self.await_problem(members, "NOSPACE")
+
+    def test_it_stops_when_the_source_is_restored(self):
+        member, etcd = self.restore_behind_a_follower()
+        put_many(etcd, b"new/", 3000)
         start_steled(member).connect()
         self.await_problem([member], "restored from a backup")
         self.assertEqual(failure_of(lambda: member.client.put(b"k")), REFUSED)
@@ -135,6 +168,33 @@ class SecurityTest(FollowTest):
         end_all([member])
         for path in member.data_dir.rglob("*"):
             self.assertFalse(path.is_file() and b"secret" in path.read_bytes(), path)
+
+    def test_what_is_closed_at_the_source_is_closed_here(self):
+        source = self.etcd_cluster(1)
+        password = self.root / "password"
+        password.write_text("root's password")
+        seldom = "--follow-check-interval=1h"
+        (member,) = self.follow(
+            source, flags=[seldom, "--follow-user=root", f"--follow-password-file={password}"])
+        (without_login,) = self.follow(source, flags=[seldom])
+        enable_auth(source)
+        anybody = WireClient(member.address)
+        self.addCleanup(anybody.close)
+        member.wait_until("asked for a user", lambda: failure_of(lambda: anybody.range(b"k")))
+        anybody.login("alice", "alice's password")
+        source[0].call("Auth", "UserDelete", name="alice")
+        member.wait_until("refused alice", lambda: failure_of(lambda: anybody.range(b"a/1")))
+        self.await_problem([without_login], "the source refuses this member")
+        source[0].put(b"secret")
+        self.assertIn("is running", self.at([without_login], "follow", "promote", "--force", code=1))
+        self.assertFalse(without_login.client.range(b"secret", serializable=True).kvs)
+
+    def test_an_open_source_does_not_cancel_the_root_password(self):
+        password = self.root / "password"
+        password.write_text("a secret")
+        (member,) = self.prepare(1, [f"--follow={urls(self.etcd_cluster(1))}",
+                                     f"--initial-root-password-file={password}"])
+        self.assertIn("the source has authentication off", start_steled(member).refusal())
 
     def test_it_follows_over_mutual_tls(self):
         authority = Authority(self.root, "ca")
@@ -202,6 +262,33 @@ class SwitchTest(FollowTest):
         self.assertTrue(is_frozen(etcd))
         self.at(members, "follow", "finish")
         self.at(members, "status")
+
+    def test_a_promotion_waits_for_silent_holders_and_hidden_members(self):
+        source = self.etcd_cluster(3)
+        lease = source[0].call("Lease", "LeaseGrant", TTL=600).ID
+        source[0].put(b"lock", lease=lease)
+        members = self.follow(source)
+        self.assertIn(f"{lease:016x}", self.at(members, "follow", "promote", code=1))
+        list(members[0].client.stream("Lease", "LeaseKeepAlive", ID=lease))
+        self.await_status(members, "saw no client", lambda now: not now["source_clients"])
+        hidden = next(each for each in source if each is not leader_of(source))
+        end_all([hidden])
+        self.assertIn(f"{hidden.address} does not answer",
+                      self.at(members, "follow", "promote", code=1))
+
+    def test_a_source_that_is_kept_current_has_no_second_successor(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        first, second = self.follow(source), self.follow(source)
+        self.at(first, "follow", "promote", "--keep-source", "--ignore-clients")
+        etcd.wait_until("was unfrozen", lambda: not is_frozen(etcd))
+        self.await_problem(second, "another follower has taken over")
+        self.assertEqual(failure_of(lambda: second[0].client.put(b"k")), REFUSED)
+        for flag in "--ignore-clients", "--force":
+            self.assertIn("another follower", self.at(second, "follow", "promote", flag, code=1))
+        self.at(first, "follow", "back")
+        second[0].put(b"k")
+        self.expect_equal(second, source)
+        self.assertEqual(etcd.leases(), {})
 
     def test_a_write_to_the_kept_source_ends_the_way_back(self):
         (etcd,) = source = self.etcd_cluster(1)

@@ -24,6 +24,7 @@ class StandbyTest(FollowTest):
         self.assertEqual(failure_of(lambda: first[0].client.put(b"k")), REFUSED)
         self.assertEqual(failure_of(lambda: first[1].client.range(b"held")), REFUSED)
         self.await_problem(first, "without --follow")
+        self.assertIn("with its URLs", self.at(first, "follow", "promote", "--force", code=1))
         for member in first:
             end_all([member])
             start_steled(member, f"--follow={urls(second)}", "--follow-check-interval=2s").connect()
@@ -55,6 +56,9 @@ class StandbyTest(FollowTest):
         self.assertEqual(failure_of(lambda: old.client.put(b"k")), REFUSED)
         self.assertTrue(old.client.range(b"lost", serializable=True).kvs)
         end_all([old])
+        start_steled(old, f"--follow={urls([new])}").connect()
+        self.assertIn("is serving", self.at([old], "follow", "promote", "--force", code=1))
+        end_all([old])
         shutil.rmtree(old.data_dir)
         start_steled(old, f"--follow={urls([new])}", "--follow-check-interval=2s").connect()
         self.expect_equal([old], [new])
@@ -79,6 +83,16 @@ class SecureStandbyTest(SecureTest):
         self.stele("put", "k", "third")
         self.assertIn("healthy", self.stele("status"))
         self.assertIn("true", self.stele("auth", "status"))
+
+    def test_a_secure_follower_of_an_open_source_says_that_it_is_open(self):
+        self.server = Programs.steled
+        (source,) = self.bootstrap(1)
+        self.init(f"--follow=http://{source.address}").wait_until(
+            "had a copy", lambda: self.run_client("stele", "follow", "status").returncode == 0)
+        self.stele("follow", "promote", "--ignore-clients")
+        self.assertIn("authentication is off", self.run_client("stele", "status").stdout)
+        self.stele("cluster", "auth", "on")
+        self.assertIn("healthy", self.stele("status"))
 
 
 if __name__ == "__main__":

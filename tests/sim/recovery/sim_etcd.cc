@@ -42,7 +42,10 @@ class SimEtcd::Watcher final : public server::SourceStream {
     if (!etcd_.Reaches(machine_) || start_ != etcd_.starts_) {
       return absl::UnavailableError("the connection is lost");
     }
-    if (unsent_.empty()) Read();
+    if (unsent_.empty()) {
+      Read();
+      if (!unsent_.empty()) host_.Sleep(absl::Microseconds(etcd_.watch_delay_));
+    }
     if (unsent_.empty()) return std::optional<std::string>();
     host_.Sleep(absl::Microseconds(etcd_.Latency()));
     std::optional<std::string> message = unsent_.front().SerializeAsString();
@@ -309,6 +312,7 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
     return Reply(response);
   }
   // As etcd 3.4, and with no users.
+  if (method == "Authenticate") return storage::AuthNotEnabledError();
   if (method == "AuthStatus" || method == "Follow") return absl::UnimplementedError(method);
   return Reply(pb::MemberListResponse());
 }
