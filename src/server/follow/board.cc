@@ -94,6 +94,17 @@ absl::Duration Board::SinceLeaseUsed(std::int64_t lease) const {
   return used == leases_used_at_.end() ? absl::InfiniteDuration() : clock_.Now() - used->second;
 }
 
+void Board::NoteReachedBy(std::uint64_t member_id) {
+  const std::lock_guard lock(mutex_);
+  reached_by_ = member_id;
+  reached_at_ = clock_.Now();
+}
+
+std::uint64_t Board::ReachedWithin(absl::Duration time) const {
+  const std::lock_guard lock(mutex_);
+  return clock_.Now() - reached_at_ <= time ? reached_by_ : 0;
+}
+
 void Board::SetActivity(std::string activity, std::uint64_t done, std::uint64_t total) {
   const std::lock_guard lock(mutex_);
   activity_ = std::move(activity);

@@ -50,6 +50,10 @@ class Board {
   // The time since a member has granted or renewed the lease at the source.
   absl::Duration SinceLeaseUsed(std::int64_t lease) const;
 
+  void NoteReachedBy(std::uint64_t member_id);
+  // Another member that has reached the source within that time, or 0.
+  std::uint64_t ReachedWithin(absl::Duration time) const;
+
   // Whether the last poll was refused. The users here may then be out of date.
   void set_is_refused(bool is_refused) { is_refused_ = is_refused; }
   bool is_refused() const { return is_refused_; }
@@ -83,6 +87,8 @@ class Board {
   absl::Duration direct_write_at_ = -absl::InfiniteDuration();
   std::map<std::int64_t, absl::Duration> leases_used_at_;
   absl::Duration forget_leases_at_;
+  std::uint64_t reached_by_ = 0;
+  absl::Duration reached_at_;
   std::string activity_;
   int percent_ = 0;
   std::vector<std::string> source_clients_;

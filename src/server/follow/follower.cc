@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
@@ -11,6 +12,7 @@
 #include "src/server/follow/fence.h"
 #include "src/server/follow/mirror.h"
 #include "src/server/follow/source_poll.h"
+#include "src/server/follow/source_revocations.h"
 #include "src/server/follow/source_users.h"
 #include "src/storage/follow/follow_rules.h"
 
@@ -52,6 +54,11 @@ std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan, std::int64_
         "the source takes no writes: it has a CORRUPT alarm, another follower has been promoted, "
         "or it follows this cluster");
   }
+  if (!plan.unlisted_urls().empty() && storage::TakesCopies(plan)) {
+    problems.push_back(
+        "a URL of --follow does not answer, and the source has members that it lacks: " +
+        absl::StrJoin(plan.unlisted_urls(), ", "));
+  }
   if (plan.unmatched_revision() > 0) {
     problems.push_back(
         fmt::format("revisions {} to {} of the former source are not in this cluster",
@@ -70,6 +77,7 @@ Follower::Follower(const Surroundings& around)
     : after_(around.after),
       check_interval_(around.check_interval),
       has_root_password_(around.has_root_password),
+      hand_over_(around.hand_over),
       waits_(around.replica.host, around.replica.reader),
       board_(around.replica.host),
       member_{around.replica,   around.source,        &waits_,      &board_,
@@ -132,6 +140,7 @@ void Follower::OnApplied(const storage::ApplyOutput& output) {
   if (!output.copied_writes.empty() || !output.forwarded_writes.empty()) {
     board_.NoteWrites(output.copied_writes, output.forwarded_writes, output.current_revision);
   }
+  if (output.source_reached_by != 0) board_.NoteReachedBy(output.source_reached_by);
   if (!output.forwarded_leases.empty()) board_.NoteLeasesUsed(output.forwarded_leases);
   if (storage::TakesCopies(member_.View()->follow().plan())) {
     board_.NoteArrived(output.current_revision);
@@ -148,7 +157,7 @@ void Follower::OnPlanChanged() {
   if (is_stopping_ || (plan.is_finished() && !plan.has_request()) || is_active_.exchange(true))
     return;
   StartTask("follow-poll", kReachTask, absl::Milliseconds(500),
-            [this] { return PollSource(member_); });
+            [this] { return PollSource(member_, hand_over_); });
   StartTask("follow-data", kCopyTask, absl::Milliseconds(250), [this] { return MoveData(); });
   StartTask("follow-leases", "cannot keep the leases equal", absl::Milliseconds(250),
             [this] { return KeepLeases(); });
@@ -232,9 +241,14 @@ absl::Status Follower::Check() {
   const bool looks = storage::TakesCopies(state.plan()) && member_.Now() >= look_due_;
   if (looks) {
     const absl::Duration began = member_.Now();
-    status = CheckUsers(clients_.Look(member_).auth_revision);
+    const SourceClients::Signs signs = clients_.Look(member_);
+    // Before the users, or a reused name would have its new rights with the old certificates.
+    status = CopyRevocations(member_);
+    status.Update(CheckUsers(signs.auth_revision));
+    if (signs.unlisted) status.Update(NoteUnlisted(*signs.unlisted));
     // Many leases, and snapshots for the users, take a fifth of the time at most.
-    look_due_ = began + std::max(kSourceLookInterval, 5 * (member_.Now() - began));
+    look_due_ =
+        began + std::max(kSourceLookInterval, (status.ok() ? 5 : 1) * (member_.Now() - began));
   }
   const bool is_unproven = state.plan().equal_revision() == 0 && check_status_.ok() && looks;
   if (member_.Now() >= hashes_due_ || (is_unproven && state.plan().difference().empty())) {
@@ -244,6 +258,13 @@ absl::Status Follower::Check() {
   }
   status.Update(check_status_);
   return status;
+}
+
+absl::Status Follower::NoteUnlisted(const std::vector<std::string>& urls) const {
+  return member_.Amend([&urls](stelepb::FollowPlan* plan) {
+    plan->mutable_unlisted_urls()->Assign(urls.begin(), urls.end());
+    return true;
+  });
 }
 
 absl::Status Follower::CheckUsers(std::uint64_t revision_in_metrics) {

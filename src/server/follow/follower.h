@@ -15,6 +15,7 @@
 #include "src/server/follow/shipper.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
+#include "src/server/follow/source_poll.h"
 #include "src/server/follow/switchover.h"
 
 namespace stele::server {
@@ -32,6 +33,7 @@ class Follower {
     absl::Duration request_timeout;
     absl::Duration check_interval;
     std::int64_t quota_bytes;
+    HandOver hand_over;
     bool has_root_password;  // --initial-root-password-file
   };
 
@@ -63,6 +65,7 @@ class Follower {
   absl::Status MoveData();
   absl::Status KeepLeases();
   absl::Status Check();
+  absl::Status NoteUnlisted(const std::vector<std::string>& urls) const;
   absl::Status CheckUsers(std::uint64_t revision_in_metrics);
   absl::Status CheckHashes();
   void Tick();
@@ -70,6 +73,7 @@ class Follower {
   const std::function<void(absl::Duration, std::function<void()>)> after_;
   const absl::Duration check_interval_;
   const bool has_root_password_;
+  const HandOver hand_over_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_active_ = false;
   ViewWaits waits_;

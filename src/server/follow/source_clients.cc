@@ -98,6 +98,20 @@ SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Sign
                  members.size() + silent)) {
     signs->lasting.emplace_back("unknown, because --follow does not list every member");
   }
+  if (!listed.ok()) return sample;
+  // Without a silent endpoint, the list may be short on purpose, as with a load balancer.
+  const std::lock_guard lock(mutex_);
+  answered_.insert(members.begin(), members.end());
+  signs->unlisted.emplace();
+  for (const etcdserverpb::Member& each : listed->members()) {
+    if (silent == 0 || each.islearner() || each.clienturls().empty() ||
+        answered_.contains(each.id()) ||
+        std::ranges::find_first_of(each.clienturls(), endpoints) != each.clienturls().end()) {
+      continue;
+    }
+    signs->unlisted->push_back(each.clienturls(0));
+  }
+  std::ranges::sort(*signs->unlisted);
   return sample;
 }
 

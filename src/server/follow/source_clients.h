@@ -4,6 +4,8 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +27,8 @@ class SourceClients {
     std::vector<std::string> recent;   // reads and writes, which will be forgotten
     double quota_bytes = 0;            // 0 if unknown
     std::uint64_t auth_revision = 0;   // the same
+    // See FollowPlan::unlisted_urls. None if the source does not answer.
+    std::optional<std::vector<std::string>> unlisted;
   };
 
   // Reads the metrics of all members, and puts the signs on the board. Blocks. Streams count only
@@ -39,11 +43,12 @@ class SourceClients {
     std::map<std::size_t, double> ranges;  // by endpoint
   };
 
-  static Sample TakeSample(const FollowMember& member, Signs* signs);
+  Sample TakeSample(const FollowMember& member, Signs* signs);
   void Judge(Signs* signs) const;
 
   std::mutex mutex_;
-  std::deque<Sample> samples_;  // guarded by mutex_
+  std::deque<Sample> samples_;        // guarded by mutex_
+  std::set<std::uint64_t> answered_;  // the same; members that have ever answered at an endpoint
 };
 
 }  // namespace stele::server

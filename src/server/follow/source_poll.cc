@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/switch_rules.h"
 #include "src/storage/follow/follow_rules.h"
@@ -76,7 +77,40 @@ absl::StatusOr<bool> HasNewLog(const FollowMember& member, const FollowPlan& pla
          (plan.has_source_surplus() && surplus < plan.source_surplus());
 }
 
-absl::Status PollAsLeader(const FollowMember& member, const FollowPlan& plan) {
+// Every member forwards requests, so each one tests its own way to the source.
+absl::Status PollAsOther(const FollowMember& member, const FollowPlan& plan) {
+  member.board->SetOutcome(kWritesTask, absl::OkStatus());
+  const bool follows = plan.phase() == FollowPlan::FOLLOWING;
+  const bool is_asked =
+      plan.is_source_silent() || plan.request().action() == stelepb::FollowRequest::FORCE;
+  const absl::Status status =
+      follows || is_asked ? member.Barrier(kPollTimeout).status() : absl::OkStatus();
+  if (is_asked && status.ok()) {
+    stelepb::FollowCommand command;
+    command.mutable_forwarded()->set_reached_by(member.replica.facts->member_id());
+    member.Propose(std::move(command)).IgnoreError();
+  }
+  return follows ? status : absl::OkStatus();
+}
+
+// Only the leader copies and freezes, so one that is cut off from the source must give way.
+void NoteSilence(const FollowMember& member, const FollowPlan& seen, bool is_silent,
+                 const HandOver& hand_over) {
+  const std::uint64_t other = member.board->ReachedWithin(kPollTimeout);
+  if (is_silent && seen.is_source_silent() && other != 0 &&
+      other != member.replica.facts->member_id()) {
+    hand_over(other);
+  }
+  member
+      .Amend([is_silent](FollowPlan* plan) {
+        plan->set_is_source_silent(is_silent);
+        return true;
+      })
+      .IgnoreError();
+}
+
+absl::Status PollAsLeader(const FollowMember& member, const FollowPlan& plan,
+                          const HandOver& hand_over) {
   const bool follows = plan.phase() == FollowPlan::FOLLOWING;
   const absl::StatusOr<SourceState> source = ReadSourceState(member, kPollTimeout);
   member.board->SetOutcome(
@@ -85,8 +119,12 @@ absl::Status PollAsLeader(const FollowMember& member, const FollowPlan& plan) {
                              "the source has a NOSPACE alarm; compact, defragment and disarm it "
                              "at its own endpoints")
                        : absl::OkStatus());
+  NoteSilence(member, plan, !source.ok(), hand_over);
   // A former source may be shut down.
   if (!source.ok()) {
+    if (IsRefusal(source.status()) && plan.is_forced() && !follows) {
+      return AsRefusal(Prefix("it is running, and may be taking writes: ", source.status()));
+    }
     const bool matters = follows || ShipsToSource(plan) || IsRefusal(source.status());
     return matters ? source.status() : absl::OkStatus();
   }
@@ -143,17 +181,15 @@ absl::Status VerifySource(const FollowMember& member) {
   return status;
 }
 
-absl::Status PollSource(const FollowMember& member) {
+absl::Status PollSource(const FollowMember& member, const HandOver& hand_over) {
   const FollowPlan plan = member.Plan();
   const bool follows = plan.phase() == FollowPlan::FOLLOWING;
   if (!follows && (plan.phase() != FollowPlan::PROMOTED || plan.is_finished())) {
-    return absl::OkStatus();
+    return plan.phase() == FollowPlan::DEMOTED && !member.Leads() ? PollAsOther(member, plan)
+                                                                  : absl::OkStatus();
   }
-  absl::Status status;
-  // Every member forwards requests, so each one tests its own way to the source.
-  if (follows && !member.Leads()) status = member.Barrier(kPollTimeout).status();
-  if (member.Leads()) status = PollAsLeader(member, plan);
-  if (!member.Leads()) member.board->SetOutcome(kWritesTask, absl::OkStatus());
+  absl::Status status =
+      member.Leads() ? PollAsLeader(member, plan, hand_over) : PollAsOther(member, plan);
   if (LacksRootRole(status)) status = NeedsRootError();
   member.board->set_is_refused(IsRefusal(status));
   return status;

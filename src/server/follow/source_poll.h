@@ -5,8 +5,11 @@
 
 namespace stele::server {
 
+// Transfers leadership to the member with this ID.
+using HandOver = std::function<void(std::uint64_t)>;
+
 // One round, on any member. Blocks.
-absl::Status PollSource(const FollowMember& member);
+absl::Status PollSource(const FollowMember& member, const HandOver& hand_over);
 
 // For the leader of a following cluster. Halts, and fails, if the source has gone back in time.
 absl::Status VerifySource(const FollowMember& member);

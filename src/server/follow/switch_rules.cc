@@ -154,10 +154,14 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
     Commit(attempt, fence, &plan);
   } else {
     const char* const otherwise =
-        attempt.held_since ? "the switch did not finish within 2 s" : "the leader has changed";
+        attempt.held_since ? "the switch did not finish within 2 s"
+                           : "nothing was switched, because the leader has changed; try again";
     plan.set_refusal(attempt.failure.empty() ? otherwise : attempt.failure);
     if (plan.phase() == FollowPlan::RETURNING) plan.set_phase(FollowPlan::PROMOTED);
     if (plan.phase() == FollowPlan::FREEZING) {
+      *plan.mutable_refusal() +=
+          ". The source is unfrozen as soon as this cluster reaches it; for etcd, `etcdctl alarm "
+          "disarm` does that too";
       plan.set_phase(FollowPlan::FOLLOWING);
       ReplaceFence(0, &plan);
     }

@@ -4,11 +4,13 @@
 #include <string>
 
 #include "absl/strings/str_join.h"
+#include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/server/follow/comparison.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/source_leases.h"
+#include "src/server/follow/source_revocations.h"
 #include "src/server/follow/source_users.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/follow/follow_rules.h"
@@ -18,6 +20,8 @@ namespace {
 
 constexpr double kQuotaShareMax = 0.9;
 constexpr absl::Duration kLookInterval = absl::Milliseconds(300);
+// Time for each member to try three endpoints of the source.
+constexpr absl::Duration kOthersPatience = absl::Seconds(8);
 constexpr absl::Duration kLevelTimeMax = absl::Seconds(30);
 // A compaction that has just been made takes a second to reach the other cluster.
 constexpr int kComparisonsMax = 4;
@@ -46,7 +50,7 @@ absl::Status Switchover::Run() {
       attempt_.is_prepared = true;
     } else if (step == SwitchStep::kLevel) {
       const bool freezes = plan.phase() == stelepb::FollowPlan::FREEZING;
-      status = Prefix("the switch was undone: ", freezes ? FreezeSource(plan) : HandBack());
+      status = Prefix("the switch was given up: ", freezes ? FreezeSource(plan) : HandBack());
     } else {
       status = CommitStep(step, plan);
       if (!absl::IsAborted(status) && !status.ok()) return status;
@@ -125,7 +129,8 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
                               kQuotaShareMax * static_cast<double>(quota_bytes_)) {
     return Obstacle("this cluster is near its quota; raise --quota-backend-bytes first");
   }
-  absl::Status status = RefreshUsers(member_);
+  absl::Status status = CopyRevocations(member_);
+  if (status.ok()) status = RefreshUsers(member_);
   if (status.ok()) status = RequireEqualHashes();
   if (status.ok() && plan.request().keeps_source() && !source->is_stele) {
     status =
@@ -154,7 +159,8 @@ absl::StatusOr<double> Switchover::AwaitUnusedSource(bool ignores_clients) const
       signs.recent.insert(signs.recent.end(), signs.lasting.begin(), signs.lasting.end());
       return Obstacle("other clients may be using the source (" +
                       absl::StrJoin(signs.recent, "; ") +
-                      "). Move them to this cluster, or use --ignore-clients");
+                      "). Move them to this cluster, make sure that --follow reaches every member, "
+                      "or use --ignore-clients");
     }
     member_.replica.host->Sleep(is_settled ? absl::Seconds(1) : kLookInterval);
   }
@@ -171,6 +177,19 @@ absl::Status Switchover::RequireEqualHashes() const {
   return comparison->difference.empty() ? absl::OkStatus() : Obstacle(comparison->difference);
 }
 
+absl::Status Switchover::RequireLostForAll(const stelepb::FollowPlan& plan) const {
+  for (const std::string& url : plan.unlisted_urls()) {
+    if (std::ranges::count(member_.source->endpoints(), url) > 0) continue;
+    return Obstacle("the source may live on at " + url + "; add that to --follow first");
+  }
+  if (member_.View()->Members().size() == 1) return absl::OkStatus();
+  member_.board->SetActivity("asking whether another member reaches the source");
+  member_.replica.host->Sleep(kOthersPatience);
+  const std::uint64_t other = member_.board->ReachedWithin(kOthersPatience);
+  if (other == 0) return absl::OkStatus();
+  return Obstacle(fmt::format("the source is working, and member {:x} reaches it", other));
+}
+
 absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {
   if (member_.source->endpoints().empty()) {
     return Obstacle(
@@ -182,6 +201,9 @@ absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {
   if (IsRefusal(answer) || LacksRootRole(answer)) {
     return Prefix("the source is running, and could not be frozen; correct this, or shut it down: ",
                   Obstacle(std::string(answer.message())));
+  }
+  if (!answer.ok()) {
+    if (absl::Status lost = RequireLostForAll(plan); !lost.ok()) return lost;
   }
   if (answer.ok() && plan.phase() == stelepb::FollowPlan::DEMOTED) {
     return Obstacle("the cluster that has replaced this one is serving; shut it down first");

@@ -26,6 +26,7 @@ class Switchover {
   // An error of these is the reason for the refusal.
   absl::Status Prepare(const stelepb::FollowPlan& plan);
   absl::Status PreparePromotion(const stelepb::FollowPlan& plan);
+  absl::Status RequireLostForAll(const stelepb::FollowPlan& plan) const;
   absl::Status PrepareForce(const stelepb::FollowPlan& plan);
   absl::Status PrepareReturn() const;
   absl::Status PrepareFinish(const stelepb::FollowPlan& plan) const;

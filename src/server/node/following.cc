@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "spdlog/spdlog.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
@@ -28,6 +29,12 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
       .request_timeout = RequestTimeout(common.options),
       .check_interval = common.options.follow_check_interval,
       .quota_bytes = QuotaBytes(common.options),
+      .hand_over =
+          [member](std::uint64_t id) {
+            spdlog::warn("follow: only other members reach the source: handing leadership to {:x}",
+                         id);
+            member->replica().raft_loop().Post(TransferInput{raft::NodeId{id}});
+          },
       .has_root_password = !common.options.initial_root_password_file.empty()};
 }
 

@@ -21,6 +21,11 @@ absl::Status PutRevocation(const client::Caller& caller, const pki::Registry& re
   const auto report = client::Report(caller);
   if (!report.ok()) return report.status();
   if (report->version().starts_with("0.3.")) return NotFinalizedError("revoking a certificate");
+  const stelepb::FollowPlan& plan = report->follow().plan();
+  if (revocation.generation() > 0 && plan.phase() == stelepb::FollowPlan::FOLLOWING) {
+    cli::Warn(absl::StrCat("the cluster that this one follows has its own certificates of ",
+                           revocation.user(), "; revoke them there too"));
+  }
   const stelepb::Authorities& authorities = registry.authorities;
   revocation.set_authority_id(
       pki::IdOf(authorities.has_next() ? authorities.next() : authorities.current()));

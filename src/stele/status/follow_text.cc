@@ -58,7 +58,14 @@ std::string FollowFix(const FollowPlan& plan, const std::string& problem) {
   if (plan.phase() == FollowPlan::PROMOTED) {
     return "see following.md; to forget the former source: stele follow finish";
   }
-  if (!plan.halt().empty() || plan.phase() == FollowPlan::DEMOTED) {
+  if (absl::StrContains(problem, "members that it lacks")) {
+    return "restart the members, one at a time, with the source's present URLs in --follow";
+  }
+  if (plan.phase() == FollowPlan::DEMOTED) {
+    return "see `stele follow status` at that cluster. If it still follows, it unfreezes this one "
+           "once it reaches it. If it is promoted or lost, see following.md";
+  }
+  if (!plan.halt().empty()) {
     return "to take the other cluster's data, save a snapshot and start all members with empty "
            "data directories and --follow. To give that data up: stele follow promote --force";
   }

@@ -241,6 +241,9 @@ absl::Status ApplyFollow(ApplyPass& pass, raft::Index index, FollowCommand* comm
       for (const std::int64_t lease : command->forwarded().leases()) {
         pass.output.forwarded_leases.push_back(lease);
       }
+      if (command->forwarded().reached_by() != 0) {
+        pass.output.source_reached_by = command->forwarded().reached_by();
+      }
       return absl::OkStatus();
     case FollowCommand::CHANGE_NOT_SET:
       break;

@@ -157,6 +157,7 @@ struct ApplyOutput {
   std::vector<std::int64_t> copied_writes;
   std::vector<std::int64_t> forwarded_writes;
   std::vector<std::int64_t> forwarded_leases;
+  std::uint64_t source_reached_by = 0;
   // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
   bool spilled = false;
   std::vector<StateCheckResult> state_checks;

@@ -290,6 +290,26 @@ class SwitchTest(FollowTest):
         self.expect_equal(second, source)
         self.assertEqual(etcd.leases(), {})
 
+    def test_a_leader_that_is_cut_off_from_the_source_gives_way(self):
+        source = self.etcd_cluster(1)
+        members = self.follow(source, 3)
+        end_all(members[:1])
+        cut_off = start_steled(members[0], "--follow=http://127.0.0.1:1")
+        target = cut_off.call("Maintenance", "Status").header.member_id
+        leader_of(members[1:]).call("Maintenance", "MoveLeader", targetID=target)
+        self.at(members, "follow", "promote", "--force", code=1)
+        cut_off.wait_for_log("only other members reach the source")
+        members[1].put(b"k")
+        self.expect_keys(source[0], b"k")
+
+    def test_members_that_have_replaced_those_of_the_source_are_named(self):
+        source = self.etcd_cluster(3)
+        members = self.follow(source[:2])
+        end_all(source[:1])
+        self.await_problem(members, source[2].address)
+        end_all(source[1:2])
+        self.assertIn(source[2].address, self.at(members, "follow", "promote", "--force", code=1))
+
     def test_a_write_to_the_kept_source_ends_the_way_back(self):
         (etcd,) = source = self.etcd_cluster(1)
         members = self.follow(source)

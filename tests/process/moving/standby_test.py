@@ -79,6 +79,12 @@ class SecureStandbyTest(SecureTest):
             "stele", "follow", "status").returncode == 0)
         self.stele("put", "k", "second")
         self.assertIn("second", self.stele("get", "k", files=files))
+        alice = self.root / "alice"
+        self.stele("cert", "issue", "alice", "--role=root")
+        self.stele("get", "k", files=alice)
+        self.stele("cert", "revoke", "--all-of", "alice", files=files)
+        standby.wait_until("revoked them too", lambda: self.run_client(
+            "stele", "get", "k", "--command-timeout=1s", files=alice).returncode != 0)
         self.stele("follow", "promote", "--ignore-clients")
         self.stele("put", "k", "third")
         self.assertIn("healthy", self.stele("status"))

@@ -59,7 +59,7 @@ class SimEtcd {
   EventQueue& queue_;
   RandomStream random_;
   const Micros latency_;
-  const Micros watch_delay_ = random_.Pick({0, 0, 100}) * kMillisecond;
+  const Micros watch_delay_ = random_.Pick({0, 50, 400}) * kMillisecond;
   const std::shared_ptr<storage::MemDisk> disk_ = std::make_shared<storage::MemDisk>();
   std::unique_ptr<storage::MemEngine> engine_;
   std::unique_ptr<storage::StateMachine> store_;
