@@ -16,6 +16,10 @@ tests:
     values: 1x20 stale
   - series: stele_fleet_problems{job="fleet",instance="a",kind="tunnel",name="host2"}
     values: 1x20 stale
+  - series: stele_fleet_problems{job="fleet",instance="a",kind="certificate",name="a.example"}
+    values: 1x20 stale
+  - series: stele_fleet_problems{job="fleet",instance="a",kind="image",name="shop:1"}
+    values: 1x20 stale
   - series: stele_fleet_healthy{job="fleet",instance="a"}
     values: _x21 1x5
   alert_rule_test:
@@ -49,6 +53,18 @@ tests:
     - exp_labels: {job: fleet, name: data, severity: warning}
       exp_annotations: {summary: "the backup of volume data has failed or is overdue; run stele status"}
   - {eval_time: 23m, alertname: SteleFleetBackupOld, exp_alerts: []}
+  - eval_time: 18m
+    alertname: SteleFleetCertificate
+    exp_alerts:
+    - exp_labels: {job: fleet, name: a.example, severity: warning}
+      exp_annotations: {summary: "domain a.example has no certificate, or it is not renewed; run stele status"}
+  - {eval_time: 23m, alertname: SteleFleetCertificate, exp_alerts: []}
+  - eval_time: 18m
+    alertname: SteleFleetImageCopies
+    exp_alerts:
+    - exp_labels: {job: fleet, name: "shop:1", severity: warning}
+      exp_annotations: {summary: "image shop:1 is on fewer than two hosts; run stele status"}
+  - {eval_time: 23m, alertname: SteleFleetImageCopies, exp_alerts: []}
   - eval_time: 18m
     alertname: SteleFleetNetwork
     exp_alerts:

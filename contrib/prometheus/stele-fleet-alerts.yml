@@ -42,8 +42,24 @@ groups:
         annotations:
           summary: "the backup of volume {{ $labels.name }} has failed or is overdue; run stele status"
 
+      - alert: SteleFleetCertificate
+        expr: max by (job, name) (stele_fleet_problems{kind="certificate"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "domain {{ $labels.name }} has no certificate, or it is not renewed; run stele status"
+
+      - alert: SteleFleetImageCopies
+        expr: max by (job, name) (stele_fleet_problems{kind="image"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "image {{ $labels.name }} is on fewer than two hosts; run stele status"
+
       - alert: SteleFleetNetwork
-        expr: max by (job, name) (stele_fleet_problems{kind!~"job-down|job|host|port|backup"}) > 0
+        expr: max by (job, name) (stele_fleet_problems{kind!~"job-down|job|host|port|backup|certificate|image"}) > 0
         for: 2m
         labels:
           severity: critical

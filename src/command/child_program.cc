@@ -68,6 +68,9 @@ absl::StatusOr<ChildProgram> ChildProgram::Start(std::vector<std::string> words,
   if (!options.keeps_input) {
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   }
+  if (options.writes_to_errors) {
+    posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
+  }
   pid_t pid = 0;
   const int error = posix_spawnp(&pid, words[0].c_str(), &files, &attributes,
                                  Pointers(words).data(), Pointers(environment).data());

@@ -54,6 +54,7 @@ class RequestStream final : public httplib::Stream {
     return absl::OkStatus();
   }
 
+  void Allow(std::size_t more_bytes) { bytes_left_ += more_bytes; }
   bool is_exhausted() const { return bytes_left_ == 0; }
 
   bool is_readable() const override { return true; }
@@ -147,6 +148,10 @@ class Exchange final : private httplib::Server {
         response.status = 405;
         return HandlerResponse::Handled;
       }
+      if (options_.handlers.body_bytes) {
+        body_bytes_ = std::max(body_bytes_, options_.handlers.body_bytes(request));
+        stream_.Allow(body_bytes_ - options_.limits.body_bytes);
+      }
       connection_.WaitForClient(time_left);
       // Only here, because compiling the pattern takes longer than most requests.
       Post("[^]*", [this](const httplib::Request& post, httplib::Response& answer,
@@ -165,7 +170,7 @@ class Exchange final : private httplib::Server {
 
   absl::StatusOr<std::string> ReadBody(const httplib::Request& request,
                                        const httplib::ContentReader& reader) const {
-    const std::size_t limit = options_.limits.body_bytes;
+    const std::size_t limit = body_bytes_;
     absl::Status too_large =
         absl::ResourceExhaustedError(absl::StrCat("the body exceeds ", limit, " bytes"));
     // A Brotli decoder allocates up to 16 MiB, whatever the limit is.
@@ -213,6 +218,7 @@ class Exchange final : private httplib::Server {
   Connection& connection_;
   const ServerOptions& options_;
   RequestStream stream_;
+  std::size_t body_bytes_ = options_.limits.body_bytes;
 };
 
 }  // namespace

@@ -43,6 +43,8 @@ struct Handlers {
   std::function<void(const httplib::Request&, const absl::StatusOr<std::string>& body,
                      httplib::Response&)>
       on_body = nullptr;
+  // If set, gives a request for which `on_head` has returned false a higher limit for its body.
+  std::function<std::size_t(const httplib::Request&)> body_bytes = nullptr;
 };
 
 struct ServerOptions {

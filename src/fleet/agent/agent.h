@@ -40,12 +40,15 @@ class Agent {
     presence_.set_network(subnet, problem);
   }
   void SetNetworkReport(const NetworkReport& report) { presence_.set_network_report(report); }
+  void SetImages(const Words& ids) { presence_.set_images(ids); }
 
   // Whether the host is registered and in contact with the store, and its engine answers.
   bool IsHealthy() const;
 
   // The records under the host's prefix; null unless the agent follows them.
   const FleetState* FollowedView() const;
+  // All records; null unless this agent is the scheduler.
+  const FleetState* SchedulerView() const { return scheduler_.view(); }
   // See Continuity.
   bool Knows(const Mark& mark) const { return continuity_.Knows(mark); }
   // Why the volume's data must not be taken for the current one; empty if it may.

@@ -20,6 +20,8 @@ class SchedulerLoop {
 
   // `lease` is 0 while the host is not registered. See Presence for `settled_at`.
   void Step(Tick& tick, int64_t lease, Uptime settled_at);
+  // Null unless it is elected.
+  const FleetState* view() const { return term_ == nullptr ? nullptr : &term_->state; }
 
  private:
   // What an elected scheduler keeps. All of it can be lost at any time.

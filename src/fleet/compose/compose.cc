@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/fleet/compose/build_keys.h"
 #include "src/fleet/compose/dependency_keys.h"
 #include "src/fleet/compose/loader.h"
 #include "src/fleet/compose/mount_keys.h"
@@ -60,11 +61,17 @@ class JobCollector {
                ProjectNameOf(given_name.empty() ? project_.name : given_name, project_.directory);
   }
 
-  ComposeFile Finish(const std::string& file) {
+  ComposeFile Finish(const std::string& file, bool builds) {
     ComposeFile result = {
         .jobs = {}, .warnings = {}, .project = project_.name, .services = all_services_};
     for (const Setting& service : services_) {
       result.jobs.push_back(ReadService(service, project_, report_));
+      if (!service.At("build").present()) continue;
+      if (builds) {
+        AddBuild(service, result.jobs.back().spec.container.image, result.builds);
+      } else {
+        result.unbuilt[result.jobs.back().name] = service.At("image").present();
+      }
     }
     ReadDependencies(services_, result.jobs);
     NestRelativePaths(project_, result);
@@ -86,6 +93,17 @@ class JobCollector {
   }
 
  private:
+  void AddBuild(const Setting& service, const std::string& image,
+                std::vector<ImageBuild>& builds) const {
+    ImageBuild build = ReadBuild(service, project_);
+    build.image = image;
+    const auto other = std::ranges::find(builds, image, &ImageBuild::image);
+    if (other == builds.end()) return builds.push_back(std::move(build));
+    if (*other == build) return;
+    service.Error(absl::StrCat("another service builds ", Quoted(image),
+                               " in another way; give each its own `image`"));
+  }
+
   bool IsActive(const Setting& service) {
     Words profiles;
     service.At("profiles").Read(profiles);
@@ -134,7 +152,7 @@ ComposeFile ReadProject(const ComposeOptions& options, bool name_only, Report& r
   for (const Node& document : documents) collector.AddDocument(loader.View(document));
   const std::string name = collector.NameProject(variables[kProjectNameVariable]);
   if (name_only) return {.jobs = {}, .warnings = {}, .project = name};
-  return collector.Finish(options.path == "-" ? "<stdin>" : options.path);
+  return collector.Finish(options.path == "-" ? "<stdin>" : options.path, options.builds);
 }
 
 }  // namespace

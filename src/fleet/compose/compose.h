@@ -1,6 +1,7 @@
 // Reads a Compose file as job requests. docs/fleet/compose.md lists the supported keys.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -17,6 +18,17 @@ struct ComposeOptions {
   Words profiles = {};         // empty: those in COMPOSE_PROFILES
   Words later_paths = {};      // files that are laid over the first
   std::string project = {};    // empty: COMPOSE_PROJECT_NAME, `name`, or the directory's name
+  bool builds = false;         // `build` is read only then
+};
+
+struct ImageBuild {
+  std::string image;
+  std::string context;          // an absolute path, or a URL
+  std::string dockerfile;       // empty: the builder's default
+  std::string dockerfile_text;  // in place of a file
+  Words flags;                  // those that docker, podman and buildah have in common
+
+  bool operator==(const ImageBuild&) const = default;
 };
 
 struct ComposeFile {
@@ -29,6 +41,9 @@ struct ComposeFile {
   StringMap imports = {};
   // The service and the target of each mount that shows a path below another one.
   std::set<std::pair<std::string, std::string>> nested = {};
+  std::vector<ImageBuild> builds = {};
+  // Without ComposeOptions::builds: the services that have `build`, and whether each has `image`.
+  std::map<std::string, bool> unbuilt = {};
 };
 
 // The message of a failure has one line for each error. Errors and warnings start with

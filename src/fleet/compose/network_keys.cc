@@ -144,6 +144,7 @@ std::vector<Domain> ReadDomains(const Setting& setting, const ContainerSpec& spe
       keys["name"].Read(domain.name);
       keys["port"].Read(domain.port);
       keys["tls_port"].Read(domain.tls_port);
+      keys["https"].Read(domain.https);
     }
     absl::AsciiStrToLower(&domain.name);
     if (domain.port != 0 || domain.tls_port != 0) continue;

@@ -64,13 +64,13 @@ void ReadImage(Section& service, const Setting& whole, ContainerSpec& spec) {
   service["image"].Read(spec.image);
   service["pull_policy"].Choose(spec.pull, {{"missing", Pull::kMissing},
                                             {"if_not_present", Pull::kMissing},
+                                            {"build", Pull::kMissing},
                                             {"always", Pull::kAlways},
                                             {"never", Pull::kNever}});
-  service.Ignore({"build"}, "the hosts pull `image`; build and push it first");
+  const bool has_build = service["build"].present();
   if (!spec.image.empty() || !whole.is_map()) return;
-  whole.Error(service["build"].present()
-                  ? "needs `image`; build the image, push it to a registry and name it here"
-                  : "needs `image`");
+  if (!has_build) return whole.Error("needs `image` or `build`");
+  spec.image = absl::StrCat(spec.project, "-", spec.service);
 }
 
 void ReadEnvFileItem(const Setting& item, StringMap& values, Report& report) {

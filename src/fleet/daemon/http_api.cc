@@ -26,17 +26,19 @@ std::string SecretOf(const httplib::Request& request) {
 
 }  // namespace
 
-HttpApi::HttpApi(const Site& site, const Catalog& catalog)
+HttpApi::HttpApi(const Site& site, const Catalog& catalog, ImageHolder& images)
     : site_(site),
       client_(site.client),
       catalog_(catalog),
       docker_(site.docker),
-      exec_(client_, docker_) {}
+      exec_(client_, docker_),
+      images_(client_, images) {}
 
 absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
                                     const std::string& cert_file, const std::string& key_file,
                                     bool also_serves_plain) {
   const auto on_head = [this](const httplib::Request& request, httplib::Response& response) {
+    if (ImageApi::IsFor(request)) return images_.OnHead(SecretOf(request), request, response);
     const bool has_body =
         request.method == "POST" && !SecretOf(request).empty() &&
         IsAmong(request.path, {"/v1/exec", "/v1/exec/input", "/v1/transfer/input"});
@@ -47,6 +49,8 @@ absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
                               const absl::StatusOr<std::string>& body,
                               httplib::Response& response) {
     if (!body.ok()) return Answer(response, 400, std::string(body.status().message()));
+    if (ImageApi::IsFor(request))
+      return images_.OnBody(SecretOf(request), request, *body, response);
     if (request.path == "/v1/exec") return exec_.Start(SecretOf(request), *body, response);
     if (request.path == "/v1/transfer/input") {
       return ServeUpload(site_, SecretOf(request), request.get_param_value("offset"), *body,
@@ -54,9 +58,12 @@ absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
     }
     exec_.TakeInput(SecretOf(request), request, *body, response);
   };
+  const auto body_bytes = [](const httplib::Request& request) {
+    return ImageApi::IsFor(request) ? kMaxImagePiece : 0;
+  };
   auto server =
       http::Server::Start({.listen = HostAndPort(address, port),
-                           .handlers = {on_head, on_body},
+                           .handlers = {on_head, on_body, body_bytes},
                            .limits = {.body_bytes = kMaxExecBody, .connections = kMaxConnections},
                            .tls = {cert_file, key_file},
                            .headers = {{"X-Content-Type-Options", "nosniff"}},

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/fleet/daemon/exec_api.h"
+#include "src/fleet/daemon/image_api.h"
 #include "src/fleet/daemon/metrics_page.h"
 #include "src/fleet/discovery/catalog.h"
 #include "src/fleet/engine/docker_engine.h"
@@ -19,7 +20,7 @@ namespace stele::fleet {
 class HttpApi {
  public:
   // The arguments must outlive it.
-  HttpApi(const Site& site, const Catalog& catalog);
+  HttpApi(const Site& site, const Catalog& catalog, ImageHolder& images);
 
   // Returns the port. Serves TLS if it gets a certificate.
   absl::StatusOr<int> Listen(const std::string& address, int port, const std::string& cert_file,
@@ -37,6 +38,7 @@ class HttpApi {
   const Catalog& catalog_;
   const DockerEngine& docker_;
   ExecApi exec_;
+  ImageApi images_;
   std::atomic<bool> is_healthy_ = false;
   MetricsPage metrics_;
   std::atomic<int> log_streams_ = 0;

@@ -24,12 +24,14 @@
 #include "src/fleet/daemon/name_service.h"
 #include "src/fleet/daemon/own_certificate.h"
 #include "src/fleet/daemon/threaded_engine.h"
+#include "src/fleet/images/image_chores.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/keeper.h"
 #include "src/fleet/network/removal.h"
 #include "src/fleet/runtime/client_store.h"
 #include "src/fleet/system/log.h"
+#include "src/fleet/tls/orderer.h"
 #include "src/fleet/transfer/chores.h"
 #include "src/fleet/update/updater.h"
 
@@ -72,9 +74,10 @@ absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi
 
 // Returns null if this agent cannot have the container network.
 std::unique_ptr<network::Keeper> StartNetwork(const AgentSettings& settings,
-                                              const std::string& dns_server, client::Client& client,
-                                              const Catalog& catalog, const DockerApi& engine,
-                                              EventLoop& loop, Agent& agent) {
+                                              const ContainerDefaults& defaults,
+                                              client::Client& client, const Catalog& catalog,
+                                              const DockerApi& engine, EventLoop& loop,
+                                              Agent& agent) {
   const Host& host = settings.agent.host;
   const auto commit = [&client](const Transaction& each) {
     return CommitTransaction(client, each);
@@ -86,9 +89,10 @@ std::unique_ptr<network::Keeper> StartNetwork(const AgentSettings& settings,
     loop.Post([&agent, found] { agent.SetNetworkReport(found); });
   };
   auto keeper = network::Keeper::Start(
-      {settings.network, host.name, host.address, dns_server,
+      {settings.network, host.name, host.address, defaults.network.dns_server,
        NetworkDirectory(settings.state_directory), commit, report, LogInfo, LogWarning,
-       settings.store_endpoints, absl::Seconds(settings.agent.ttl_seconds), report_tests},
+       settings.store_endpoints, absl::Seconds(settings.agent.ttl_seconds), report_tests,
+       defaults.settings.secret_key_file},
       catalog, engine);
   if (keeper.ok()) {
     agent.SetNetwork((*keeper)->saved_subnet(), "");
@@ -130,9 +134,16 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   network::Mirror mirror(NetworkDirectory(settings.state_directory), catalog, LogWarning);
   const auto dns = StartDns(settings, catalog, defaults.network);
   if (!dns.ok()) return dns.status();
-  const DockerEngine docker(settings.engine_socket, defaults);
   EventLoop loop;
   std::optional<Agent> agent;
+  ImageHolder images(
+      {host.name, &client, &global}, settings.state_directory, settings.engine_socket,
+      [&loop, &agent](const Words& ids) { loop.Post([&agent, ids] { agent->SetImages(ids); }); });
+  defaults.provide_image = [&images](const std::string& id) {
+    return images.Provide(id, "", /*loads=*/true,
+                          [](const std::string&, int64_t, int64_t) { return absl::OkStatus(); });
+  };
+  const DockerEngine docker(settings.engine_socket, defaults);
   const Site site = {.host = host.name,
                      .state_directory = settings.state_directory,
                      .backups = flags.backups,
@@ -143,7 +154,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
                      .agent = agent,
                      .info = LogInfo,
                      .warn = LogWarning};
-  HttpApi api(site, catalog);
+  HttpApi api(site, catalog, images);
   if (absl::Status listening = StartHttp(flags, settings, api); !listening.ok()) return listening;
 
   LogInfo(absl::StrCat("stele-agent ", STELE_VERSION, " on ", host.name, " (", host.address,
@@ -160,10 +171,13 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
 
   ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
   agent.emplace(settings.agent, store, engine, **machine);
-  const std::unique_ptr<network::Keeper> keeper = StartNetwork(
-      settings, defaults.network.dns_server, client, catalog, docker.api(), loop, *agent);
+  const std::unique_ptr<network::Keeper> keeper =
+      StartNetwork(settings, defaults, client, catalog, docker.api(), loop, *agent);
   const std::jthread removal = RemoveNetworkIfOff(settings, docker.api());
-  const auto publish = [&keeper](std::shared_ptr<const network::View> view) {
+  tls::Orderer orderer({host.name, settings.state_directory, flags.containers.secret_key_file,
+                        &client, LogInfo, LogWarning});
+  const auto publish = [&keeper, &orderer](std::shared_ptr<const network::View> view) {
+    if (view->is_live) orderer.Update({view, &view->tls}, {view, &view->jobs});
     if (keeper) keeper->Update(std::move(view));
   };
   mirror.Step(publish);
@@ -177,9 +191,11 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
     loop.Stop();
     return true;
   });
-  for (const auto chore : {KeepBackingUp, KeepVolumesTidy}) {
+  for (const auto chore : {KeepBackingUp, KeepVolumesTidy, KeepImagesCopied}) {
     std::thread(chore, std::cref(site)).detach();
   }
+  std::thread([&] { KeepImagesTidy(site, images, flags.containers.keep_images); }).detach();
+  if (keeper) std::thread([&orderer] { orderer.Run(); }).detach();
   loop.Run([&] {
     services.Step();
     network_records.Step();

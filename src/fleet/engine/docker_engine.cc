@@ -35,7 +35,7 @@ absl::Time BootedAt() {
 DockerEngine::DockerEngine(std::string socket, ContainerDefaults defaults)
     : api_(std::move(socket)),
       defaults_(std::move(defaults)),
-      images_(api_, defaults_.settings, defaults_.state_directory),
+      images_(api_, defaults_.settings, defaults_.state_directory, defaults_.provide_image),
       files_(defaults_.state_directory, defaults_.settings.secret_key_file),
       volumes_(api_, files_, defaults_.state_directory, defaults_.host) {}
 

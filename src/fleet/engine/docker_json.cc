@@ -10,6 +10,7 @@
 #include "src/fleet/engine/container_options.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/image.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 
@@ -113,7 +114,8 @@ bool IsUnnamedVolume(const std::string& name) {
 
 }  // namespace
 
-const std::string& ImageNameOf(const Assignment& assignment) {
+std::string ImageNameOf(const Assignment& assignment) {
+  if (!assignment.container.image_id.empty()) return EngineNameOf(assignment.container.image_id);
   return assignment.image.empty() ? assignment.container.image : assignment.image;
 }
 

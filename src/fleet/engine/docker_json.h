@@ -18,6 +18,9 @@ inline constexpr char kJobLabel[] = "stele.job";
 inline constexpr char kInstanceLabel[] = "stele.instance";
 inline constexpr char kDisposableLabel[] = "stele.disposable";
 
+// Blocks until the engine has the pushed image with this ID.
+using ProvideImage = std::function<absl::Status(const std::string& id)>;
+
 // What all containers of an agent get.
 struct ContainerDefaults {
   std::string host = {};
@@ -26,6 +29,7 @@ struct ContainerDefaults {
   std::string fence_directory = {};  // on the host
   std::string state_directory = {};
   EngineSettings settings = {};
+  ProvideImage provide_image = nullptr;
 };
 
 // What the agent has found out or prepared for one container.
@@ -35,8 +39,8 @@ struct Preparation {     // NOLINT(bugprone-exception-escape): the members of Js
   std::string log_driver = {};  // see AddLogging
 };
 
-// The digest if the version has one, or else the tag.
-const std::string& ImageNameOf(const Assignment& assignment);
+// That of a pushed image, or the digest if the version has one, or else the tag.
+std::string ImageNameOf(const Assignment& assignment);
 Words VolumesOfImage(const Json& image);
 
 Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,

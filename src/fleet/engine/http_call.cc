@@ -2,6 +2,7 @@
 
 #include <curl/curl.h>
 
+#include <cstdio>
 #include <memory>
 
 #include "absl/strings/ascii.h"
@@ -21,7 +22,13 @@ absl::StatusOr<HttpResponse> Perform(const HttpCall& call) {
   client.Set(CURLOPT_CONNECT_ONLY, call.connect_only ? 1L : 0L);
   client.Set(CURLOPT_TIMEOUT_MS, absl::ToInt64Milliseconds(call.timeout));
   if (!call.unix_socket.empty()) client.Set(CURLOPT_UNIX_SOCKET_PATH, call.unix_socket.c_str());
-  if (call.method == "POST") {
+  const std::unique_ptr<FILE, int (*)(FILE*)> archive(
+      call.archive.empty() ? nullptr : std::fopen(call.archive.c_str(), "rbe"), std::fclose);
+  if (archive != nullptr) {
+    request.headers = {"Content-Type: application/x-tar", "Transfer-Encoding: chunked", "Expect:"};
+    client.Set(CURLOPT_POST, 1L);
+    client.Set(CURLOPT_READDATA, archive.get());
+  } else if (call.method == "POST") {
     request.headers = {"Content-Type: application/json", "Expect:"};
     if (!call.header.empty()) request.headers.push_back(call.header);
     client.Set(CURLOPT_POSTFIELDS, call.json.c_str());

@@ -47,6 +47,16 @@ std::string DigestOf(const Json& about, const std::string& image) {
 
 }  // namespace
 
+std::vector<PulledImage> DecodeImageList(const std::string& text) {
+  std::vector<PulledImage> images;
+  if (!FromJson(Json::parse(text, nullptr, false), images).empty()) images.clear();
+  return images;
+}
+
+std::string EncodeImageList(const std::vector<PulledImage>& images) {
+  return JsonText(ToJson(images));
+}
+
 Words ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::Time now) {
   std::ranges::sort(images, std::greater<>(), &PulledImage::used_at);
   std::map<std::string, int> unused;
@@ -61,8 +71,11 @@ Words ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::
 }
 
 ImageStore::ImageStore(const DockerApi& api, const EngineSettings& settings,
-                       std::filesystem::path state_directory)
-    : api_(api), settings_(settings), directory_(std::move(state_directory /= "images")) {}
+                       std::filesystem::path state_directory, ProvideImage provide)
+    : api_(api),
+      settings_(settings),
+      directory_(std::move(state_directory /= "images")),
+      provide_(std::move(provide)) {}
 
 absl::StatusOr<Json> ImageStore::Inspect(const Assignment& assignment) const {
   return api_.Call({.url = "/images/" + ImageNameOf(assignment) + "/json"});
@@ -73,6 +86,12 @@ absl::StatusOr<Image> ImageStore::Get(const Assignment& assignment) const {
   const std::string name = ImageNameOf(assignment);
   absl::StatusOr<Json> about = Inspect(assignment);
   if (absl::IsUnavailable(about.status())) return about.status();
+  if (!spec.image_id.empty()) {
+    const absl::Status provided = about.ok() ? absl::OkStatus() : provide_(spec.image_id);
+    if (!about.ok()) about = provided.ok() ? Inspect(assignment) : provided;
+    if (!about.ok()) return Explained(about.status(), "cannot get " + spec.image);
+    return Image{.volumes = VolumesOfImage(*about)};
+  }
   if (!about.ok() && spec.pull == ContainerSpec::Pull::kNever) {
     return absl::NotFoundError(name + " is not on the host, and its pull policy is never");
   }
@@ -166,18 +185,14 @@ void ImageStore::RemoveUnused() const {
 }
 
 std::vector<PulledImage> ImageStore::Load() const {
-  std::vector<PulledImage> images;
   const absl::StatusOr<FileTree> tree = FileTree::Open(directory_);
-  if (!tree.ok()) return images;
-  const Json list = Json::parse(tree->Read(kPulledFile).value_or("[]"), nullptr, false);
-  if (!FromJson(list, images).empty()) images.clear();
-  return images;
+  return DecodeImageList(tree.ok() ? tree->Read(kPulledFile).value_or("") : "");
 }
 
 // After a failure, images are kept that could have been removed.
 void ImageStore::Save(const std::vector<PulledImage>& images) const {
   const absl::StatusOr<FileTree> tree = FileTree::Open(directory_);
-  if (tree.ok()) tree->Write(kPulledFile, JsonText(ToJson(images)), {}).IgnoreError();
+  if (tree.ok()) tree->Write(kPulledFile, EncodeImageList(images), {}).IgnoreError();
 }
 
 }  // namespace stele::fleet

@@ -21,6 +21,10 @@ struct PulledImage {
   bool operator==(const PulledImage&) const = default;
 };
 
+// Text that is no such list gives an empty one.
+std::vector<PulledImage> DecodeImageList(const std::string& text);
+std::string EncodeImageList(const std::vector<PulledImage>& images);
+
 // The IDs of the images that have been out of use for `keep`, and of all but the latest few of a
 // repository. Pure.
 Words ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::Time now);
@@ -29,7 +33,7 @@ class ImageStore {
  public:
   // `api` and `settings` must outlive it.
   ImageStore(const DockerApi& api, const EngineSettings& settings,
-             std::filesystem::path state_directory);
+             std::filesystem::path state_directory, ProvideImage provide = nullptr);
 
   absl::StatusOr<Image> Get(const Assignment& assignment) const;
   // The engine's description of the instance's image.
@@ -46,6 +50,7 @@ class ImageStore {
   const DockerApi& api_;
   const EngineSettings& settings_;
   const std::filesystem::path directory_;
+  const ProvideImage provide_;
   mutable std::mutex mutex_;  // for the list of pulled images
 };
 

@@ -17,7 +17,7 @@ void EngineSettings::Register(cli::FlagSet& flags) {
   flags.Add("secret-key", &secret_key_file, "File with the key that decrypts the secrets of jobs");
   flags.Add("log-size", &log_size, "Most output that the engine keeps of a container; 0: no limit");
   flags.AddDuration("keep-images", &keep_images,
-                    "Remove an image that the agent pulled when it was unused this long; 0: never");
+                    "Remove a pulled or pushed image when it was unused this long; 0: never");
 }
 
 absl::Status EngineSettings::Resolve(Host& host) const {

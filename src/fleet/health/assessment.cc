@@ -4,7 +4,9 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/health/domains.h"
 #include "src/fleet/health/network_findings.h"
+#include "src/fleet/images/copies.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/view.h"
@@ -106,6 +108,26 @@ void AssessBackups(const FleetState& state, absl::Time now, Assessment& assessme
   }
 }
 
+void AssessImages(const FleetState& state, Assessment& assessment) {
+  for (const auto& [id, image] : NeededImages(state)) {
+    const std::string what = absl::StrCat("image ", image.name, " (", ShortId(id), ")");
+    if (image.holders.empty()) {
+      assessment.findings.push_back(
+          {"image", image.name,
+           absl::StrCat(what, " is on no host that is up",
+                        image.jobs.empty() && !image.is_named ? ", so a rollback would fail" : ""),
+           "start a host that has it, or send it again: stele fleet apply --build, or push",
+           !image.jobs.empty()});
+    } else if (image.holders.size() == 1 && !HostsForCopy(state, id, image.arch).empty()) {
+      assessment.findings.push_back(
+          {"image", image.name, absl::StrCat(what, " is only on ", image.holders[0]),
+           absl::StrCat("it is being copied; if this stays, see the agent's log on ",
+                        state.scheduler),
+           !image.jobs.empty() || !image.previous.empty()});
+    }
+  }
+}
+
 void MarkCutOff(const Finding& finding, JobOverview& overview) {
   for (InstanceOverview& each : overview.instances) {
     // Of two hosts, the second is the one that is not reached.
@@ -135,7 +157,7 @@ void MarkUnreachable(const FleetState& state, std::map<std::string, JobOverview>
 Assessment Assess(const Changes& snapshot, absl::Time now) {
   FleetState state;
   state.Apply(snapshot);
-  Assessment assessment = {KnownHosts(state, snapshot), {}, {}, {}};
+  Assessment assessment = {KnownHosts(state, snapshot), {}, {}, {}, {}};
   AssessHosts(state, assessment);
   std::map<std::string, JobOverview> overviews = OverviewOf(state, now);
   for (const auto& [name, overview] : overviews) {
@@ -147,6 +169,11 @@ Assessment Assess(const Changes& snapshot, absl::Time now) {
     if (overview.job != nullptr) assessment.jobs[name] = {overview.ready, overview.wanted};
   }
   AssessBackups(state, now, assessment);
+  AssessImages(state, assessment);
+  for (const DomainState& domain : DomainStates(state, now)) {
+    if (domain.expires) assessment.certificates[domain.name] = *domain.expires;
+    if (domain.problem) assessment.findings.push_back(*domain.problem);
+  }
   for (Finding& finding : NetworkFindings(state)) assessment.findings.push_back(std::move(finding));
   std::ranges::stable_sort(assessment.findings, std::greater(), &Finding::is_problem);
   return assessment;

@@ -24,7 +24,8 @@ struct Assessment {
   std::map<std::string, bool> hosts;  // whether each is up
   std::map<std::string, Instances> jobs;
   std::map<VolumeName, absl::Time> backups;  // the last one of each volume that has a schedule
-  Findings findings;                         // problems first
+  std::map<std::string, absl::Time> certificates;  // when that of each domain expires
+  Findings findings;                               // problems first
 };
 
 // `snapshot` has all keys under kRoot.

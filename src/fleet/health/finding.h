@@ -10,8 +10,8 @@ namespace stele::fleet {
 
 // The texts may quote records, so they must be made printable.
 struct Finding {
-  std::string kind;     // `job-down`, `job`, `host`, `backup`, or that of a NetworkFault
-  std::string subject;  // a job, a host or a volume
+  std::string kind;     // see docs/fleet/monitoring.md
+  std::string subject;  // a job, a host, a volume, an image or a domain
   std::string text;
   std::string fix;         // may be followed by lines of commands
   bool is_problem = true;  // false: worth knowing, but the fleet can still be healthy

@@ -47,6 +47,10 @@ std::string MetricsText(const Assessment& assessment) {
     backups[absl::StrCat(Label("host", volume.second), ",", Label("name", volume.first))] =
         std::max<int64_t>(0, absl::ToUnixSeconds(time));
   }
+  Samples certificates;
+  for (const auto& [domain, time] : assessment.certificates) {
+    certificates[Label("name", domain)] = absl::ToUnixSeconds(time);
+  }
   return absl::StrCat(
       Gauge("stele_fleet_healthy", "Whether the fleet has no problem.",
             {{"", problems.empty() ? 1 : 0}}),
@@ -56,7 +60,9 @@ std::string MetricsText(const Assessment& assessment) {
             "Instances that are ready and reachable, or have finished.", ready),
       Gauge("stele_fleet_job_wanted_instances", "Instances that the job should have.", wanted),
       Gauge("stele_fleet_volume_backup_timestamp_seconds",
-            "When the last backup of the volume was made, or 0.", backups));
+            "When the last backup of the volume was made, or 0.", backups),
+      Gauge("stele_fleet_certificate_expiry_timestamp_seconds",
+            "When the certificate of the domain expires.", certificates));
 }
 
 }  // namespace stele::fleet

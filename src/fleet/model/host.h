@@ -44,6 +44,7 @@ struct Host {
   std::string dispute = {};         // set while it does not follow this store; `problem` says why
   Words compose_volumes = {};       // those that Docker Compose has left there
   bool makes_backups = false;
+  Words images = {};  // the IDs of the pushed images that it has whole
 
   bool operator==(const Host&) const = default;
 };

@@ -189,6 +189,9 @@ struct ContainerSpec {
   EngineOptions options = {};
   bool has_templates = false;  // `{{.Task.Slot}}` and its like are replaced
   bool disposable = false;     // its volumes do not hold it to a host
+  // Of an image that was pushed to the hosts (image.h). `image` is then only a name for people.
+  std::string image_id = {};
+  std::string image_arch = {};
 
   bool operator==(const ContainerSpec&) const = default;
 };
@@ -243,6 +246,7 @@ struct Domain {
   std::string name;      // may start with `*.`
   int64_t port = 0;      // of the container, for HTTP
   int64_t tls_port = 0;  // of the container, if it ends TLS itself
+  bool https = true;     // without `tls_port`, the proxy ends TLS if it has a certificate
 
   bool operator==(const Domain&) const = default;
 };

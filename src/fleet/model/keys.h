@@ -41,6 +41,14 @@ inline std::string TransferKey(const std::string& host, const std::string& id) {
 // Held, on a lease, by the agent that writes to the backup repository.
 inline constexpr char kBackupLockKey[] = "/stele/fleet/backup-lock";
 
+// The permission to write here is the permission to push images.
+inline constexpr char kImagesPrefix[] = "/stele/fleet/images/";
+// Unlike other names, that of an image may contain slashes.
+inline constexpr char kImageNamesPrefix[] = "/stele/fleet/images/names/";
+inline constexpr char kImageTicketsPrefix[] = "/stele/fleet/images/tickets/";
+
+inline std::string ImageNameKey(const std::string& name) { return kImageNamesPrefix + name; }
+
 // Every agent follows this prefix.
 inline constexpr char kNetworkPrefix[] = "/stele/fleet/network/";
 inline constexpr char kNetworkJobsPrefix[] = "/stele/fleet/network/jobs/";

@@ -24,4 +24,8 @@ std::string ExecTicketKey(const std::string& job, const std::string& secret) {
   return kExecTicketsPrefix + job + "/" + Sha256Hex(secret);
 }
 
+std::string ImageTicketKey(const std::string& secret) {
+  return kImageTicketsPrefix + Sha256Hex(secret);
+}
+
 }  // namespace stele::fleet

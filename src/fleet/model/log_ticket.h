@@ -13,5 +13,7 @@ std::string NewTicketSecret();
 std::string LogTicketKey(const std::string& job, const std::string& secret);
 // The same for `stele fleet exec`.
 std::string ExecTicketKey(const std::string& job, const std::string& secret);
+// The same for sending and fetching images.
+std::string ImageTicketKey(const std::string& secret);
 
 }  // namespace stele::fleet

@@ -46,6 +46,8 @@ struct NetworkReport {
   // `ufw`, `firewalld`, `iptables`, or `HOOK FAMILY TABLE CHAIN` for a chain of nftables.
   std::vector<std::string> firewalls = {};
   std::vector<NetworkFault> faults = {};
+  int64_t tls_revision = 0;  // the proxy follows the records of HTTPS up to this revision
+  bool has_lego = false;
 
   bool operator==(const NetworkReport&) const = default;
 };

@@ -192,6 +192,8 @@ void Fields(Visitor& field, ContainerSpec& spec) {
   field("options", spec.options);
   field("has_templates", spec.has_templates);
   field("disposable", spec.disposable);
+  field("image_id", spec.image_id);
+  field("image_arch", spec.image_arch);
 }
 
 template <typename Visitor>
@@ -231,6 +233,7 @@ void Fields(Visitor& field, Domain& domain) {
   field("name", domain.name);
   field("port", domain.port);
   field("tls_port", domain.tls_port);
+  field("https", domain.https);
 }
 
 template <typename Visitor>
@@ -311,6 +314,8 @@ void Fields(Visitor& field, NetworkReport& report) {
   field("tunnel_port", report.tunnel_port);
   field("firewalls", report.firewalls);
   field("faults", report.faults);
+  field("tls_revision", report.tls_revision);
+  field("has_lego", report.has_lego);
 }
 
 template <typename Visitor>
@@ -333,6 +338,7 @@ void Fields(Visitor& field, Host& host) {
   field("dispute", host.dispute);
   field("compose_volumes", host.compose_volumes);
   field("makes_backups", host.makes_backups);
+  field("images", host.images);
 }
 
 template <typename Visitor>
@@ -432,6 +438,7 @@ absl::StatusOr<Record> Validated(absl::StatusOr<Record> record) {
 }
 
 int64_t ContainerFormat(const ContainerSpec& spec) {
+  if (!spec.image_id.empty()) return 3;
   const bool has_plain_mounts = std::ranges::all_of(spec.mounts, [](const Mount& mount) {
     return !IsAnonymous(mount) &&
            mount == Mount{mount.type, mount.source, mount.target, mount.read_only};
@@ -447,7 +454,7 @@ int64_t ContainerFormat(const ContainerSpec& spec) {
 int64_t FormatOf(const JobSpec& spec) {
   if (spec.backup) return 3;
   const bool is_plain = spec.after.empty() && spec.domains.empty() && spec.schedule.empty();
-  return is_plain ? ContainerFormat(spec.container) : 2;
+  return std::max<int64_t>(ContainerFormat(spec.container), is_plain ? 1 : 2);
 }
 
 std::string Encode(const Job& job) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/cron.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/image.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet {
@@ -93,6 +94,9 @@ bool IsAttribute(const std::string& name) {
 void CheckTexts(const ContainerSpec& spec, Rules& rules) {
   rules.Require(IsImageReference(spec.image), "image ", Quoted(spec.image),
                 " is not a reference such as docker.io/library/nginx:1.27");
+  rules.Require(
+      spec.image_id.empty() || (IsDigest(spec.image_id) && IsName(spec.image_arch, "", 20)),
+      "image_id must be 64 hexadecimal digits, and needs image_arch");
   rules.Text("entrypoint", spec.entrypoint.value_or(Words()));
   rules.Text("command", spec.command);
   rules.Text("health check", spec.health.command);
@@ -407,6 +411,17 @@ absl::Status Validate(const Job& job) {
   }
   if (job.temporary) CheckSpec(job.current.spec, job.temporary->count, rules);
   if (job.previous) CheckSpec(job.previous->spec, job.count, rules);
+  return rules.status();
+}
+
+absl::Status ValidateImageName(const std::string& name) {
+  if (IsImageReference(name) && name.find('@') == std::string::npos) return absl::OkStatus();
+  return absl::InvalidArgumentError(Quoted(name) + " is not the name of an image, such as shop:2");
+}
+
+absl::Status ValidateDomainName(const std::string& name) {
+  Rules rules;
+  CheckDomains({{name, 1}}, rules);
   return rules.status();
 }
 

@@ -21,6 +21,10 @@ inline constexpr size_t kMaxFileBytes = 256 << 10;
 absl::Status ValidateJobName(const std::string& name);
 // Letters, digits, `.`, `-` and `_`.
 absl::Status ValidateHostName(const std::string& name);
+// Without a digest.
+absl::Status ValidateImageName(const std::string& name);
+// It may start with `*.`.
+absl::Status ValidateDomainName(const std::string& name);
 
 bool IsIpAddress(const std::string& text);
 

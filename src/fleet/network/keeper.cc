@@ -77,6 +77,7 @@ Keeper::Keeper(KeeperOptions options, const Catalog& catalog, const DockerApi& e
       device_changes_(WatchDevices()),
       devices_(options_.directory, address_),
       proxy_(options_.directory / "proxy"),
+      certificates_(options_.directory / kCertificateDirectory, options_.secret_key_file),
       surroundings_(options_.store_endpoints),
       self_test_(Ipv4::Parse(options_.dns_server).value_or(address_), options_.lease_ttl,
                  options_.report_tests),
@@ -155,8 +156,10 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
     wanted_ports_ = WantedPorts(view);
     held_ports_ = HeldPorts();
     status =
-        Carry(MakePlan(view, {*step.subnet, applicant->claim.mtu, ReadyInstances(view, catalog_),
-                              held_ports_, IsInstalled("haproxy"), applicant->vital}),
+        Carry(view,
+              MakePlan(view, {*step.subnet, applicant->claim.mtu, ReadyInstances(view, catalog_),
+                              held_ports_, IsInstalled("haproxy"), applicant->vital,
+                              certificates_.Provide(view.tls)}),
               thorough);
   }
   if (step.transaction.writes.empty() || !view.is_live) return status;
@@ -209,7 +212,7 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
   return applicant;
 }
 
-absl::Status Keeper::Carry(Plan plan, bool thorough) {
+absl::Status Keeper::Carry(const View& view, Plan plan, bool thorough) {
   const std::optional<Plan> former = std::exchange(plan_, std::move(plan));
   thorough = thorough || !former || former->is_active != plan_->is_active;
   const bool was_disturbed = firewall_.IsDisturbed();
@@ -223,6 +226,9 @@ absl::Status Keeper::Carry(Plan plan, bool thorough) {
     plan_->faults.push_back(
         {fault::kPort,
          absl::StrCat("domains are not served as they should be: ", proxied.message())});
+  } else {
+    tls_revision_ = view.tls.LastRevision();
+    if (view.is_live) certificates_.RemoveOthers(view.tls);
   }
   for (NetworkFault& found : OverlappingRoutes(*plan_, devices_.found())) {
     plan_->faults.push_back(std::move(found));
@@ -264,7 +270,9 @@ void Keeper::Test(const View& view) {
                    {.request = view.test_request,
                     .tunnel_port = TunnelPort(plan.settings.mode),
                     .firewalls = firewall_.others(),
-                    .faults = plan.faults});
+                    .faults = plan.faults,
+                    .tls_revision = tls_revision_,
+                    .has_lego = IsInstalled("lego")});
 }
 
 absl::Status Keeper::ProvideEngineNetwork(const Plan& plan, bool thorough) {

@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "src/fleet/engine/docker_api.h"
+#include "src/fleet/network/certificate_files.h"
 #include "src/fleet/network/claim.h"
 #include "src/fleet/network/devices.h"
 #include "src/fleet/network/firewall.h"
@@ -40,6 +41,7 @@ struct KeeperOptions {
   // For the prober.
   absl::Duration lease_ttl;
   Prober::Publish report_tests;
+  std::string secret_key_file;
 };
 
 // Its public methods are thread-safe.
@@ -70,7 +72,7 @@ class Keeper {
   void Withdraw();
   void ClearStaleFlows(const Plan& former, bool had_gap);
   void Test(const View& view);
-  absl::Status Carry(Plan plan, bool thorough);
+  absl::Status Carry(const View& view, Plan plan, bool thorough);
   absl::Status ProvideEngineNetwork(const Plan& plan, bool thorough);
   std::set<HostPort> HeldPorts() const;
   void Report(const absl::Status& status);
@@ -94,6 +96,7 @@ class Keeper {
   Firewall firewall_;
   Devices devices_;
   Proxy proxy_;
+  const CertificateFiles certificates_;
   Surroundings surroundings_;
   SelfTest self_test_;
   std::set<Ipv4> host_addresses_;
@@ -107,7 +110,8 @@ class Keeper {
   std::string subnet_;  // as reported
   std::string problem_;
   int failures_ = 0;
-  std::thread thread_;  // last, because it uses the other members
+  int64_t tls_revision_ = 0;  // of the records that the proxy follows
+  std::thread thread_;        // last, because it uses the other members
 };
 
 }  // namespace stele::fleet::network

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/data.h"
 
 namespace stele::fleet::network {
 namespace {
@@ -76,6 +77,7 @@ class Planner {
     AddPeers();
     Collect();
     PlaceProbe();
+    AddTlsSettings();
     for (const auto& [number, service] : services_) AddSites(service);
     for (const auto& [number, service] : services_) AddEntrances(service);
     for (const auto& [number, service] : services_) {
@@ -178,6 +180,34 @@ class Planner {
     }
   }
 
+  void AddTlsSettings() {
+    const TlsRecords& tls = view_.tls;
+    for (const auto& [domain, order] : tls.orders) plan_.challenges[domain] = order.thumbprint;
+    plan_.guards_headers = tls.settings || !tls.certificates.empty();
+    if (!tls.settings) return;
+    for (const std::string& proxy : tls.settings->trusted_proxies) {
+      plan_.trusted_proxies.push_back(Subnet::Parse(proxy).value_or(Subnet()));
+    }
+    plan_.expects_proxy_protocol = tls.settings->proxy_protocol;
+  }
+
+  // Empty if this host serves the domain only with HTTP.
+  std::string UsableCertificate(const Domain& domain, const Service& service,
+                                const std::string& what) {
+    const Certificate* certificate =
+        WantsCertificate(domain) ? view_.tls.CertificateFor(domain.name) : nullptr;
+    if (certificate == nullptr || !IsFree({Protocol::kTcp, kTlsPort}, service, what)) return "";
+    std::string file = CertificateFileOf(*certificate);
+    const auto problem = situation_.unusable_certificates.find(file);
+    if (problem == situation_.unusable_certificates.end()) return file;
+    Unserved(
+        service,
+        absl::StrCat(what, " has no HTTPS on this host, because its certificate cannot be used (",
+                     problem->second,
+                     "); give the agent the fleet's --secret-key, or replace the certificate"));
+    return "";
+  }
+
   void AddSites(const Service& service) {
     for (const Domain& domain : service.job->domains) {
       const std::string what = absl::StrCat("domain ", domain.name, " of ", service.job->name);
@@ -185,7 +215,11 @@ class Planner {
         Unserved(service, what + " is not served on this host; install haproxy");
       } else if (Take(domain.name, service, what)) {
         if (domain.port != 0) {
-          AddSite(service, kHttpPort, {domain.name, {service.address, domain.port}}, what);
+          const Site site = {domain.name,
+                             {service.address, domain.port},
+                             UsableCertificate(domain, service, what)};
+          AddSite(service, kHttpPort, site, what);
+          if (site.EndsTls()) AddSite(service, kTlsPort, site, what);
         }
         if (domain.tls_port != 0) {
           AddSite(service, kTlsPort, {domain.name, {service.address, domain.tls_port}}, what);
@@ -256,6 +290,10 @@ class Planner {
 
 }  // namespace
 
+std::string CertificateFileOf(const Certificate& certificate) {
+  return Sha256Hex(certificate.chain) + ".pem";
+}
+
 std::set<HostPort> WantedPorts(const View& view) {
   std::set<HostPort> ports;
   for (const auto& [id, endpoint] : view.endpoints) {
@@ -266,7 +304,9 @@ std::set<HostPort> WantedPorts(const View& view) {
   for (const auto& [name, job] : view.jobs) {
     for (const Domain& domain : job.domains) {
       if (domain.port != 0) ports.emplace(Protocol::kTcp, kHttpPort);
-      if (domain.tls_port != 0) ports.emplace(Protocol::kTcp, kTlsPort);
+      const bool ends_tls =
+          WantsCertificate(domain) && view.tls.CertificateFor(domain.name) != nullptr;
+      if (domain.tls_port != 0 || ends_tls) ports.emplace(Protocol::kTcp, kTlsPort);
     }
   }
   return ports;

@@ -48,7 +48,15 @@ struct Spread {
 struct Site {
   std::string name;  // may start with `*.`; empty: all other names
   Target target;
+  std::string certificate = {};  // see CertificateFileOf; `target` is then for HTTP
+
+  bool EndsTls() const { return !certificate.empty(); }
 };
+
+// Beside the proxy's directory.
+inline constexpr char kCertificateDirectory[] = "certificates";
+// Its name in that directory.
+std::string CertificateFileOf(const Certificate& certificate);
 
 struct Plan {
   Settings settings;
@@ -66,6 +74,10 @@ struct Plan {
   std::vector<Site> tls_sites = {};
   std::vector<NetworkFault> faults = {};
   std::optional<Ipv4> probe = {};  // an address in the subnet that no instance has
+  StringMap challenges = {};       // the thumbprint for each domain that is being ordered
+  std::vector<Subnet> trusted_proxies = {};
+  bool expects_proxy_protocol = false;
+  bool guards_headers = false;  // others cannot send any of the usual forwarding headers
 };
 
 struct Situation {
@@ -75,6 +87,7 @@ struct Situation {
   std::set<HostPort> held = {};      // by other programs on the host
   bool has_proxy = true;
   VitalAddresses vital = {};
+  StringMap unusable_certificates = {};  // the reasons, by CertificateFileOf
 };
 
 // The ports on which every host is to answer.

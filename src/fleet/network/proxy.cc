@@ -47,6 +47,7 @@ absl::Status Proxy::Apply(const Plan& plan) {
       command.insert(command.end(), {"-x", kProxySocket, "-sf", absl::StrCat(former)});
     }
     absl::Status status = WriteAtomically(directory_ / kNextConfig, config);
+    if (status.ok()) status = WriteAtomically(directory_ / kCertificateList, CertificateList(plan));
     if (status.ok()) status = RunTool("haproxy", command).status();
     if (!status.ok()) return status;
     std::filesystem::rename(directory_ / kNextConfig, directory_ / kRunningConfig, ignored);

@@ -97,6 +97,7 @@ absl::Status Replace(std::map<std::string, Record>& records, const Entry& entry,
 
 absl::Status ApplyEntry(const Entry& entry, View& view) {
   if (entry.key == kNetworkTestKey) view.test_request = entry.mod_revision;
+  if (entry.key.starts_with(kTlsPrefix)) return view.tls.Apply(entry);
   if (entry.key.starts_with(kNetworkJobsPrefix)) {
     return Replace(view.jobs, entry, kNetworkJobsPrefix, DecodeNetworkJob);
   }

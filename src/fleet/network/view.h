@@ -11,6 +11,7 @@
 #include "src/fleet/discovery/directory.h"
 #include "src/fleet/network/layout.h"
 #include "src/fleet/store/store.h"
+#include "src/fleet/store/tls_records.h"
 
 namespace stele::fleet::network {
 
@@ -59,6 +60,7 @@ struct View {
   std::map<Ipv4, StoredClaim> claims = {};  // by the subnet's first address
   std::map<std::string, NetworkJob> jobs = {};
   std::map<std::string, Endpoint> endpoints = {};
+  TlsRecords tls = {};
   int64_t test_request = 0;  // the revision of kNetworkTestKey
 
   // Returns a message for each malformed record.

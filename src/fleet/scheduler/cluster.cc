@@ -144,6 +144,8 @@ MaybeRefusal Mismatch(const HostLoad& load, const Demand& demand) {
     }
   }
   if (load.host->reads_format < demand.format) return Refusal{Kind::kOldAgent};
+  const std::string& arch = demand.spec.container.image_arch;
+  if (!arch.empty() && !RunsOn(arch, load.host->arch)) return Refusal{Kind::kArchitecture, arch};
   const std::string flag = MissingAllowance(load.host->allows, demand.spec.container);
   if (!flag.empty()) return Refusal{Kind::kNotAllowed, flag};
   for (const std::string& other : placement.beside) {

@@ -15,6 +15,8 @@ std::string Describe(const MaybeRefusal& refusal) {
       return "the agent lacks " + detail;
     case Kind::kOldAgent:
       return "the agent is too old for this job; upgrade it";
+    case Kind::kArchitecture:
+      return "the image is for " + detail;
     case Kind::kSecretKey:
       return "the agent's --secret-key is missing, or is not the key of this job's secrets";
     case Kind::kLacksJob:

@@ -12,6 +12,7 @@ struct Refusal {
     kConstraint,  // the detail is the constraint
     kNotAllowed,  // the agent's flag
     kOldAgent,
+    kArchitecture,  // that of the image
     kSecretKey,
     kLacksJob,  // the job
     kRunsJob,   // the job

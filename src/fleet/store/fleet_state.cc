@@ -96,6 +96,14 @@ absl::Status ApplyNetworkJob(FleetState& state, const std::string& name, const E
   return absl::OkStatus();
 }
 
+absl::Status ApplyImageName(FleetState& state, const std::string& name, const Entry& entry) {
+  state.images.erase(name);
+  if (!entry.value) return absl::OkStatus();
+  const absl::StatusOr<PushedImage> image = DecodePushedImage(name, *entry.value);
+  if (image.ok()) state.images[name] = *image;
+  return image.status();
+}
+
 absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   const std::string& key = entry.key;
   if (key == kSequenceKey) state.sequence = entry.value ? entry.version : 0;
@@ -107,6 +115,10 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   if (key.starts_with(kJobsPrefix)) {
     return ApplyJob(state, key.substr(sizeof(kJobsPrefix) - 1), entry);
   }
+  if (key.starts_with(kImageNamesPrefix)) {
+    return ApplyImageName(state, key.substr(sizeof(kImageNamesPrefix) - 1), entry);
+  }
+  if (key.starts_with(kTlsPrefix)) return state.tls.Apply(entry);
   if (key.starts_with(kDrainsPrefix) && path.size() == 2) return ApplyDrain(state, path[1], entry);
   if (path.size() == 3 && key == HostKey(path[1])) return ApplyHost(state, path[1], entry);
   if (path.size() == 3 && key.starts_with(kStatusPrefix)) {

@@ -9,9 +9,11 @@
 #include <utility>
 
 #include "src/fleet/model/host.h"
+#include "src/fleet/model/image.h"
 #include "src/fleet/model/job.h"
 #include "src/fleet/model/network.h"
 #include "src/fleet/store/store.h"
+#include "src/fleet/store/tls_records.h"
 
 namespace stele::fleet {
 
@@ -59,9 +61,11 @@ struct FleetState {
   std::map<std::string, StoredMark> marks;    // by host
   std::map<std::string, Transfer> transfers;  // by key
   std::map<std::string, NetworkJob> network_jobs;
-  std::set<std::string> endpoints;  // by instance
-  std::string scheduler;            // the host that is elected, if any
-  int64_t sequence = 0;             // the version of kSequenceKey
+  std::set<std::string> endpoints;            // by instance
+  std::map<std::string, PushedImage> images;  // by name
+  TlsRecords tls;
+  std::string scheduler;  // the host that is elected, if any
+  int64_t sequence = 0;   // the version of kSequenceKey
   // The reason for each key whose record is skipped.
   std::map<std::string, std::string> malformed;
 

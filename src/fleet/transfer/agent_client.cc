@@ -33,23 +33,32 @@ std::string UrlOfAgent(const FleetState& state, const std::string& host) {
   return absl::StrCat("https", record.url.substr(record.url.find(':')), "#", record.certificate_id);
 }
 
+absl::StatusOr<Ticket> WriteTicket(client::Client& client,
+                                   const std::function<std::string(const std::string&)>& key_of,
+                                   const std::string& value) {
+  constexpr int64_t kTicketTtlSeconds = 30;
+  std::string secret = NewTicketSecret();
+  if (secret.empty()) return absl::InternalError("the system has no random numbers");
+  auto lease = client::Session::Create(client, {kTicketTtlSeconds});
+  if (!lease.ok()) return lease.status();
+  const auto written = (*lease)->client().Put(key_of(secret), value, (*lease)->lease_id());
+  if (!written.ok()) return written.status();
+  return Ticket{std::move(secret), *std::move(lease)};
+}
+
 absl::StatusOr<Ticket> TakeTicket(cli::Session& session, const std::string& job,
                                   std::string (*key_of)(const std::string&, const std::string&),
                                   const std::string& value, const std::string& purpose) {
-  constexpr int64_t kTicketTtlSeconds = 30;
-  std::string secret = NewTicketSecret();
-  if (secret.empty()) return cli::Failure(cli::kExitError, "the system has no random numbers");
-  auto lease = client::Session::Create(**session.client(), {kTicketTtlSeconds});
-  if (!lease.ok()) return cli::CallFailure(session, lease.status());
-  const std::string key = key_of(job, secret);
-  const auto written = (*lease)->client().Put(key, value, (*lease)->lease_id());
-  if (absl::IsPermissionDenied(written.status())) {
+  absl::StatusOr<Ticket> ticket =
+      WriteTicket(**session.client(), std::bind_front(key_of, job), value);
+  if (absl::IsPermissionDenied(ticket.status())) {
+    const std::string key = key_of(job, "");
     return cli::Failure(cli::kExitError, absl::StrCat("permission denied: ", purpose,
                                                       " needs permission to write the prefix ",
                                                       key.substr(0, key.rfind('/') + 1)));
   }
-  if (!written.ok()) return cli::CallFailure(session, written.status());
-  return Ticket{std::move(secret), *std::move(lease)};
+  if (!ticket.ok()) return cli::CallFailure(session, ticket.status());
+  return ticket;
 }
 
 absl::StatusOr<std::unique_ptr<AgentClient>> AgentClient::For(const std::string& url,
@@ -71,7 +80,7 @@ absl::StatusOr<std::unique_ptr<AgentClient>> AgentClient::For(const std::string&
   return agent;
 }
 
-absl::Status AgentClient::RunTransfer(const OnFrame& on_frame) {
+absl::Status AgentClient::RunTransfer(const OnFrame& on_frame, const std::string& path) {
   int code = 0;
   std::string pending;
   std::optional<absl::Status> outcome;
@@ -91,7 +100,7 @@ absl::Status AgentClient::RunTransfer(const OnFrame& on_frame) {
     return !outcome;
   };
   http_.set_read_timeout(15L * 60);  // an agent says nothing while it syncs a file system
-  const httplib::Result result = http_.Get("/v1/transfer", on_head, on_data);
+  const httplib::Result result = http_.Get(path, on_head, on_data);
   if (outcome) return *outcome;
   if (code == 0) return Failure(result.error());
   return absl::UnavailableError(code == 200 ? "the connection was lost"

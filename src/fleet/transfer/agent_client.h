@@ -21,7 +21,13 @@ struct Ticket {
   std::unique_ptr<client::Session> lease;
 };
 
-// `key_of` is LogTicketKey or ExecTicketKey, and `purpose` is for the error.
+// `key_of` gets the secret.
+absl::StatusOr<Ticket> WriteTicket(client::Client& client,
+                                   const std::function<std::string(const std::string&)>& key_of,
+                                   const std::string& value);
+
+// The same with the errors of a command. `key_of` is LogTicketKey or ExecTicketKey, and `purpose`
+// is for the error.
 absl::StatusOr<Ticket> TakeTicket(cli::Session& session, const std::string& job,
                                   std::string (*key_of)(const std::string&, const std::string&),
                                   const std::string& value, const std::string& purpose);
@@ -43,7 +49,7 @@ class AgentClient {
   // Has the agent do what the ticket's Transfer says. The response is a series of frames that ends
   // with kExitCode or kFailure, and `on_frame` gets the others. Its error ends the call.
   using OnFrame = std::function<absl::Status(FrameKind, const std::string&)>;
-  absl::Status RunTransfer(const OnFrame& on_frame);
+  absl::Status RunTransfer(const OnFrame& on_frame, const std::string& path = "/v1/transfer");
   // For a call that had no answer.
   absl::Status Failure(httplib::Error error) const;
 

@@ -17,7 +17,8 @@ Api::Api(const cli::Session& session, const client::Caller& caller, bool allows_
       allows_writes_(allows_writes),
       schema_(std::move(schema)),
       members_(status::SurveyorOf(session)),
-      plans_(caller, allows_writes) {}
+      plans_(caller, allows_writes),
+      logs_(session, caller) {}
 
 Answer Api::Call(const std::string& name, const Json& request) {
   Fields fields(request, schema_);
@@ -30,9 +31,16 @@ Answer Api::Call(const std::string& name, const Json& request) {
 
 Answer Api::Route(const std::string& name, Fields& fields) {
   const std::map<std::string, Answer (*)(const client::Caller&, Fields&)> reads = {
-      {"revision", ReadRevision}, {"folder", ReadFolder},   {"search", SearchKeys},
-      {"key", ReadKey},           {"history", ReadHistory}, {"leases", ReadLeases},
-      {"locks", ReadLocks},       {"fleet", ReadFleet}};
+      {"revision", ReadRevision},
+      {"folder", ReadFolder},
+      {"search", SearchKeys},
+      {"key", ReadKey},
+      {"history", ReadHistory},
+      {"leases", ReadLeases},
+      {"locks", ReadLocks},
+      {"fleet", ReadFleet},
+      {"fleet-lists", ReadFleetLists},
+      {"fleet-events", ReadFleetEvents}};
   if (const auto read = reads.find(name); read != reads.end()) return read->second(caller_, fields);
   if (name == "session") {
     return Json{{"allows_writes", allows_writes_},
@@ -43,6 +51,7 @@ Answer Api::Route(const std::string& name, Fields& fields) {
   if (name == "lookup") return LookUpKey(caller_, fields);
   if (name == "overview") return members_.Overview();
   if (name == "watchers") return members_.Watchers();
+  if (name == "fleet-logs") return logs_.Read(fields);
   if (name == "preview-revert") return plans_.PreviewRevert(fields);
   if (name == "preview-edit") return plans_.PreviewEdit(fields);
   if (name != "commit") return absl::NotFoundError("there is no such call; reload the page");

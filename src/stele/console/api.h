@@ -6,6 +6,7 @@
 
 #include "src/command/session.h"
 #include "src/stele/console/cluster_calls.h"
+#include "src/stele/console/fleet_calls.h"
 #include "src/stele/console/plans.h"
 #include "src/stele/console/wire.h"
 
@@ -30,6 +31,7 @@ class Api {
   const std::shared_ptr<const values::Schema> schema_;
   Members members_;
   Plans plans_;
+  FleetLogs logs_;
 };
 
 }  // namespace stele::console

@@ -8,10 +8,6 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "src/fleet/discovery/service_record.h"
-#include "src/fleet/model/keys.h"
-#include "src/fleet/model/service.h"
-#include "src/stele/fleet/listing_json.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/list_json.h"
 #include "src/stele/status/quota_use.h"
@@ -117,26 +113,6 @@ Answer ReadLocks(const client::Caller& caller, Fields& fields) {
     }
   }
   return Json{{"places", std::move(places)}, {"total", total}};
-}
-
-Answer ReadFleet(const client::Caller& caller, Fields& fields) {
-  std::string domain = fields.Text("domain");
-  if (!fields.status().ok()) return fields.status();
-  if (domain.empty()) domain = fleet::kDefaultDomain;
-  if (absl::Status valid = fleet::ValidateDnsName(domain); !valid.ok()) return valid;
-  const absl::StatusOr<fleet::Changes> snapshot = fleet::ReadSnapshot(*caller.client, fleet::kRoot);
-  if (!snapshot.ok()) return snapshot.status();
-  fleet::FleetState state;
-  const Json warnings = state.Apply(*snapshot);
-  Answer services = fleet::ServicesJson(*caller.client, domain);
-  if (!services.ok()) return services;
-  Answer rollouts = fleet::RolloutsJson(*caller.client);
-  if (!rollouts.ok()) return rollouts;
-  return Json{{"jobs", fleet::JobsJson(state, absl::Now())},
-              {"hosts", fleet::HostsJson(state)},
-              {"services", *std::move(services)},
-              {"rollouts", *std::move(rollouts)},
-              {"warnings", warnings}};
 }
 
 }  // namespace stele::console

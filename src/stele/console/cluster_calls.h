@@ -31,7 +31,4 @@ Answer ReadLeases(const client::Caller& caller, Fields& fields);
 // {prefix} -> {places, total}
 Answer ReadLocks(const client::Caller& caller, Fields& fields);
 
-// {domain} -> {jobs, hosts, services, rollouts, warnings}
-Answer ReadFleet(const client::Caller& caller, Fields& fields);
-
 }  // namespace stele::console

@@ -11,6 +11,9 @@ std::vector<cli::Command> Commands();
 
 std::vector<cli::Command> JobCommands();           // fleet run, scale, restart, rollback, stop
 std::vector<cli::Command> ProjectCommands();       // fleet apply, down
+std::vector<cli::Command> ImageCommands();         // fleet push, images
+std::vector<cli::Command> TlsCommands();           // fleet tls ...
+std::vector<cli::Command> DomainCommands();        // fleet domains
 std::vector<cli::Command> ExecCommands();          // fleet exec
 std::vector<cli::Command> EventsCommands();        // fleet events
 std::vector<cli::Command> VolumeCommands();        // fleet volumes ...

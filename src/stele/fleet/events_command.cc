@@ -10,6 +10,7 @@
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/events.h"
 #include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/listing_json.h"
 #include "src/text/time_text.h"
 
 namespace stele::fleet {
@@ -23,6 +24,41 @@ std::optional<Event> EventOfChange(const Change& change) {
   return EventOf(change.kv().key(),
                  change.has_prev_kv() ? std::optional(change.prev_kv().value()) : std::nullopt,
                  is_deletion ? std::nullopt : std::optional(change.kv().value()));
+}
+
+Json EventJson(const Event& event, absl::Time time, const std::string& user) {
+  return {{"time", ToJson(time)}, {"kind", event.kind}, {"name", event.name},
+          {"job", event.job},     {"text", event.text}, {"user", user}};
+}
+
+// `on_event` gets the events newest first, and returns whether it wants more. Returns the revision
+// that they lead up to.
+absl::StatusOr<int64_t> ReadPastEvents(
+    const client::Caller& caller, absl::Time since,
+    const std::function<bool(const Event&, absl::Time, const std::string& user)>& on_event) {
+  const client::KeyRange range = client::KeyRange::Prefix(kRoot);
+  stelepb::HistoryRequest request;
+  request.set_key(range.key);
+  request.set_range_end(range.end);
+  request.set_since_ms(absl::ToUnixMillis(since));
+  request.set_limit(1000);
+  request.set_with_values(true);
+  int64_t revision = 0;
+  do {
+    const absl::StatusOr<stelepb::HistoryResponse> page = client::History(caller, request);
+    if (!page.ok()) return page.status();
+    if (revision == 0) revision = page->header().revision();
+    for (const stelepb::Change& change : page->changes()) {
+      // Before the compaction, what changed cannot be told.
+      if (change.kv().mod_revision() <= page->compact_revision()) continue;
+      const std::optional<Event> event = EventOfChange(change);
+      if (event && !on_event(*event, absl::FromUnixMillis(change.time_ms()), change.user())) {
+        return revision;
+      }
+    }
+    request.set_page(page->next_page());
+  } while (!request.page().empty());
+  return revision;
 }
 
 class EventsCommand {
@@ -55,15 +91,7 @@ class EventsCommand {
   }
 
   std::string LineOf(const Event& event, absl::Time time, const std::string& user) const {
-    if (is_json_) {
-      return JsonText({{"time", ToJson(time)},
-                       {"kind", event.kind},
-                       {"name", event.name},
-                       {"job", event.job},
-                       {"text", event.text},
-                       {"user", user}}) +
-             "\n";
-    }
+    if (is_json_) return JsonText(EventJson(event, time, user)) + "\n";
     const bool shows_user = !user.empty() && event.kind == "job";
     return Printable(absl::StrCat(cli::OutputTime(time), "  ", event.kind, " ", event.name, " ",
                                   event.text, shows_user ? " (" + user + ")" : "")) +
@@ -72,30 +100,14 @@ class EventsCommand {
 
   // Returns the revision up to which it has printed. The history comes newest first.
   absl::StatusOr<int64_t> PrintPast(const client::Caller& caller, absl::Time since) const {
-    const client::KeyRange range = client::KeyRange::Prefix(kRoot);
-    stelepb::HistoryRequest request;
-    request.set_key(range.key);
-    request.set_range_end(range.end);
-    request.set_since_ms(absl::ToUnixMillis(since));
-    request.set_limit(1000);
-    request.set_with_values(true);
     Words lines;
-    int64_t revision = 0;
-    do {
-      const absl::StatusOr<stelepb::HistoryResponse> page = client::History(caller, request);
-      if (!page.ok()) return page.status();
-      if (revision == 0) revision = page->header().revision();
-      for (const stelepb::Change& change : page->changes()) {
-        // Before the compaction, what changed cannot be told.
-        if (change.kv().mod_revision() <= page->compact_revision()) continue;
-        const std::optional<Event> event = EventOfChange(change);
-        if (IsWanted(event)) {
-          lines.push_back(LineOf(*event, absl::FromUnixMillis(change.time_ms()), change.user()));
-        }
-      }
-      request.set_page(page->next_page());
-    } while (!request.page().empty() && lines.size() < kMaxPastEvents);
-    if (!request.page().empty()) {
+    absl::StatusOr<int64_t> revision = ReadPastEvents(
+        caller, since, [&](const Event& event, absl::Time time, const std::string& user) {
+          if (IsWanted(event)) lines.push_back(LineOf(event, time, user));
+          return lines.size() < kMaxPastEvents;
+        });
+    if (!revision.ok()) return revision;
+    if (lines.size() == kMaxPastEvents) {
       cli::Warn("these are only the latest events; name a job for earlier ones");
     }
     std::for_each(lines.rbegin(), lines.rend(), cli::Session::Write);
@@ -128,6 +140,18 @@ class EventsCommand {
 };
 
 }  // namespace
+
+absl::StatusOr<Json> EventsJson(const client::Caller& caller, absl::Time since,
+                                const std::string& job, size_t limit) {
+  Json list = Json::array();
+  const absl::StatusOr<int64_t> read = ReadPastEvents(
+      caller, since, [&](const Event& event, absl::Time time, const std::string& user) {
+        if (job.empty() || event.job == job) list.push_back(EventJson(event, time, user));
+        return list.size() < limit;
+      });
+  if (!read.ok()) return read.status();
+  return list;
+}
 
 std::vector<cli::Command> EventsCommands() {
   return {{"fleet events", "[job...]",

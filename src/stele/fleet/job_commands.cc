@@ -7,7 +7,9 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/store/client_calls.h"
 #include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/job_images.h"
 #include "src/stele/fleet/job_report.h"
 #include "src/stele/fleet/run_flags.h"
 
@@ -47,6 +49,24 @@ absl::Status CheckAgentsRead(cli::Session& session, const JobRequest& request) {
   return absl::OkStatus();
 }
 
+absl::Status UsePushedImage(cli::Session& session, JobRequest& request, bool dry_run) {
+  const absl::StatusOr<client::Client*> client = session.client();
+  if (!client.ok()) return client.status();
+  const absl::StatusOr<Entry> name =
+      ReadEntry(**client, ImageNameKey(CanonicalImageName(request.spec.container.image)));
+  if (absl::IsPermissionDenied(name.status()) || (name.ok() && !name->value))
+    return absl::OkStatus();
+  if (!name.ok()) return cli::CallFailure(session, name.status());
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return state.status();
+  const JobImages images;
+  images.Pin(*state, request.spec.container);
+  if (dry_run) return absl::OkStatus();
+  const auto stored = state->jobs.find(request.name);
+  const std::optional<Job> before = stored == state->jobs.end() ? std::nullopt : stored->second.job;
+  return images.Deliver(session, *state, {{before, Deploy(before, request, absl::Now())}});
+}
+
 cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
   auto run = std::make_shared<RunFlags>();
   auto deploy = std::make_shared<DeployFlags>();
@@ -57,9 +77,11 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
       return BadArguments(absl::StrCat("unexpected argument ", Quoted(arguments[1]),
                                        "; give the image with --image, and a command after --"));
     }
-    const absl::StatusOr<JobRequest> request = run->RequestOf(arguments);
+    absl::StatusOr<JobRequest> request = run->RequestOf(arguments);
     if (!request.ok()) return request.status();
-    if (absl::Status known = CheckAgentsRead(session, *request); !known.ok()) return known;
+    absl::Status ready = UsePushedImage(session, *request, deploy->dry_run);
+    if (ready.ok()) ready = CheckAgentsRead(session, *request);
+    if (!ready.ok()) return ready;
     return ChangeAndAwait(session, request->name, *deploy, [&](const std::optional<Job>& existing) {
       return Deploy(existing, existing ? InProjectOf(*existing, *request) : *request, absl::Now());
     });

@@ -9,6 +9,8 @@
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/text.h"
+#include "src/stele/fleet/domains.h"
 #include "src/stele/fleet/logs_command.h"
 #include "src/stele/fleet/reachability.h"
 
@@ -42,6 +44,8 @@ Words ChangedFields(const JobSpec& before, const JobSpec& after) {
     }
   }
   fields.erase("generation");
+  fields.erase("image_arch");
+  if (fields.erase("image_id") > 0) fields.insert("image");
   return {fields.begin(), fields.end()};
 }
 
@@ -95,7 +99,12 @@ absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
   if (awaited.ok() && (flags.detach || on_network.empty())) return awaited;
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (awaited.ok()) {
-    return state.ok() ? CheckReachable(session, *state, on_network) : state.status();
+    absl::Status reachable =
+        state.ok() ? CheckReachable(session, *state, on_network) : state.status();
+    if (!reachable.ok() || state->tls.revisions.empty()) return reachable;
+    return AwaitCertificates(session, flags, [&on_network](const DomainState& domain) {
+      return IsAmong(domain.job, on_network);
+    });
   }
   if (!state.ok()) return awaited;
   for (const JobChange& change : changes) PrintFailedOutput(session, *state, change.after);

@@ -5,6 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/command/session.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/fleet/store/fleet_state.h"
@@ -13,6 +14,16 @@ namespace stele::fleet {
 
 Json JobsJson(const FleetState& state, absl::Time now);
 Json HostsJson(const FleetState& state);
+Json ImagesJson(const FleetState& state);
+Json VolumesJson(const FleetState& state);
+Json DomainsJson(const FleetState& state, absl::Time now);
+// Newest first, and of all jobs if `job` is empty.
+absl::StatusOr<Json> EventsJson(const client::Caller& caller, absl::Time since,
+                                const std::string& job, size_t limit);
+// The last lines of each instance of the job, and of the one that made its last update fail.
+// `secret` is that of a log ticket.
+Json LogsJson(const cli::Session& session, const std::string& secret, const FleetState& state,
+              const std::string& job);
 // Leaves out malformed records.
 absl::StatusOr<Json> ServicesJson(client::Client& client, const std::string& domain);
 // For each group that has a rollout: what `fleet update status` prints, and its "headline".

@@ -21,6 +21,7 @@
 #include "src/fleet/transfer/agent_client.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/listing_json.h"
 
 namespace stele::fleet {
 namespace {
@@ -31,6 +32,7 @@ struct LogsFlags {
   bool follow = false;
   int64_t tail = -1;
   bool is_aside = false;  // to the standard error, as text
+  Words* kept = nullptr;  // gets the lines in place of any output
 };
 
 struct LogSource {
@@ -88,6 +90,7 @@ class LogReader {
     const auto agent = AgentClient::For(source.url, session_.flags(), secret_);
     if (!agent.ok()) return agent.status();
     if (flags.follow) (*agent)->http().set_read_timeout(20L * 24 * 3600);
+    if (flags.kept != nullptr) (*agent)->http().set_read_timeout(5);
     int code = 0;
     int64_t seen = 0;
     std::string pending;
@@ -118,6 +121,7 @@ class LogReader {
  private:
   void Print(const LogSource& source, const LogsFlags& flags, std::string line) const {
     if (line.ends_with('\r')) line.pop_back();
+    if (flags.kept != nullptr) return flags.kept->push_back(std::move(line));
     if (flags.is_aside) {
       std::fprintf(stderr, "%s | %s\n", source.instance.c_str(), Printable(line).c_str());
       return;
@@ -276,6 +280,40 @@ void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job
         .Read(*failed, {false, kShownLines, true}, lines)
         .IgnoreError();
   }
+}
+
+Json LogsJson(const cli::Session& session, const std::string& secret, const FleetState& state,
+              const std::string& job) {
+  constexpr size_t kMaxInstances = 10;
+  constexpr int64_t kLines = 200;
+  constexpr size_t kLineBytes = 4096;
+  std::vector<LogSource> sources = LogSourcesOf(state, job);
+  const size_t total = sources.size();
+  sources.resize(std::min(total, kMaxInstances));
+  const auto stored = state.jobs.find(job);
+  const std::optional<LogSource> failed = stored == state.jobs.end() || !stored->second.job
+                                              ? std::nullopt
+                                              : FailedSourceOf(state, *stored->second.job);
+  if (failed && std::ranges::count(sources, failed->instance, &LogSource::instance) == 0) {
+    sources.push_back(*failed);
+  }
+  Json logs = Json::array();
+  for (const LogSource& source : sources) {
+    Words lines;
+    int64_t count = 0;
+    const absl::Status status =
+        LogReader(session, secret).Read(source, {.tail = kLines, .kept = &lines}, count);
+    for (std::string& line : lines) {
+      if (line.size() > kLineBytes) line = line.substr(0, kLineBytes) + "...";
+      line = Printable(absl::StrReplaceAll(line, {{"\t", "    "}}));
+    }
+    logs.push_back({{"instance", source.instance},
+                    {"host", source.host},
+                    {"has_failed", failed && failed->instance == source.instance},
+                    {"error", Printable(std::string(status.message()))},
+                    {"lines", lines}});
+  }
+  return {{"logs", logs}, {"instances", total}};
 }
 
 std::vector<cli::Command> LogsCommands() {

@@ -17,6 +17,7 @@
 #include "src/fleet/scheduler/succession.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/job_images.h"
 #include "src/stele/fleet/job_report.h"
 #include "src/stele/fleet/pushed_images.h"
 #include "src/stele/fleet/volume_import.h"
@@ -116,6 +117,8 @@ class ApplyCommand {
  public:
   void Register(cli::FlagSet& flags) {
     project_.Register(flags);
+    flags.Add("build", &builds_, "Build the services that have `build`, and send their images");
+    images_.Register(flags);
     flags.Add("prune", &prunes_, "Stop the project's jobs whose service is no longer in the file");
     flags.Add("secret-key", &key_file_,
               "File with the key that encrypts secrets (or STELE_SECRET_KEY)");
@@ -124,12 +127,14 @@ class ApplyCommand {
 
   absl::Status Run(cli::Session& session, const Words& arguments) {
     if (!arguments.empty()) return BadArguments("give Compose files with -f");
-    const ComposeOptions options = project_.Options();
+    ComposeOptions options = project_.Options();
+    options.builds = builds_;
     const absl::StatusOr<ComposeFile> file = ReadCompose(options);
     if (!file.ok()) return InvalidInput(file.status());
     project_.WarnOfOverride();
     for (const std::string& warning : file->warnings) cli::Warn(warning);
     if (absl::Status read = ReadKey(options.environment); !read.ok()) return read;
+    if (absl::Status built = images_.Build(file->builds); !built.ok()) return built;
     absl::StatusOr<bool> is_written = false;
     while (is_written.ok() && !*is_written) is_written = Attempt(session, *file);
     if (!is_written.ok()) return is_written.status();
@@ -156,6 +161,23 @@ class ApplyCommand {
     absl::StatusOr<SecretKey> key = SecretKey::Read(key_file_);
     if (!key.ok()) return BadArguments(key.status().message());
     key_ = *std::move(key);
+    return absl::OkStatus();
+  }
+
+  // A name that only a build gives is never pulled, because a stranger may own it in a registry.
+  absl::Status PinImage(const ComposeFile& file, const std::string& service,
+                        const FleetState& state, ContainerSpec& spec) {
+    images_.Pin(state, spec);
+    const auto unbuilt = file.unbuilt.find(service);
+    if (unbuilt == file.unbuilt.end()) return absl::OkStatus();
+    if (spec.image_id.empty() && !unbuilt->second) {
+      return cli::Failure(cli::kExitInvalidInput,
+                          service + " has `build`, and no image of it was sent yet; add --build");
+    }
+    installation_.warnings.push_back(absl::StrCat(service, " is not built without --build; ",
+                                                  spec.image_id.empty()
+                                                      ? "the hosts pull " + spec.image
+                                                      : "it gets the image that was sent last"));
     return absl::OkStatus();
   }
 
@@ -195,7 +217,10 @@ class ApplyCommand {
     }
     installation_ = *std::move(installation);
     changes_.clear();
-    for (const JobRequest& request : installation_.jobs) {
+    for (size_t i = 0; i < installation_.jobs.size(); ++i) {
+      JobRequest& request = installation_.jobs[i];
+      absl::Status pinned = PinImage(file, file.jobs[i].name, state, request.spec.container);
+      if (!pinned.ok()) return pinned;
       absl::StatusOr<JobChange> change = ChangeOf(request, state);
       if (!change.ok()) return change.status();
       if (!deploy_.dry_run && HasPushedImage(session, state, change->after)) {
@@ -204,9 +229,11 @@ class ApplyCommand {
       changes_.push_back(*std::move(change));
     }
     if (!std::exchange(has_imported_, true)) {
-      absl::Status imported =
-          ImportLargePaths(session, state, file.imports, changes_, deploy_.dry_run);
-      if (!imported.ok()) return imported;
+      absl::Status sent =
+          deploy_.dry_run ? absl::OkStatus() : images_.Deliver(session, state, changes_);
+      if (sent.ok())
+        sent = ImportLargePaths(session, state, file.imports, changes_, deploy_.dry_run);
+      if (!sent.ok()) return sent;
     }
     if (deploy_.dry_run) return true;
     for (const Transaction& transaction : TransactionsFor(state)) {
@@ -255,6 +282,8 @@ class ApplyCommand {
 
   ProjectFlags project_;
   DeployFlags deploy_;
+  JobImages images_;
+  bool builds_ = false;
   bool prunes_ = false;
   bool has_imported_ = false;
   std::string key_file_;
@@ -301,6 +330,7 @@ std::vector<cli::Command> ProjectCommands() {
   return {
       {"fleet apply", "", "Runs or updates the services of a Compose file",
        "  stele fleet apply -f compose.yaml --dry-run\n"
+       "  stele fleet apply --build\n"
        "\n"
        "Each service becomes a job. Jobs that are not in the file are left alone without "
        "--prune.\n",

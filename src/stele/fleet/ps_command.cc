@@ -72,6 +72,7 @@ Json JobJson(const std::string& name, const JobOverview& overview, absl::Time no
                {"ends_at", job.duration ? ToJson(job.ends_at) : Json()},
                {"project", job.current.spec.container.project},
                {"service", job.current.spec.container.service},
+               {"image_id", job.current.spec.container.image_id},
                {"digests", job.current.images},
                {"next_run", job.next_run != absl::InfiniteFuture() ? ToJson(job.next_run) : Json()},
                {"awaits", overview.awaited ? overview.awaited->job : ""},

@@ -18,6 +18,7 @@
 #include "src/fleet/scheduler/succession.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/listing_json.h"
 #include "src/stele/fleet/volume_transfer.h"
 
 namespace stele::fleet {
@@ -79,28 +80,13 @@ absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
   if (!state.ok()) return state.status();
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   std::vector<Words> rows = {{"VOLUME", "HOST", "STATE", "PROJECT", "JOBS", "FOR", "MESSAGE"}};
-  Json list = Json::array();
   for (const auto& [name, stored] : state->volumes) {
     const Volume& volume = stored.volume;
-    const Words jobs = JobsWith(*state, volume);
-    const std::string purpose = volume.source + volume.path + volume.target;
     rows.push_back({volume.name, volume.host, StateOf(*state, volume), or_dash(volume.project),
-                    or_dash(absl::StrJoin(jobs, ",")), or_dash(purpose), NotesOn(*state, volume)});
-    list.push_back({{"name", volume.name},
-                    {"host", volume.host},
-                    {"state", rows.back()[2]},
-                    {"project", volume.project},
-                    {"jobs", jobs},
-                    {"for", purpose},
-                    {"generation", volume.generation},
-                    {"bytes", volume.bytes},
-                    {"moved_to", volume.moved_to},
-                    {"backup_at",
-                     volume.backup_at == absl::InfinitePast() ? Json() : ToJson(volume.backup_at)},
-                    {"backup_problem", volume.backup_problem},
-                    {"message", volume.problem}});
+                    or_dash(absl::StrJoin(JobsWith(*state, volume), ",")),
+                    or_dash(volume.source + volume.path + volume.target), NotesOn(*state, volume)});
   }
-  return cli::PrintListing(session, rows, {{"volumes", list}});
+  return cli::PrintListing(session, rows, {{"volumes", VolumesJson(*state)}});
 }
 
 absl::StatusOr<std::vector<StoredVolume>> CopiesNamed(const FleetState& state, const Words& names) {
@@ -371,6 +357,28 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareVolumeChange(
 }
 
 }  // namespace
+
+Json VolumesJson(const FleetState& state) {
+  Json list = Json::array();
+  for (const auto& [name, stored] : state.volumes) {
+    const Volume& volume = stored.volume;
+    list.push_back({{"name", volume.name},
+                    {"host", volume.host},
+                    {"state", StateOf(state, volume)},
+                    {"project", volume.project},
+                    {"jobs", JobsWith(state, volume)},
+                    {"for", volume.source + volume.path + volume.target},
+                    {"generation", volume.generation},
+                    {"bytes", volume.bytes},
+                    {"moved_to", volume.moved_to},
+                    {"backup_schedule", volume.backup ? volume.backup->schedule : ""},
+                    {"backup_at",
+                     volume.backup_at == absl::InfinitePast() ? Json() : ToJson(volume.backup_at)},
+                    {"backup_problem", volume.backup_problem},
+                    {"message", volume.problem}});
+  }
+  return list;
+}
 
 std::vector<cli::Command> VolumeCommands() {
   return {

@@ -1,8 +1,11 @@
-// The fleet: rollouts, jobs, hosts and services.
+// The fleet: its tabs, and the first one with rollouts, jobs, hosts and services.
 import {printable} from './bytes.js';
 import {el} from './dom.js';
-import {number, size} from './format.js';
+import {eventsView, logsView} from './fleet_journal.js';
+import {drawDomains, drawProjects, drawVolumes} from './fleet_lists.js';
+import {capitalized, number, size} from './format.js';
 import {showList} from './list_page.js';
+import {linkTo} from './routes.js';
 import {card, empty, meter, mono, notice, pageHead, paramField, pill, table} from './widgets.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -58,14 +61,46 @@ const drawFleet = ({warnings, rollouts, jobs, hosts, services}) => [
       [record.service, mono(record.instance), mono(record.host), String(record.port),
         record.health ? [pill(record.health), ' ', record.reason] : '–'])))];
 
-/** @param {import('./main.js').Visit} visit */
-export function showFleet(visit) {
-  const domain = printable(visit.params.domain ?? '');
-  showList(visit, {
-    head: pageHead('Fleet', 'Containers across hosts, their services, and host updates.',
-      paramField('fleet', 'domain', domain, 'Domain of the services')),
+/**
+ * @typedef {object} View
+ * @property {string} about
+ * @property {Child} [controls]
+ * @property {string} name of the call
+ * @property {object} [request]
+ * @property {(answer: any) => Child} draw
+ */
+
+/** @param {import('./routes.js').Params} params @returns {View} */
+function jobsView(params) {
+  const domain = printable(params.domain ?? '');
+  return {
+    about: 'Containers across hosts, their services, and host updates.',
+    controls: paramField('fleet', 'domain', domain, 'Domain of the services'),
     name: 'fleet',
     request: {domain},
     draw: drawFleet,
-  });
+  };
+}
+
+/** @param {string} about @param {(answer: any) => Child} draw @returns {() => View} */
+const listView = (about, draw) => () => ({about, name: 'fleet-lists', draw});
+
+/** @type {Map<string, (params: import('./routes.js').Params) => View>} */
+const VIEWS = new Map([
+  ['jobs', jobsView],
+  ['projects', listView('Compose projects with their services, and the images that were sent.', drawProjects)],
+  ['logs', logsView],
+  ['events', eventsView],
+  ['volumes', listView('Where the data is, and when it was last backed up.', drawVolumes)],
+  ['domains', listView('Host names, their certificates, and the hosts that serve them.', drawDomains)],
+]);
+
+/** @param {import('./main.js').Visit} visit */
+export function showFleet(visit) {
+  const shown = VIEWS.has(visit.params.view) ? visit.params.view : 'jobs';
+  const view = (VIEWS.get(shown) ?? jobsView)(visit.params);
+  const tabs = el('div.tabs', Array.from(VIEWS.keys(), (name) => el('a',
+    {href: linkTo('fleet', name === 'jobs' ? {} : {view: name}), 'aria-current': name === shown && 'page'},
+    capitalized(name))));
+  showList(visit, {...view, head: el('div.stack', pageHead('Fleet', view.about, view.controls), tabs)});
 }

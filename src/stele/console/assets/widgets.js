@@ -9,11 +9,12 @@ import {linkTo} from './routes.js';
 
 /** @type {Record<Tone, string[]>} */
 const STATES = {
-  good: ['healthy', 'create', 'running', 'ready', 'up', 'done', 'finished', 'holds'],
+  good: ['healthy', 'create', 'running', 'ready', 'up', 'done', 'finished', 'holds', 'https', 'in-use'],
   warn: ['degraded', 'no leader', 'not started', 'paused', 'rolled-back', 'draining', 'backoff'],
-  bad: ['unavailable', 'down', 'delete', 'lost', 'unhealthy', 'malformed', 'failed', 'halted'],
+  bad: ['unavailable', 'down', 'delete', 'lost', 'unhealthy', 'malformed', 'failed', 'halted', 'expired',
+    'host-down'],
   accent: ['leader', 'leads', 'update', 'updating', 'starting', 'soaking', 'downloading',
-    'installing', 'rebooting'],
+    'installing', 'rebooting', 'ordering'],
   plain: [],
 };
 

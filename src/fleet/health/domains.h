@@ -1,0 +1,31 @@
+// How each domain is served, from the fleet's records. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/fleet/health/finding.h"
+#include "src/fleet/store/fleet_state.h"
+
+namespace stele::fleet {
+
+struct DomainState {
+  std::string name;
+  std::string job;
+  // `http`, `passed` (the job ends TLS), `ordering`, `failed`, `https` or `expired`.
+  std::string state = "http";
+  std::string issuer = {};  // the URL of the CA, or `own`; empty without a certificate
+  std::optional<absl::Time> expires = {};
+  Words hosts = {};    // those that serve it as the state says
+  Words lagging = {};  // those whose proxy has yet to follow the last change
+  bool is_being_ordered = false;
+  std::optional<Finding> problem = {};
+};
+
+std::vector<DomainState> DomainStates(const FleetState& state, absl::Time now);
+
+// Whether a host that is up has lego and that secret key.
+bool HasOrderingHost(const FleetState& state, const std::string& key_id);
+
+}  // namespace stele::fleet

@@ -1,0 +1,66 @@
+#include "src/fleet/images/copies.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "src/fleet/model/image.h"
+#include "src/fleet/model/text.h"
+
+namespace stele::fleet {
+
+std::map<std::string, NeededImage> NeededImages(const FleetState& state) {
+  std::map<std::string, NeededImage> needed;
+  const auto note = [&needed](const ContainerSpec& spec) -> NeededImage& {
+    return needed
+        .try_emplace(spec.image_id, NeededImage{CanonicalImageName(spec.image), spec.image_arch})
+        .first->second;
+  };
+  for (const auto& [name, image] : state.images) needed[image.id] = {name, image.arch, true};
+  for (const auto& [name, stored] : state.jobs) {
+    if (!stored.job) continue;
+    note(stored.job->current.spec.container).jobs.insert(name);
+    if (stored.job->previous) note(stored.job->previous->spec.container).previous.insert(name);
+  }
+  for (const auto& [name, instance] : state.instances) {
+    const std::optional<Assignment>& assignment = instance.assignment;
+    if (assignment && !assignment->container.image_id.empty() && !assignment->finished) {
+      note(assignment->container).jobs.insert(assignment->job);
+    }
+  }
+  needed.erase("");
+  for (const auto& [name, stored] : state.hosts) {
+    if (!stored.host) continue;
+    for (const std::string& id : stored.host->images) {
+      if (needed.contains(id)) needed[id].holders.push_back(name);
+    }
+  }
+  return needed;
+}
+
+std::vector<const Host*> ImageHosts(const FleetState& state) {
+  std::vector<const Host*> hosts;
+  for (const auto& [name, stored] : state.hosts) {
+    if (stored.host && stored.host->reads_format >= kFormatWithImages &&
+        !stored.host->url.empty() && stored.host->dispute.empty() && !state.drains.contains(name)) {
+      hosts.push_back(&*stored.host);
+    }
+  }
+  return hosts;
+}
+
+Words HostsForCopy(const FleetState& state, const std::string& id, const std::string& arch) {
+  std::vector<const Host*> hosts = ImageHosts(state);
+  if (std::erase_if(hosts, [&id](const Host* host) { return IsAmong(id, host->images); }) >=
+      kImageCopies) {
+    return {};
+  }
+  // A host with other images probably has most of the layers.
+  std::ranges::stable_sort(hosts, std::greater(), [&arch](const Host* host) {
+    return std::tuple(RunsOn(arch, host->arch), !host->images.empty());
+  });
+  Words names;
+  for (const Host* host : hosts) names.push_back(host->name);
+  return names;
+}
+
+}  // namespace stele::fleet

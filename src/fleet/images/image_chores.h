@@ -1,0 +1,16 @@
+// What an agent does for pushed images without being asked. Each function needs a thread, and never
+// returns.
+#pragma once
+
+#include "src/fleet/images/image_holder.h"
+#include "src/fleet/transfer/site.h"
+
+namespace stele::fleet {
+
+// While this agent is the scheduler, it asks others to fetch the images that have too few copies.
+void KeepImagesCopied(const Site& site);
+
+// Checks this host's images, and removes those that have been out of use for `keep`.
+void KeepImagesTidy(const Site& site, ImageHolder& holder, absl::Duration keep);
+
+}  // namespace stele::fleet

@@ -1,0 +1,94 @@
+#include "src/fleet/images/peer_fetch.h"
+
+#include <algorithm>
+#include <random>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/fleet/model/data.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/log_ticket.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/store/client_calls.h"
+
+namespace stele::fleet {
+
+PeerFetch::PeerFetch(PeerAccess access, const BlobStore* blobs, std::string id, std::string from)
+    : access_(std::move(access)), blobs_(*blobs), id_(std::move(id)), from_(std::move(from)) {}
+
+absl::Status PeerFetch::FindPeers() {
+  constexpr size_t kMaxPeers = 8;
+  const absl::StatusOr<Changes> records = ReadSnapshot(*access_.client, kHostsPrefix);
+  if (!records.ok()) return records.status();
+  FleetState state;
+  state.Apply(*records);
+  for (const auto& [name, stored] : state.hosts) {
+    if (name != access_.host && stored.host &&
+        (name == from_ || IsAmong(id_, stored.host->images))) {
+      peers_.emplace_back(name, UrlOfAgent(state, name));
+    }
+  }
+  std::ranges::shuffle(peers_, std::mt19937(std::random_device()()));
+  peers_.resize(std::min(peers_.size(), kMaxPeers));
+  absl::StatusOr<Ticket> ticket = WriteTicket(*access_.client, ImageTicketKey, "");
+  if (ticket.ok()) ticket_ = *std::move(ticket);
+  return ticket.status();
+}
+
+absl::Status PeerFetch::Get(const std::string& digest, const OnProgress& progress) {
+  if (blobs_.Has(digest)) return absl::OkStatus();
+  if (const absl::Status found = ticket_ ? absl::OkStatus() : FindPeers(); !found.ok()) {
+    return absl::UnknownError("the store cannot tell which hosts have it: " +
+                              cli::ShortReason(found));
+  }
+  if (peers_.empty()) {
+    return absl::UnknownError(
+        "no host that is up has it; start one that has, or deploy again with --build");
+  }
+  Words failures;
+  while (failures.size() < peers_.size()) {
+    absl::Status status = GetFrom(peers_.front().second, digest, progress);
+    if (status.ok() || absl::IsResourceExhausted(status) || absl::IsCancelled(status))
+      return status;
+    failures.push_back(absl::StrCat("from ", peers_.front().first, ": ", status.message()));
+    std::ranges::rotate(peers_, peers_.begin() + 1);
+  }
+  return absl::UnknownError(absl::StrJoin(failures, "; "));
+}
+
+absl::Status PeerFetch::GetFrom(const std::string& url, const std::string& digest,
+                                const OnProgress& progress) const {
+  constexpr size_t kWrittenAtOnce = 1 << 20;
+  const auto agent = AgentClient::For(url, *access_.connection, ticket_->secret);
+  if (!agent.ok()) return agent.status();
+  const std::filesystem::path scratch = blobs_.ScratchOf(Sha256Hex(ticket_->secret), digest);
+  absl::Status status;
+  int64_t total = 0;
+  int64_t written = 0;
+  std::string pending;
+  const auto flush = [&] {
+    status = blobs_.Append(scratch, written, pending);
+    written += std::ssize(std::exchange(pending, ""));
+    if (status.ok()) status = progress("fetching " + ShortId(digest), written, total);
+    return status.ok();
+  };
+  const httplib::Result result = (*agent)->http().Get(
+      "/v1/images/blob?digest=" + digest,
+      [&](const httplib::Response& head) {
+        const bool has_it =
+            head.status == 200 && absl::SimpleAtoi(head.get_header_value("Content-Length"), &total);
+        status = has_it ? blobs_.CheckRoom(total)
+                        : absl::UnknownError(absl::StrCat("HTTP status ", head.status));
+        return status.ok();
+      },
+      [&](const char* data, size_t size) {
+        return pending.append(data, size).size() < kWrittenAtOnce || flush();
+      });
+  if (status.ok() && !result) status = (*agent)->Failure(result.error());
+  if (status.ok() && flush()) return blobs_.Commit(scratch, digest);
+  unlink(scratch.c_str());
+  return status;
+}
+
+}  // namespace stele::fleet

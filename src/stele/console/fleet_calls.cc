@@ -1,0 +1,102 @@
+#include "src/stele/console/fleet_calls.h"
+
+#include <functional>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
+#include "src/fleet/discovery/service_record.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/log_ticket.h"
+#include "src/fleet/model/service.h"
+#include "src/fleet/transfer/agent_client.h"
+#include "src/stele/fleet/listing_json.h"
+
+namespace stele::console {
+namespace {
+
+constexpr std::size_t kEventsShown = 300;
+// So long after a user has lost the permission, the page may still show logs.
+constexpr absl::Duration kTicketReuse = absl::Seconds(20);
+
+// Returns the warnings.
+Answer LoadFleetState(const client::Caller& caller, fleet::FleetState& state) {
+  const absl::StatusOr<fleet::Changes> snapshot = fleet::ReadSnapshot(*caller.client, fleet::kRoot);
+  if (!snapshot.ok()) return snapshot.status();
+  return Json(state.Apply(*snapshot));
+}
+
+}  // namespace
+
+Answer ReadFleet(const client::Caller& caller, Fields& fields) {
+  std::string domain = fields.Text("domain");
+  if (!fields.status().ok()) return fields.status();
+  if (domain.empty()) domain = fleet::kDefaultDomain;
+  if (absl::Status valid = fleet::ValidateDnsName(domain); !valid.ok()) return valid;
+  fleet::FleetState state;
+  Answer warnings = LoadFleetState(caller, state);
+  if (!warnings.ok()) return warnings;
+  Answer services = fleet::ServicesJson(*caller.client, domain);
+  if (!services.ok()) return services;
+  Answer rollouts = fleet::RolloutsJson(*caller.client);
+  if (!rollouts.ok()) return rollouts;
+  return Json{{"jobs", fleet::JobsJson(state, absl::Now())},
+              {"hosts", fleet::HostsJson(state)},
+              {"services", *std::move(services)},
+              {"rollouts", *std::move(rollouts)},
+              {"warnings", *std::move(warnings)}};
+}
+
+Answer ReadFleetLists(const client::Caller& caller, Fields& /*fields*/) {
+  fleet::FleetState state;
+  Answer warnings = LoadFleetState(caller, state);
+  if (!warnings.ok()) return warnings;
+  return Json{{"jobs", fleet::JobsJson(state, absl::Now())},
+              {"volumes", fleet::VolumesJson(state)},
+              {"domains", fleet::DomainsJson(state, absl::Now())},
+              {"images", fleet::ImagesJson(state)}};
+}
+
+Answer ReadFleetEvents(const client::Caller& caller, Fields& fields) {
+  const std::string job = fields.Text("job");
+  if (!fields.status().ok()) return fields.status();
+  Answer events = fleet::EventsJson(caller, absl::Now() - absl::Hours(24), job, kEventsShown);
+  if (absl::IsUnimplemented(events.status())) {
+    return absl::UnimplementedError(
+        "this store keeps no history of changes; `stele fleet events --follow` prints new events");
+  }
+  if (!events.ok()) return events;
+  return Json{{"is_cut", events->size() == kEventsShown}, {"events", *std::move(events)}};
+}
+
+absl::StatusOr<std::shared_ptr<const fleet::Ticket>> FleetLogs::TicketFor(const std::string& job) {
+  const std::lock_guard lock(mutex_);
+  if (job == job_ && client::BootTime() < taken_at_ + kTicketReuse) return ticket_;
+  absl::StatusOr<fleet::Ticket> ticket =
+      fleet::WriteTicket(*caller_.client, std::bind_front(fleet::LogTicketKey, job), "");
+  if (absl::IsPermissionDenied(ticket.status())) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("reading these logs needs permission to write the prefix ",
+                     fleet::kLogTicketsPrefix, job, "/"));
+  }
+  if (!ticket.ok()) return ticket.status();
+  job_ = job;
+  taken_at_ = client::BootTime();
+  return ticket_ = std::make_shared<fleet::Ticket>(*std::move(ticket));
+}
+
+Answer FleetLogs::Read(Fields& fields) {
+  const std::string job = fields.Text("job");
+  if (!fields.status().ok()) return fields.status();
+  fleet::FleetState state;
+  if (Answer warnings = LoadFleetState(caller_, state); !warnings.ok()) return warnings;
+  Json answer = {{"jobs", Json::array()}, {"logs", Json::array()}, {"instances", 0}};
+  for (const auto& [name, stored] : state.jobs) answer["jobs"].push_back(name);
+  if (!state.jobs.contains(job)) return answer;
+  const auto ticket = TicketFor(job);
+  if (!ticket.ok()) return ticket.status();
+  answer.update(fleet::LogsJson(session_, (*ticket)->secret, state, job));
+  return answer;
+}
+
+}  // namespace stele::console

@@ -1,0 +1,122 @@
+#include "src/stele/fleet/domains.h"
+
+#include <cstdio>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "src/client/boot_time.h"
+#include "src/command/exit_status.h"
+#include "src/command/listing.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/text.h"
+#include "src/fleet/store/client_calls.h"
+#include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/listing_json.h"
+#include "src/stele/fleet/reachability.h"
+
+namespace stele::fleet {
+namespace {
+
+constexpr absl::Duration kProxyReloadPatience = absl::Seconds(20);
+
+// One domain's part of a wait.
+class AwaitedDomain {
+ public:
+  // Returns whether it is over, and adds to `problems` if it ends badly.
+  bool IsOver(const DomainState& domain, Findings& problems) {
+    if (domain.is_being_ordered) {
+      Say(domain, "ordering a certificate");
+      return false;
+    }
+    if (!lagging_limit_) lagging_limit_.emplace(kProxyReloadPatience);
+    if (!domain.lagging.empty() && !lagging_limit_->IsOver()) return false;
+    if (domain.state == "failed" || domain.state == "expired") problems.push_back(*domain.problem);
+    if (domain.state != "https") return true;
+    if (domain.problem) PrintFindings("Warning", {*domain.problem});
+    if (domain.hosts.empty()) {
+      problems.push_back(
+          {"", "", "no host serves " + domain.name + " with its certificate", "see stele status"});
+    } else {
+      Say(domain, absl::StrCat("HTTPS on ", absl::StrJoin(domain.hosts, ", ")));
+    }
+    return true;
+  }
+
+ private:
+  void Say(const DomainState& domain, const std::string& text) {
+    if (std::exchange(said_, text) == text) return;
+    std::fprintf(stderr, "%s: %s\n", domain.name.c_str(), text.c_str());
+  }
+
+  std::string said_;
+  std::optional<client::TimeLimit> lagging_limit_;
+};
+
+absl::Status RunDomains(cli::Session& session, const Words& arguments) {
+  if (!arguments.empty()) return BadArguments("domains takes no argument");
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return state.status();
+  std::vector<Words> rows = {{"DOMAIN", "JOB", "STATE", "EXPIRES", "HOSTS", "MESSAGE"}};
+  for (const DomainState& domain : DomainStates(*state, absl::Now())) {
+    rows.push_back({domain.name, domain.job, domain.state,
+                    domain.expires ? cli::OutputTime(*domain.expires) : "-",
+                    domain.hosts.empty() ? "-" : absl::StrJoin(domain.hosts, ","),
+                    domain.problem ? domain.problem->text : ""});
+  }
+  return cli::PrintListing(session, rows, {{"domains", DomainsJson(*state, absl::Now())}});
+}
+
+}  // namespace
+
+absl::Status AwaitCertificates(cli::Session& session, const WaitFlags& flags,
+                               const std::function<bool(const DomainState&)>& is_chosen) {
+  if (flags.detach) return absl::OkStatus();
+  const client::TimeLimit limit(flags.timeout == absl::ZeroDuration() ? absl::InfiniteDuration()
+                                                                      : flags.timeout);
+  std::map<std::string, AwaitedDomain> awaited;
+  std::set<std::string> finished;
+  Findings problems;
+  for (bool is_open = true; is_open;) {
+    const absl::StatusOr<Changes> snapshot = ReadSnapshot(**session.client(), kRoot);
+    if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
+    FleetState state;
+    state.Apply(*snapshot);
+    is_open = false;
+    for (const DomainState& domain : DomainStates(state, absl::Now())) {
+      if (!is_chosen(domain) || finished.contains(domain.name)) continue;
+      if (awaited[domain.name].IsOver(domain, problems)) finished.insert(domain.name);
+      is_open = is_open || !finished.contains(domain.name);
+    }
+    if (is_open && limit.IsOver()) {
+      return cli::Failure(cli::kExitError,
+                          "--timeout is over. The orders go on; see `stele fleet domains`");
+    }
+    if (is_open) absl::SleepFor(absl::Milliseconds(500));
+  }
+  if (problems.empty()) return absl::OkStatus();
+  PrintFindings("Problem", problems);
+  return cli::Failure(cli::kExitError, "the change is made, but not every domain has HTTPS");
+}
+
+Json DomainsJson(const FleetState& state, absl::Time now) {
+  Json list = Json::array();
+  for (const DomainState& domain : DomainStates(state, now)) {
+    list.push_back({{"name", domain.name},
+                    {"job", domain.job},
+                    {"state", domain.state},
+                    {"issuer", domain.issuer},
+                    {"expires", ToJson(domain.expires)},
+                    {"hosts", domain.hosts},
+                    {"message", domain.problem.value_or(Finding()).text},
+                    {"fix", domain.problem.value_or(Finding()).fix}});
+  }
+  return list;
+}
+
+std::vector<cli::Command> DomainCommands() {
+  return {{"fleet domains", "", "Lists the domains with their certificates and hosts", "",
+           [](cli::FlagSet&) -> cli::Runner { return RunDomains; }}};
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,146 @@
+// stele fleet push and images.
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/command/exit_status.h"
+#include "src/command/go_text.h"
+#include "src/command/listing.h"
+#include "src/fleet/images/copies.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/text.h"
+#include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/image_push.h"
+#include "src/stele/fleet/listing_json.h"
+#include "src/stele/fleet/local_images.h"
+
+namespace stele::fleet {
+namespace {
+
+absl::StatusOr<std::vector<ArchivedImage>> ImagesToPush(LocalImages& local,
+                                                        const std::string& archive,
+                                                        const Words& names) {
+  if (!archive.empty()) {
+    if (names.size() > 1) return BadArguments("give at most one name with --archive");
+    return local.Read(archive, names.empty() ? "" : names[0]);
+  }
+  if (names.empty()) return BadArguments("give the names of local images, or --archive FILE");
+  std::vector<ArchivedImage> images;
+  for (const std::string& name : names) {
+    absl::StatusOr<ArchivedImage> image = local.Export(name);
+    if (!image.ok()) return image.status();
+    images.push_back(*std::move(image));
+  }
+  return images;
+}
+
+absl::Status PushAll(cli::Session& session, const std::vector<ArchivedImage>& images) {
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  absl::StatusOr<ImagePush> push = state.ok() ? ImagePush::Begin(session, *state) : state.status();
+  absl::Status status = push.status();
+  for (const ArchivedImage& image : images) {
+    if (status.ok()) status = push->Send(image);
+  }
+  if (status.ok()) status = push->Publish(images);
+  if (!status.ok()) return status;
+  for (const ArchivedImage& image : images) {
+    const PushedImage& record = image.record;
+    cli::Session::Write(session.format() == cli::Format::kJson
+                            ? JsonText({{"name", record.name}, {"id", record.id}}) + "\n"
+                            : absl::StrCat(record.name, " pushed: ", ShortId(record.id), "\n"));
+  }
+  return status;
+}
+
+cli::Runner PreparePush(cli::FlagSet& flags) {
+  auto local = std::make_shared<LocalImages>();
+  auto archive = std::make_shared<std::string>();
+  flags.Add("archive", archive.get(),
+            "Send the images in this file of `docker save`, or OCI archive");
+  local->Register(flags);
+  return [local, archive](cli::Session& session, const Words& names) {
+    const auto images = ImagesToPush(*local, *archive, names);
+    return images.ok() ? PushAll(session, *images) : images.status();
+  };
+}
+
+absl::Status RunImages(cli::Session& session, const Words& arguments) {
+  if (!arguments.empty()) return BadArguments("images takes no argument");
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return state.status();
+  const auto joined = [](const Json& list) {
+    return list.empty() ? "-" : absl::StrJoin(list.get<Words>(), ",");
+  };
+  const Json images = ImagesJson(*state);
+  std::vector<Words> rows = {{"IMAGE", "ID", "ARCH", "PUSHED", "JOBS", "ROLLBACK OF", "HOSTS"}};
+  for (const Json& image : images) {
+    const std::string name = image["name"];
+    rows.push_back({name, ShortId(image["id"]), image["arch"],
+                    image["pushed_at"].is_null()
+                        ? "earlier"
+                        : cli::OutputTime(state->images.at(name).pushed_at),
+                    joined(image["jobs"]), joined(image["rollback_of"]), joined(image["hosts"])});
+  }
+  return cli::PrintListing(session, rows, {{"images", images}});
+}
+
+absl::Status RunImagesRemove(cli::Session& session, const Words& names) {
+  if (names.empty()) return BadArguments("give the names of pushed images");
+  for (const std::string& name : names) {
+    const std::string key = ImageNameKey(CanonicalImageName(name));
+    // The guard holds if the name does not exist.
+    const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});
+    if (absent.ok() && absent->succeeded) {
+      return cli::Failure(cli::kExitError, absl::StrCat("no image was pushed as ", Quoted(name),
+                                                        "; `stele fleet images` lists them"));
+    }
+    const auto removed = absent.ok() ? CommitFor(session, {{}, {{key, std::nullopt}}}) : absent;
+    if (!removed.ok()) return removed.status();
+    cli::Session::Write(Printable(name) + " removed\n");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Json ImagesJson(const FleetState& state) {
+  std::map<std::string, NeededImage> needed = NeededImages(state);
+  std::multimap<std::string, Json> by_name;
+  const auto add = [&](const std::string& name, const std::string& id, const Json& pushed_at) {
+    const NeededImage& image = needed[id];
+    by_name.emplace(name, Json{{"name", name},
+                               {"id", id},
+                               {"arch", image.arch},
+                               {"pushed_at", pushed_at},
+                               {"jobs", image.jobs},
+                               {"rollback_of", image.previous},
+                               {"hosts", image.holders}});
+  };
+  for (const auto& [name, image] : state.images) add(name, image.id, ToJson(image.pushed_at));
+  for (const auto& [id, image] : needed) {
+    if (!image.is_named) add(image.name, id, Json());
+  }
+  Json list = Json::array();
+  for (const auto& [name, image] : by_name) list.push_back(image);
+  return list;
+}
+
+std::vector<cli::Command> ImageCommands() {
+  return {
+      {"fleet push", "<image>...", "Sends local images to the hosts, without a registry",
+       "  stele fleet push shop:2\n"
+       "  stele fleet push --archive shop.tar [shop:2]\n"
+       "\n"
+       "Only missing layers are sent. The next `run` or `apply` with that name uses the image.\n",
+       PreparePush},
+      {"fleet images", "", "Lists the images that were built or pushed, and their hosts", "",
+       [](cli::FlagSet&) -> cli::Runner { return RunImages; }},
+      {"fleet images rm", "<image>...", "Forgets the names of pushed images",
+       "  stele fleet images rm shop:2\n"
+       "\n"
+       "Jobs keep their images. The next `run` or `apply` with that name pulls from a registry.\n",
+       [](cli::FlagSet&) -> cli::Runner { return RunImagesRemove; }}};
+}
+
+}  // namespace stele::fleet
