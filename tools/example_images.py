@@ -18,6 +18,7 @@ from fleet_lab import run, write_image
 ROOT = pathlib.Path(__file__).resolve().parents[1] / "build/example/root"
 LIBRARIES = f"usr/lib/{sysconfig.get_config_var('MULTIARCH')}"
 POSTGRESQL = "usr/lib/postgresql/15"
+CREATED = "2026-01-01T00:00:00Z"  # a builder's cache compares the history
 DATA = "/var/lib/postgresql/data"
 
 ACCOUNTS = {"etc/passwd": "root:x:0:0::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n"
@@ -33,23 +34,7 @@ fi
 exec start-stop-daemon -S -c postgres -x /{POSTGRESQL}/bin/postgres -- -D {DATA} -h '*' -k /tmp
 """
 
-# Each request is an order.
-ORDER = r"""#!/bin/sh
-export PGCONNECT_TIMEOUT=5
-if id=$(psql "$DATABASE_URL" -qAtc 'insert into orders default values returning id') &&
-  visits=$(redis-cli -h "$CACHE_HOST" incr visits); then
-  printf 'Content-Type: text/plain\r\n\r\n'
-  echo "$GREETING from $(hostname): order $id, visit $visits"
-else
-  printf 'Status: 503 Service Unavailable\r\n\r\n'
-fi
-"""
-
-START_SHOP = """#!/bin/sh
-trap 'exit 0' TERM
-httpd -f -p 8000 -h /www &
-wait
-"""
+SOURCE = pathlib.Path(__file__).resolve().parents[1] / "examples/shop/app"
 
 
 class Image:
@@ -60,6 +45,16 @@ class Image:
         self.config["Env"] = [f"PATH=/bin:/usr/bin:/usr/sbin:/{POSTGRESQL}/bin"]
         self.programs, self.texts, self.trees = programs, texts or {}, trees
 
+
+SHOP_BASE = Image("localhost/shop-base:1", {}, [f"{POSTGRESQL}/bin/psql", "usr/bin/redis-cli"],
+                  {"www/index.html": "up\n"})
+# What the example's Dockerfile makes of it, for hosts that get their images by hand.
+SHOP = Image("localhost/shop:1",
+             {"Cmd": ["start-shop"],
+              "Healthcheck": {"Test": ["CMD", "wget", "-qO-", "http://127.0.0.1:8000/"]}},
+             SHOP_BASE.programs,
+             {**SHOP_BASE.texts, "bin/start-shop": (SOURCE / "start-shop").read_text(),
+              "www/cgi-bin/order": (SOURCE / "order").read_text()})
 
 IMAGES = [
     Image("localhost/nginx:1", {"Cmd": ["nginx", "-g", "daemon off;"], "StopSignal": "SIGQUIT"},
@@ -74,11 +69,7 @@ IMAGES = [
                                                "lib/dict_snowball.so")],
           {"bin/start-postgres": START_POSTGRES, "usr/share/zoneinfo/.keep": ""},
           ["usr/share/postgresql"]),
-    Image("localhost/shop:1",
-          {"Cmd": ["start-shop"],
-           "Healthcheck": {"Test": ["CMD", "wget", "-qO-", "http://127.0.0.1:8000/"]}},
-          [f"{POSTGRESQL}/bin/psql", "usr/bin/redis-cli"],
-          {"bin/start-shop": START_SHOP, "www/cgi-bin/order": ORDER, "www/index.html": "up\n"}),
+    SHOP,
 ]
 
 
@@ -132,6 +123,7 @@ def write_archive(path: pathlib.Path, images: Sequence[Image] = IMAGES) -> None:
         for image in images:
             layers = [add(busybox, ".tar"), add(layer_of(image), ".tar")]
             config = {"architecture": architecture, "os": "linux", "config": image.config,
+                      "created": CREATED, "history": [{"created": CREATED} for _ in layers],
                       "rootfs": {"type": "layers",
                                  "diff_ids": ["sha256:" + name[:-4] for name in layers]}}
             manifest.append({"Config": add(json.dumps(config).encode(), ".json"),

@@ -311,6 +311,7 @@ class Lab:
         self.image = self.directory / "image.tar"
         self.endpoints = ""
         self.hosts: list[Host] = []
+        self.others: list[tuple[Host, pathlib.Path]] = []
         self.is_started = False
 
     def start(self) -> None:
@@ -330,9 +331,16 @@ class Lab:
         self.hosts[-1].boot()
         return self.hosts[-1]
 
+    def adopt(self, machine: Host, directory: pathlib.Path) -> None:
+        """For a machine that is no host of the fleet. `close` ends it and removes the directory."""
+        self.others.append((machine, directory))
+
     def close(self) -> None:
         for host in self.hosts:
             host.kill()
+        for machine, other_directory in self.others:
+            machine.kill()
+            shutil.rmtree(other_directory)
         if self.is_started:
             subprocess.run(["ip", "link", "delete", LINK], capture_output=True, check=False)
             self.switch.end()

@@ -3,15 +3,19 @@
 usage: fleet_up.py PROGRAM_DIRECTORY PORT [--once]
 """
 
+import os
 import pathlib
+import secrets
 import signal
 import subprocess
 import sys
 
 import example_images
 from fleet_lab import IMAGE, Lab, die_with_parent, run, wait_until
+from fleet_workshop import Workshop
 
 ZONES = ["a", "a", "b"]
+TOUR_FILES = pathlib.Path("build/fleet")
 
 
 def start_store(lab: Lab, port: int) -> "subprocess.Popen[bytes]":
@@ -27,12 +31,30 @@ def start_store(lab: Lab, port: int) -> "subprocess.Popen[bytes]":
             stdout=log, stderr=log, start_new_session=True, preexec_fn=die_with_parent)
 
 
+def prepare_tour(lab: Lab) -> None:
+    """A builder and a CA for the user, who need not be root."""
+    workshop = Workshop(lab)
+    archive = lab.directory / "base.tar"
+    example_images.write_archive(archive, [example_images.SHOP_BASE])
+    workshop.cli("load", "--input", str(archive))
+    workshop.start_ca(lab.hosts[0].address)
+    (workshop.shared / "env").write_text(
+        f"export STELE_BUILDER={workshop.builder} CA_URL={workshop.acme_url}\n")
+    for path in workshop.shared, *workshop.shared.iterdir():
+        os.chown(path, int(os.environ.get("SUDO_UID", 0)), -1)
+    TOUR_FILES.unlink(missing_ok=True)
+    TOUR_FILES.symlink_to(workshop.shared)
+
+
 def serve(lab: Lab, port: int, once: bool) -> None:
     stele = [str(lab.programs / "stele"), f"--endpoints=127.0.0.1:{port}", "fleet"]
     images = lab.directory / "example.tar"
-    example_images.write_archive(images)
+    example_images.write_archive(
+        images, [each for each in example_images.IMAGES if each is not example_images.SHOP])
+    key = lab.directory / "secret.key"
+    key.write_text(secrets.token_hex(32))
     for zone in ZONES:
-        host = lab.add_host([f"--label=zone={zone}"])
+        host = lab.add_host([f"--label=zone={zone}", f"--secret-key={key}"])
         host.cli("load", "--input", str(images))
         print(f"{host.name} is at {host.address}", flush=True)
     wait_until(f"all agents have registered; see the logs in {lab.directory}",
@@ -41,10 +63,12 @@ def serve(lab: Lab, port: int, once: bool) -> None:
         run([*stele, "run", "web", f"--image={IMAGE}", "--count=3", "--port=8000"])
         print(run([*stele, "ps"]), end="")
         return
+    prepare_tour(lab)
     print(f"""
 The fleet is up at 127.0.0.1:{port} (logs in {lab.directory}). Try, in another terminal:
 
-  {' '.join(stele)} apply -f examples/shop/compose.yaml
+  . {TOUR_FILES}/env
+  {' '.join(stele)} apply --build -f examples/shop/compose.yaml
   curl http://{lab.hosts[0].address}:8080
   {' '.join(stele)} ps
 

@@ -1,4 +1,4 @@
-# An ordinary Compose file. `./dev up --fleet` makes its images from Debian's packages.
+# An ordinary Compose file. `./dev up --fleet` makes its other images from Debian's packages.
 services:
   proxy:
     image: localhost/nginx:1
@@ -6,8 +6,11 @@ services:
     volumes: ["./nginx.conf:/etc/nginx/nginx.conf:ro"]
     depends_on:
       app: {condition: service_healthy}
+    x-stele:
+      domains: ["${COMPOSE_PROJECT_NAME:-shop}.example.com"]
 
   app:
+    build: app
     image: localhost/shop:1
     environment:
       GREETING: ${GREETING:-hello}

@@ -31,6 +31,7 @@ class Fleet(contextlib.ExitStack):
         self.lab = fleet_lab.Lab(site.server.parent)
         self.acknowledged = []
         self.job = "db"
+        self.archive = None  # of the job's image, once that is a pushed one
         self.store_may_differ = False
 
     def open(self):
@@ -74,8 +75,11 @@ class Fleet(contextlib.ExitStack):
     def apply(self):
         command = ["sh", "-c", WRITER.replace("$", "$$"), *map(str, self.listener.getsockname())]
         file = self.site.root / "compose.yaml"
+        if self.archive:  # a restored store may not know it
+            self.site.admin("fleet", "push", "--archive", self.archive, "pushed")
         file.write_text(json.dumps({"name": "drill", "services": {self.job: {
-            "image": fleet_lab.IMAGE, "command": command, "volumes": ["data:/data"],
+            "image": "pushed" if self.archive else fleet_lab.IMAGE, "command": command,
+            "volumes": ["data:/data"],
             "deploy": {"update_config": {"monitor": "1s"}}}}}))
         self.site.admin("fleet", "apply", "--prune", "-f", file)
 

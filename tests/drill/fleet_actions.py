@@ -24,6 +24,16 @@ def rename_a_service(_drill, fleet):
 
 
 @fleet_action
+def push_a_new_image(_drill, fleet):
+    builder, fleet.archive = fleet.lab.hosts[0], fleet.lab.directory / "pushed.tar"
+    fleet.archive.unlink(missing_ok=True)
+    builder.import_image(fleet.lab.image, "localhost/new", "/bin/hello")
+    builder.cli("save", f"--output={fleet.archive}", "localhost/new")
+    builder.cli("rmi", "localhost/new")
+    fleet.apply()
+
+
+@fleet_action
 def move_a_volume(drill, fleet):
     _, target = fleet.home_and_other()
     drill.site.admin("fleet", "volumes", "move", "drill/data", "--to", target.name)

@@ -246,12 +246,32 @@ services:
     x-other: 1
 )");
   EXPECT_EQ(file.jobs[0].name, "my-app");
+  EXPECT_TRUE(file.unbuilt.at("my-app")) << "`apply` warns of it";
   EXPECT_THAT(
       file.warnings,
       ElementsAre(HasSubstr(":1: version: ignored"), HasSubstr("are \"my-app\""),
-                  HasSubstr(":5: services.My.App.build: ignored"),
                   HasSubstr(":6: services.My.App.depends_on: ignored"), HasSubstr("no-break space"),
                   HasSubstr("no shell runs this"), HasSubstr("did you mean x-stele?")));
+}
+
+TEST_F(ComposeTest, BuildIsReadOnlyWhenItIsUsed) {
+  const std::string text = R"(services:
+  web:
+    platform: linux/arm64
+    build: {context: app, dockerfile: Other, target: small, args: [A=1 2, FROM_CALLER, UNSET], ulimits: 1}
+)";
+  EXPECT_EQ(Accepted(text).jobs[0].spec.container.image, "p-web");
+  EXPECT_FALSE(Accepted(text).unbuilt.at("web"));
+  options_.builds = true;
+  options_.environment = {{"FROM_CALLER", "x"}};
+  EXPECT_THAT(Errors(text), ::testing::UnorderedElementsAre(HasSubstr("is not a directory"),
+                                                            HasSubstr("ulimits: not supported")));
+  Save("app/Other", "");
+  const ComposeFile file = Accepted(absl::StrReplaceAll(text, {{", ulimits: 1", ""}}));
+  ASSERT_EQ(file.builds.size(), 1U);
+  EXPECT_EQ(file.builds[0].dockerfile, directory_ + "/app/Other");
+  EXPECT_THAT(file.builds[0].flags, ElementsAre("--build-arg=A=1 2", "--build-arg=FROM_CALLER=x",
+                                                "--target=small", "--platform=linux/arm64"));
 }
 
 TEST_F(ComposeTest, ReportsAllErrorsWithTheirLines) {
@@ -267,7 +287,7 @@ TEST_F(ComposeTest, ReportsAllErrorsWithTheirLines) {
     deploy:
       replica: 2
   db:
-    build: .
+    user: a
 models: [other]
 )"),
       ElementsAre("c.yaml:4: services.web.enviroment: unknown key; did you mean environment?",

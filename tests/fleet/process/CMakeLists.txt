@@ -54,3 +54,15 @@ foreach(name volumes database volume_identity volume_restore volume_sharing volu
   stele_add_test(stele_fleet_${name}_test LONG SERIAL TIMEOUT 1500 LABELS process
                  COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${programs})
 endforeach()
+
+stele_add_test(stele_fleet_images_test.short TIMEOUT 600 LABELS process short
+               COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/images_test.py ${programs} -k RefusalTest)
+foreach(engine podman docker)
+  stele_add_test(stele_fleet_images_${engine}_test LONG SERIAL TIMEOUT 900 LABELS process
+                 COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/images_test.py ${programs} --engine ${engine})
+endforeach()
+foreach(engine podman docker)
+  stele_add_test(stele_fleet_newest_images_${engine}_test LONG SERIAL TIMEOUT 900 LABELS process
+                 COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/images_test.py ${programs} --engine ${engine}
+                         --newest -k TravelTest)
+endforeach()

@@ -168,6 +168,12 @@ class RolesTest(LabCase):
         self.assertIn("exec-tickets/web/",
                       self.stele("fleet", "exec", "web", "true", code=1).stderr)
         self.stele("put", "/stele/fleet/hosts/host1/instances/x", "{}", code=1)
+        archive = self.lab.directory / "pushed.tar"
+        self.hosts[0].cli("save", f"--output={archive}", fleet_lab.IMAGE)
+        push = ["fleet", "push", f"--archive={archive}", "pushed"]
+        self.assertIn("permission denied", self.stele(*push, user=reader, code=1).stderr)
+        self.stele(*push)
+        self.assertIn("permission denied", self.stele("fleet", "tls", "disable", code=1).stderr)
 
         root = ["--user=root:secret"]
         self.stele("role", "grant-permission", "fleet-reader", "--prefix", "write",

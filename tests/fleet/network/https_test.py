@@ -1,0 +1,308 @@
+"""Domains get certificates from a real ACME server, and every host serves them."""
+
+import http.client
+import json
+import os
+import pathlib
+import socket
+import ssl
+import sys
+import threading
+import time
+
+import grpc
+
+from network_case import NetworkCase, attachment, job, lab_case, on_host
+from lab_case import fleet_lab
+
+from fleet_workshop import Workshop  # lab_case has extended the path
+
+SITE = "site.example.com"
+ORDERS = "/stele/fleet/network/tls/orders/"
+
+# Port 9000 returns the request's headers, and echoes after an upgrade. Port 9001 echoes with gRPC.
+SERVER = """
+import base64, concurrent.futures, grpc, hashlib, http.server, json
+class Echo(grpc.GenericRpcHandler):
+    def service(self, details):
+        return grpc.stream_stream_rpc_method_handler(lambda requests, context: requests)
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    def do_GET(self):
+        if self.headers["Upgrade"]:
+            key = self.headers["Sec-WebSocket-Key"] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+            self.send_response(101)
+            self.send_header("Connection", "Upgrade")
+            self.send_header("Upgrade", "websocket")
+            self.send_header("Sec-WebSocket-Accept",
+                             base64.b64encode(hashlib.sha1(key.encode()).digest()).decode())
+            self.end_headers()
+            self.close_connection = True
+            return self.wfile.write(self.rfile.readline())
+        body = json.dumps({name.lower(): value for name, value in self.headers.items()}).encode()
+        self.wfile.write(b"HTTP/1.1 200 OK\\r\\nContent-Length: %d\\r\\n\\r\\n%s" % (len(body), body))
+server = grpc.server(concurrent.futures.ThreadPoolExecutor(), [Echo()])
+server.add_insecure_port("0.0.0.0:9001")
+server.start()
+web = http.server.ThreadingHTTPServer(("", 9000), Handler)
+print("listening", flush=True)
+web.serve_forever()
+"""
+
+
+class HttpsCase(NetworkCase):
+    lifetime_s = 90 * 86400
+
+    @classmethod
+    def prepare_store(cls):
+        cls.key = cls.lab.directory / "secret.key"
+        cls.key.write_text(os.urandom(32).hex())
+        cls.host_flags = [[f"--secret-key={cls.key}"] for _ in cls.host_flags]
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.workshop = Workshop(cls.lab)
+        cls.workshop.start_ca(cls.hosts[-1].address, cls.lifetime_s)
+        cls.wait_for_subnets()
+
+    @classmethod
+    def enable(cls, *flags, code=0):
+        return cls.stele("fleet", "tls", "enable", "--email=admin@example.com",
+                         f"--acme={cls.workshop.acme_url}", f"--acme-ca={cls.workshop.acme_ca}",
+                         *flags, code=code)
+
+    def domains(self):
+        listed = json.loads(self.stele("fleet", "domains", "-w", "json").stdout)["domains"]
+        return {domain["name"]: domain for domain in listed}
+
+    def issued(self):
+        return self.workshop.ca.log_path.read_text().count("Issued certificate")
+
+    def secure_socket(self, host, name, authority=None, first=b""):
+        raw = socket.create_connection((host.address, 443), timeout=10)
+        raw.sendall(first)
+        context = ssl.create_default_context(cafile=authority or self.workshop.root_ca)
+        return context.wrap_socket(raw, server_hostname=name)
+
+    def connect(self, host, name, **how):
+        connection = http.client.HTTPConnection(name)
+        connection.sock = self.secure_socket(host, name, **how)
+        return connection
+
+    def fetch(self, host, name=SITE, headers=None, **how):
+        connection = self.connect(host, name, **how)
+        try:
+            connection.request("GET", "/", headers=headers or {})
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        finally:
+            connection.close()
+
+
+class ProxyTest(HttpsCase):
+    host_flags = [[], []]
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.workshop.point("wrong.example.com", [cls.workshop.address])
+        cls.deploy({"web": job("site", [attachment("site.default", "web")], on_host("host1"), domains=[
+            {"name": SITE, "port": 9000}, {"name": "rpc.example.com", "port": 9001},
+            {"name": "wrong.example.com", "port": 9000}, {"name": "a.own.example.com", "port": 9000},
+            {"name": "plain.example.com", "port": 9000, "https": False}])})
+        server = cls.containers_of("web")[0].start(sys.executable, "-c", SERVER)
+        cls.addClassCleanup(server.communicate)
+        cls.addClassCleanup(cls.hosts[0].kill)
+        assert server.stdout.readline() == "listening\n"
+        cls.enabled = cls.enable(code=1)
+
+    def test_a_domain_that_fails_holds_up_no_other(self):
+        self.assertRegex(self.enabled.stderr, "wrong.example.com has no certificate.*the CA says")
+        self.assertEqual({name: (each["state"], len(each["hosts"]))
+                          for name, each in self.domains().items()},
+                         {SITE: ("https", 2), "rpc.example.com": ("https", 2),
+                          "a.own.example.com": ("https", 2), "wrong.example.com": ("failed", 2),
+                          "plain.example.com": ("http", 2)})
+        self.assertEqual(self.issued(), 3)
+        self.assertEqual(self.records(ORDERS)["wrong.example.com"]["attempts"], 1)
+        self.assertIn("wrong.example.com", self.stele("status", "--fleet", code=3).stdout)
+        self.assertNotIn("PRIVATE KEY", self.stele("get", "--prefix", "/stele/").stdout)
+        self.workshop.point("wrong.example.com", [self.hosts[0].address])
+        self.stele("fleet", "tls", "retry", "wrong.example.com")
+        self.stele("status", "--fleet")
+
+    def test_http_is_redirected_except_for_challenges(self):
+        host = self.hosts[1]
+        curl = ["curl", "-sS", "--noproxy", "*", "--cacert", str(self.workshop.root_ca), "-o", "/dev/null",
+                "--connect-to", f"::{host.address}:", "-L", "-w",
+                "%{url_effective} %{http_version} %{http_code}"]
+        self.assertEqual(fleet_lab.run([*curl, f"http://{SITE}/a?b=c"]), f"https://{SITE}/a?b=c 2 200")
+        own = f"http://{SITE}/.well-known/acme-challenge/of-the-job"
+        self.assertEqual(fleet_lab.run([*curl, own]), f"{own} 1.1 200")
+        self.assertEqual(lab_case.get(host.address, headers={"Host": "plain.example.com"})[0], 200)
+        self.assertEqual(self.fetch(host, headers={"Host": "plain.example.com"})[0], 421)
+
+    def test_only_a_trusted_proxy_names_the_client(self):
+        host, caller = self.hosts[1], fleet_lab.CALLER_ADDRESS
+        forged = {"X-Forwarded-For": "192.0.2.7", "X-Forwarded-Proto": "https", "X-Real-IP": "1.2.3.4"}
+
+        def seen(answer):
+            headers = json.loads(answer[1])
+            return [headers.get(name.lower()) for name in forged]
+
+        def is_redirected():
+            return lab_case.get(host.address, headers={"Host": SITE, **forged})[0] == 308
+
+        self.assertEqual(seen(self.fetch(host, headers=forged)), [caller, "https", None])
+        self.assertTrue(is_redirected())
+        self.stele("fleet", "tls", "enable", f"--trusted-proxy={caller}")
+        self.assertEqual(seen(lab_case.get(host.address, headers={"Host": SITE, **forged})),
+                         [f"192.0.2.7, {caller}", "https", "1.2.3.4"])
+        self.assertEqual(seen(self.fetch(host)), [caller, "https", None])
+        self.stele("fleet", "tls", "enable", "--proxy-protocol")
+        header = b"PROXY TCP4 192.0.2.9 192.0.2.1 1000 443\r\n"
+        self.assertEqual(seen(self.fetch(host, headers=forged, first=header)),
+                         ["192.0.2.9", "https", None])
+        self.stele("fleet", "tls", "enable", "--trusted-proxy=none")
+        self.assertTrue(is_redirected())
+
+    def test_websockets_and_grpc_pass(self):
+        host = self.hosts[1]
+        with self.secure_socket(host, SITE) as raw, raw.makefile("rwb", buffering=0) as stream:
+            stream.write(b"GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                         b"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n" % SITE.encode())
+            self.assertIn(b" 101 ", list(iter(stream.readline, b"\r\n"))[0])
+            stream.write(b"both ways\n")
+            self.assertEqual(stream.readline(), b"both ways\n")
+        with grpc.secure_channel(
+                f"{host.address}:443", grpc.ssl_channel_credentials(self.workshop.root_ca.read_bytes()),
+                [("grpc.ssl_target_name_override", "rpc.example.com"),
+                 ("grpc.enable_http_proxy", 0)]) as channel:
+            echoes = channel.stream_stream("/echo/Echo")(iter([b"one", b"two"]), timeout=20)
+            self.assertEqual(list(echoes), [b"one", b"two"])
+
+    def test_with_an_own_certificate(self):
+        files = {}
+        for name, kind in ("good", "rsa:2048"), ("other", "rsa:2048"), ("weak", "rsa:1024"):
+            files[name] = [str(self.lab.directory / f"{name}.{end}") for end in ("pem", "key")]
+            fleet_lab.run(["openssl", "req", "-x509", "-newkey", kind, "-nodes", "-subj", "/CN=own",
+                           "-addext", "subjectAltName=DNS:*.own.example.com", "-days", "100",
+                           "-out", files[name][0], "-keyout", files[name][1]])
+
+        def add(name, certificate, key, code=0):
+            return self.stele("fleet", "tls", "add", name, f"--secret-key={self.key}", code=code,
+                              *[f"--cert-file={files[certificate][0]}", f"--key-file={files[key][1]}"])
+
+        self.assertIn("not the certificate's", add("*.own.example.com", "good", "other", 3).stderr)
+        self.assertIn("do not include", add(SITE, "good", "good", 3).stderr)
+        self.assertIn("too small", add("*.own.example.com", "weak", "weak", 3).stderr)
+        certificate = pathlib.Path(files["good"][0])
+        trusted = self.lab.directory / "trusted.pem"
+        trusted.write_text(certificate.read_text())
+        certificate.write_text(certificate.read_text().replace("\n", "\r\n"), encoding="utf-16")
+        add("*.own.example.com", "good", "good")
+        for host in self.hosts:
+            self.assertEqual(self.fetch(host, "a.own.example.com", authority=trusted)[0], 200)
+        self.stele("fleet", "tls", "rm", "*.own.example.com")
+        self.assertEqual(self.fetch(self.hosts[0], "a.own.example.com")[0], 200)
+
+
+class RenewalTest(HttpsCase):
+    lifetime_s = 120
+
+    def keep_asking(self, host, ending, results):
+        """Twenty requests on each connection, and none is repeated."""
+        while not ending.is_set():
+            try:
+                connection = self.connect(host, SITE)
+                serial = connection.sock.getpeercert()["serialNumber"]
+                connection.auto_open = False
+                for _ in range(20):
+                    connection.request("GET", "/")
+                    response = connection.getresponse()
+                    response.read()
+                    results.append((response.status, serial))
+                    if response.will_close or ending.wait(0.05):
+                        break
+                connection.close()
+            except (OSError, http.client.HTTPException) as error:
+                results.append((repr(error), time.strftime("%T")))
+                ending.wait(0.05)
+
+    def test_renewals_a_killed_host_and_a_reboot_without_the_store(self):
+        # Only the first two can order, and the job is on the third, whose proxy the CA asks.
+        *ordering, serving = self.hosts
+        serving.agent.end()
+        serving.environment["PATH"] = f"{fleet_lab.ENGINE_ROOT}/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"
+        serving.start_agent()
+        self.deploy({"web": job("site", [attachment("site.default", "web")], on_host(serving.name),
+                                domains=[{"name": SITE, "port": 8000}])})
+        self.enable()
+        self.assertEqual(self.issued(), 1)
+        endings, results = ({host: kind() for host in self.hosts} for kind in (threading.Event, list))
+        threads = {host: threading.Thread(target=self.keep_asking, daemon=True,
+                                          args=(host, endings[host], results[host]))
+                   for host in self.hosts}
+        for thread in threads.values():
+            thread.start()
+
+        def await_serials(count):
+            self.wait(f"{count} certificates were served",
+                      lambda: len({serial for _, serial in list(results[serving])}) >= count)
+
+        await_serials(2)
+        self.wait("the next renewal begins", lambda: self.records(ORDERS))
+        victim = next(each for each in ordering if each.name == self.records(ORDERS)[SITE]["host"])
+        failures = [each for each in results.pop(victim) if each[0] != 200]
+        victim.kill()
+        self.assertEqual(self.records(ORDERS)[SITE]["host"], victim.name)
+        await_serials(3)
+        await_serials(4)
+        for host, thread in threads.items():
+            endings[host].set()
+            thread.join()
+        failures += [each for answers in results.values() for each in answers if each[0] != 200]
+        self.assertEqual(failures, [])
+        print(f"{sum(map(len, results.values()))} requests, {self.issued()} certificates")
+        self.assertLessEqual(self.issued(), 5)
+
+        survivor = next(each for each in ordering if each is not victim)
+        self.kill_store()
+        self.addCleanup(self.start_store)
+        survivor.kill()
+        survivor.boot()
+
+        def serves():
+            try:
+                return self.fetch(survivor)[0] == 200
+            except OSError:
+                return False
+        self.wait("the host serves HTTPS again", serves)
+
+
+class IdleTest(HttpsCase):
+    def test_an_idle_agent_is_small(self):
+        self.stele("fleet", "push", f"--builder={self.workshop.builder}", fleet_lab.IMAGE)
+        self.deploy({"web": job("site", [attachment("site.default", "web")], on_host("host1"),
+                                domains=[{"name": SITE, "port": 8000}])})
+        self.enable()
+
+        def ticks(host):
+            fields = pathlib.Path(f"/proc/{host.agent.pid}/stat").read_text().rpartition(")")[2].split()
+            return sum(map(int, fields[11:15]))
+
+        time.sleep(10)
+        before, seconds = {host: ticks(host) for host in self.hosts}, 60
+        time.sleep(seconds)
+        for host in self.hosts:
+            share = (ticks(host) - before[host]) / os.sysconf("SC_CLK_TCK") / seconds
+            pages = int(pathlib.Path(f"/proc/{host.agent.pid}/statm").read_text().split()[1])
+            mebibytes = pages * os.sysconf("SC_PAGE_SIZE") / 2**20
+            print(f"{host.name}: {share:.2%} of a core, {mebibytes:.0f} MiB")
+            self.assertLess(share, 0.005)
+            self.assertLess(mebibytes, 50)
+
+
+if __name__ == "__main__":
+    lab_case.main()

@@ -1,0 +1,188 @@
+"""Images are built on one machine and travel between the hosts, without a registry."""
+
+import gzip
+import hashlib
+import http.client
+import json
+import os
+import shutil
+
+from lab_case import LabCase, fleet_lab, get, main
+
+from fleet_workshop import Workshop  # lab_case has extended the path
+
+DOCKERFILE = f"""FROM {fleet_lab.IMAGE}
+COPY large /large
+COPY page /www/index.html
+HEALTHCHECK --interval=1s CMD ["wget", "-qO-", "http://127.0.0.1:8000/"]
+CMD ["sh", "-c", "trap 'exit 0' TERM; httpd -f -p 8000 -h /www & wait"]
+"""
+COMPOSE = """name: site
+services:
+  web:
+    build: .
+    ports: ["8080:8000"]
+    deploy: {update_config: {monitor: 1s, order: stop-first}}
+"""
+
+
+class ImagesCase(LabCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.workshop = Workshop(cls.lab)
+        cls.source = cls.lab.directory / "source"
+        cls.source.mkdir()
+        (cls.source / "Dockerfile").write_text(DOCKERFILE)
+        (cls.source / "compose.yaml").write_text(COMPOSE)
+        (cls.source / "large").write_bytes(os.urandom(20 << 20))
+
+    def apply(self, page, *flags, **how):
+        (self.source / "page").write_text(page)
+        return self.stele("fleet", "apply", "-f", self.source / "compose.yaml",
+                          f"--builder={self.workshop.builder}", *flags, **how)
+
+    def images(self):
+        return json.loads(self.stele("fleet", "images", "-w", "json").stdout)["images"]
+
+    def await_page(self, host, text):
+        def shows():
+            try:
+                return get(f"{host.address}:8080")[1] == text
+            except (OSError, http.client.HTTPException):
+                return False
+        fleet_lab.wait_until(f"{host.name} serves {text}", shows)
+
+
+class TravelTest(ImagesCase):
+    def await_two_copies(self, *gone):
+        def has_them():
+            return all(len(set(image["hosts"]) - {host.name for host in gone}) >= 2
+                       for image in self.images())
+        fleet_lab.wait_until("each image is on two hosts", has_them)
+
+    def test_one_line_is_one_layer_and_the_builder_is_not_needed_again(self):
+        self.assertIn("add --build", self.apply("one", code=3).stderr)
+        self.assertIn("sent 3 of 3 layers", self.apply("one", "--build").stderr)
+        self.await_page(self.hosts[2], "one")
+        again = self.apply("one", "--build")
+        self.assertIn("web unchanged", again.stdout)
+        self.assertIn("sent 0 of 3 layers", again.stderr)
+        changed = self.apply("two", "--build")
+        self.assertRegex(changed.stderr, r"sent 1 of 3 layers \([\d.]+ k?B\)")
+        self.assertIn("changed image", changed.stdout)
+        self.await_page(self.hosts[2], "two")
+        self.await_two_copies()
+
+        self.workshop.kill()
+        self.assertIn("web unchanged", self.apply("not built").stdout)
+        first, second = (host for host in self.hosts if host.name in self.images()[0]["hosts"][:2])
+        first.kill()
+        added = self.lab.add_host()
+        self.await_two_copies(first)
+        for host in self.hosts:
+            if host not in (first, added):
+                self.stele("fleet", "drain", host.name, "--detach")
+        self.await_page(added, "two")
+        fleet_lab.wait_until("the added host has both",
+                             lambda: all(added.name in each["hosts"] for each in self.images()))
+        second.kill()
+        self.stele("fleet", "rollback", "web", "--detach")
+        self.await_page(added, "one")
+        self.assertEqual({each["host"] for each in self.instances("web")
+                          if each["state"] == "ready"}, {added.name})
+
+
+class RefusalTest(ImagesCase):
+    host_flags = [[], []]
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        (cls.source / "large").write_bytes(b"small")
+
+    def test_a_full_disk_and_another_architecture_stop_nothing(self):
+        self.apply("one", "--build")
+        before = self.containers()
+        host = self.host_of(self.instances("web")[0])
+        blobs = host.directory / "agent/images/blobs"
+        fleet_lab.run([*host.namespaces.enter, "mount", "-t", "tmpfs", "-o", "size=8m", "full",
+                       str(blobs)])
+        self.assertRegex(self.apply("two", "--build", code=1).stderr,
+                         f"nothing has changed, because {host.name} runs web.*too full")
+        fleet_lab.run([*host.namespaces.enter, "umount", str(blobs)])
+        archive = self.archive_with(architecture="s390x")
+        self.assertIn("built for s390x",
+                      self.stele("fleet", "push", f"--archive={archive}", "site-web", code=1).stderr)
+        self.assertIn("web unchanged", self.apply("two").stdout)
+        self.assertEqual(self.containers(), before)
+
+    def archive_with(self, damages=False, **settings):
+        """The lab's image as an OCI archive with one more layer, which is compressed."""
+        directory = self.lab.directory / "layout"
+        shutil.rmtree(directory, ignore_errors=True)
+        (directory / "blobs/sha256").mkdir(parents=True)
+
+        def add(content):
+            digest = hashlib.sha256(content).hexdigest()
+            (directory / "blobs/sha256" / digest).write_bytes(content)
+            return {"digest": f"sha256:{digest}"}
+
+        layer = self.lab.image.read_bytes() + bytes(512 if damages else 1024)
+        config = {"architecture": fleet_lab.run(["dpkg", "--print-architecture"]).strip(),
+                  "os": "linux", "config": {"Cmd": ["/bin/hello"]}, **settings,
+                  "rootfs": {"type": "layers",
+                             "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]}}
+        manifest = {"config": add(json.dumps(config).encode()),
+                    "layers": [add(gzip.compress(layer + b"x" * damages, 1))]}
+        (directory / "index.json").write_text(
+            json.dumps({"manifests": [add(json.dumps(manifest).encode())]}))
+        return shutil.make_archive(str(directory), "tar", directory)
+
+    def test_digests_are_checked(self):
+        push = ["fleet", "push", "--archive"]
+        self.assertIn("does not match its digest",
+                      self.stele(*push, self.archive_with(damages=True), "tool", code=1).stderr)
+        self.assertIn("add a name", self.stele(*push, self.archive_with(), code=1).stderr)
+        self.assertIn("no image", self.stele(*push, self.lab.image, "tool", code=1).stderr)
+        self.stele(*push, self.archive_with(), "tool")
+        # The second host has not loaded it yet, and must fetch a good copy first.
+        image = next(each for each in self.images() if each["name"] == "tool:latest")
+        host = next(each for each in self.hosts if image["id"] not in each.cli("images"))
+        for blob in (host.directory / "agent/images/blobs").iterdir():
+            if blob.stat().st_size > 100_000:
+                blob.write_bytes(gzip.compress(b"rotten"))
+        self.stele("fleet", "run", "tool", "--image=tool", f"--constraint=host=={host.name}")
+        self.assertEqual(self.jobs()["tool"]["image_id"], image["id"])
+
+    def test_only_a_deployer_may_push(self):
+        connection = http.client.HTTPConnection(f"{self.hosts[0].address}:2390", timeout=20)
+        for method, path in ("POST", "blob?offset=0&digest="), ("GET", "provide?id="):
+            connection.request(method, f"/v1/images/{path}{'0' * 64}", b"",
+                               {"Authorization": "Bearer guessed"})
+            self.assertEqual(connection.getresponse().status, 403)
+            connection.close()
+
+    def test_buildah_builds_too(self):
+        buildah = fleet_lab.DOCKER_ROOT / "usr/bin/buildah"
+        if self.engine != "docker":
+            return  # it is unpacked with Docker
+        wrapper = self.lab.directory / "buildah"
+        wrapper.write_text(f'#!/bin/sh\nexec {buildah} --root {self.lab.directory}/buildah-root '
+                           f'--runroot {self.lab.directory}/buildah-run --storage-driver vfs "$@"\n')
+        wrapper.chmod(0o755)
+        source = self.lab.directory / "inline"
+        source.mkdir()
+        shutil.copy(self.lab.image, source)
+        (source / "compose.yaml").write_text(json.dumps({"services": {"inline": {"build": {
+            "args": {"WORD": "built"},
+            "dockerfile_inline": "FROM scratch\nARG WORD\nADD image.tar /\nENV GREETING=$$WORD\n"
+                                 'CMD ["/bin/hello"]'}}}}))
+        words = ["fleet", "apply", "-f", source / "compose.yaml", "--build", f"--builder={wrapper}"]
+        self.stele(*words)
+        self.wait_for_log("inline", "built from")
+        self.assertIn("inline unchanged", self.stele(*words).stdout)
+
+
+if __name__ == "__main__":
+    main()
