@@ -291,6 +291,7 @@ def switch_to_a_standby_and_back(drill, site):
     standby = site.new_member()
     standby.flags += follow_flags(site.members)
     standby.start("--init").ready()
+    site.admin("quota", "set", "--prefix=/drill/small/", "--bytes=10", members=[standby])
     switch_to(drill, site, [standby], site.members)
     acknowledged = dict(drill.load.acknowledged)
     expect_state(site.keys(LOG, standby), drill.load, acknowledged)

@@ -27,7 +27,11 @@ void FindHosts(const FleetState& state, const Certificate* certificate, DomainSt
   const int64_t revision = std::max(state.tls.RevisionOf(kTlsChangeKey),
                                     certificate == nullptr ? 0 : certificate->mod_revision);
   for (const auto& [name, stored] : state.hosts) {
-    if (!stored.host || stored.host->subnet.empty() || HasFaultFor(*stored.host, domain)) continue;
+    if (!stored.host || stored.host->subnet.empty()) continue;
+    if (HasFaultFor(*stored.host, domain)) {
+      domain.failing.push_back(name);
+      continue;
+    }
     (stored.host->network.tls_revision >= revision ? domain.hosts : domain.lagging).push_back(name);
   }
 }
@@ -41,12 +45,13 @@ std::optional<Finding> OrderProblem(const FleetState& state, const std::string& 
                    "that key: stele fleet tls enable"};
   }
   if (order == state.tls.orders.end() || order->second.problem.empty()) return std::nullopt;
+  const bool is_answer = order->second.problem.starts_with("the CA says");
   return Finding{
       "", "", absl::StrCat("the order failed on ", order->second.host, ": ", order->second.problem),
-      absl::StrCat("check that its DNS records lead to port 80 of the hosts. The next "
-                   "attempt is at ",
-                   MinuteText(order->second.retry_at), "; to make it now: stele fleet tls retry ",
-                   name)};
+      absl::StrCat(is_answer ? "check that its DNS records lead to port 80 of the hosts"
+                             : "check the URL of --acme, and that the hosts reach it",
+                   ". The next attempt is at ", MinuteText(order->second.retry_at),
+                   "; to make it now: stele fleet tls retry ", name)};
 }
 
 std::optional<Finding> CertificateProblem(const FleetState& state, const std::string& name,
@@ -64,11 +69,11 @@ std::optional<Finding> CertificateProblem(const FleetState& state, const std::st
     return Finding{"", "", "none can be ordered for a wildcard",
                    add + "; or give the domain `https: false`"};
   }
-  if (orders && !certificate->acme.empty()) return std::nullopt;
+  if (orders && !certificate->acme.empty()) return OrderProblem(state, name);
   const absl::Duration warning =
       std::min(kOwnCertificateWarning, (certificate->not_after - certificate->not_before) / 3);
   if (now < certificate->not_after - warning) return std::nullopt;
-  return Finding{"", "", "nothing renews it", add};
+  return Finding{"", "", "nothing renews it", add + "; or remove it: stele fleet tls rm"};
 }
 
 DomainState StateOfDomain(const FleetState& state, const std::string& job, const Domain& domain,
@@ -89,6 +94,7 @@ DomainState StateOfDomain(const FleetState& state, const std::string& job, const
     result.state = now < certificate->not_after ? "https" : "expired";
     result.issuer = certificate->acme.empty() ? "own" : certificate->acme;
     result.expires = certificate->not_after;
+    result.is_outdated = tls::NeedsOrder(state.tls, domain.name, absl::InfinitePast());
     subject = absl::StrCat("the certificate of ", domain.name,
                            now < certificate->not_after ? " expires at " : " has expired at ",
                            MinuteText(certificate->not_after));

@@ -19,7 +19,9 @@ std::map<std::string, NeededImage> NeededImages(const FleetState& state) {
   for (const auto& [name, stored] : state.jobs) {
     if (!stored.job) continue;
     note(stored.job->current.spec.container).jobs.insert(name);
-    if (stored.job->previous) note(stored.job->previous->spec.container).previous.insert(name);
+    if (!stored.job->previous) continue;
+    NeededImage& previous = note(stored.job->previous->spec.container);
+    if (!previous.jobs.contains(name)) previous.previous.insert(name);
   }
   for (const auto& [name, instance] : state.instances) {
     const std::optional<Assignment>& assignment = instance.assignment;

@@ -82,7 +82,7 @@ void KeepImagesCopied(const Site& site) {
     if (status.ok()) site.info("copied " + what);
     if (!status.ok()) site.warn(absl::StrCat("cannot copy ", what, ": ", status.message()));
     retries[{order->id, order->host}] = client::BootTime() + kCopyRetry;
-    absl::SleepFor(absl::Seconds(1));  // until that host's record shows it
+    absl::SleepFor(absl::Milliseconds(300));  // until that host's record shows it
   }
 }
 

@@ -54,6 +54,10 @@ std::string CanonicalImageName(const std::string& name) {
   return std::string(rest) + (has_tag ? "" : ":latest");
 }
 
+std::string ProjectImageName(const std::string& name, const std::string& project) {
+  return CanonicalImageName(name) + "@" + project;
+}
+
 std::string EngineNameOf(const std::string& id) { return "localhost/stele-pushed:" + id; }
 
 bool RunsOn(const std::string& image_arch, const std::string& host_arch) {

@@ -19,11 +19,12 @@ inline constexpr size_t kMaxImagePiece = 8 << 20;
 
 // What a name stands for since the last push.
 struct PushedImage {
-  std::string name;  // from the key
+  std::string name;  // from the key: a canonical name, or a ProjectImageName
   std::string id = {};
   std::string arch = {};  // as in images, such as `amd64`
   int64_t bytes = 0;
   absl::Time pushed_at = absl::UnixEpoch();
+  int64_t mod_revision = 0;
 };
 
 std::string Encode(const PushedImage& image);
@@ -44,6 +45,8 @@ std::string ShortId(const std::string& id);
 
 // The same for `shop`, `localhost/shop` and `docker.io/library/shop:latest`.
 std::string CanonicalImageName(const std::string& name);
+// What a project builds is its own, even if another project uses the same name.
+std::string ProjectImageName(const std::string& name, const std::string& project);
 // The image's name in the engines of the hosts. It is never pulled.
 std::string EngineNameOf(const std::string& id);
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "src/fleet/model/data.h"
 
 namespace stele::fleet::network {
@@ -71,6 +72,13 @@ std::string NameTest(const char* sample, const std::string& name) {
 }
 
 std::string HostTest(const std::string& name) { return NameTest("req.hdr(host),field(1,:)", name); }
+
+// Unlike the domain, a wildcard in a certificate stands for only one label.
+std::string CoveredHostTest(const std::string& name) {
+  if (!name.starts_with("*.")) return HostTest(name);
+  return absl::StrCat(" { req.hdr(host),field(1,:) -i -m reg '^[^.]+",
+                      absl::StrReplaceAll(name.substr(1), {{".", "[.]"}}), "$' }");
+}
 
 std::string UseBackend(const std::string& backend, const std::string& test) {
   return absl::StrCat("  use_backend ", backend, test.empty() ? "" : " if", test, "\n");
@@ -154,9 +162,9 @@ class ConfigWriter {
     for (const Site& site : plan_.http_sites) {
       // Other challenges go to the job, which may have an ACME client of its own.
       if (site.EndsTls()) {
-        text_ += UseBackend("redirect",
-                            absl::StrCat(HostTest(site.name), " !{ path_beg ", kChallengePath,
-                                         " } !{ req.hdr(x-forwarded-proto) -i https }"));
+        text_ += UseBackend(
+            "redirect", absl::StrCat(CoveredHostTest(site.name), " !{ path_beg ", kChallengePath,
+                                     " } !{ req.hdr(x-forwarded-proto) -i https }"));
       }
       AddHttpRoute(site);
     }

@@ -100,7 +100,7 @@ absl::Status ApplyImageName(FleetState& state, const std::string& name, const En
   state.images.erase(name);
   if (!entry.value) return absl::OkStatus();
   const absl::StatusOr<PushedImage> image = DecodePushedImage(name, *entry.value);
-  if (image.ok()) state.images[name] = *image;
+  if (image.ok()) (state.images[name] = *image).mod_revision = entry.mod_revision;
   return image.status();
 }
 

@@ -15,6 +15,7 @@
 #include "src/base/openssl_types.h"
 #include "src/base/pem_text.h"
 #include "src/base/sha256.h"
+#include "src/client/tls_system_authorities.h"
 
 namespace stele::fleet::tls {
 namespace {
@@ -100,6 +101,31 @@ std::string ChainText(const ServerPair& pair) {
   return TextOf(bio.get());
 }
 
+// The chain up to one of this machine's CAs, whatever the time; empty if there is none.
+std::vector<CertificatePtr> PathToSystemCa(const ServerPair& pair) {
+  using server::OpensslFree;
+  const std::unique_ptr<X509_STORE, OpensslFree<X509_STORE_free>> store(X509_STORE_new());
+  for (const std::string& text : client::ReadSystemAuthorities()) {
+    const CertificatePtr each(PEM_read_bio_X509(Reading(text).get(), nullptr, nullptr, nullptr));
+    if (each != nullptr) X509_STORE_add_cert(store.get(), each.get());
+  }
+  X509_STORE_set_flags(store.get(), X509_V_FLAG_NO_CHECK_TIME);
+  STACK_OF(X509)* const others = sk_X509_new_null();
+  for (const CertificatePtr& each : pair.chain) sk_X509_push(others, each.get());
+  const std::unique_ptr<X509_STORE_CTX, OpensslFree<X509_STORE_CTX_free>> context(
+      X509_STORE_CTX_new());
+  std::vector<CertificatePtr> path;
+  if (X509_STORE_CTX_init(context.get(), store.get(), pair.chain[0].get(), others) == 1 &&
+      X509_verify_cert(context.get()) == 1) {
+    const STACK_OF(X509)* const found = X509_STORE_CTX_get0_chain(context.get());
+    for (int i = 0; i < sk_X509_num(found); ++i)
+      path.emplace_back(X509_dup(sk_X509_value(found, i)));
+  }
+  sk_X509_free(others);
+  ERR_clear_error();
+  return path;
+}
+
 absl::StatusOr<SealedKey> Seal(EVP_PKEY* key, const SecretKey& secret, const char* context) {
   const absl::StatusOr<std::string> sealed = secret.Encrypt(KeyText(key), context);
   if (!sealed.ok()) return sealed.status();
@@ -129,7 +155,8 @@ std::string Coordinate(EVP_PKEY* key, const char* name) {
 }  // namespace
 
 absl::StatusOr<Certificate> SealCertificate(const std::string& chain, const std::string& key,
-                                            const std::string& name, const SecretKey& secret) {
+                                            const std::string& name, const SecretKey& secret,
+                                            bool* is_trusted) {
   const absl::StatusOr<ServerPair> pair =
       ReadPair(server::CanonicalPem(chain), server::CanonicalPem(key));
   if (!pair.ok()) return pair.status();
@@ -141,8 +168,15 @@ absl::StatusOr<Certificate> SealCertificate(const std::string& chain, const std:
   }
   const absl::StatusOr<SealedKey> sealed = Seal(pair->key.get(), secret, kCertificateContext);
   if (!sealed.ok()) return sealed.status();
-  return Certificate{ChainText(*pair), *sealed, "", TimeOf(X509_get0_notBefore(leaf)),
-                     TimeOf(X509_get0_notAfter(leaf))};
+  Certificate certificate = {ChainText(*pair), *sealed, "", TimeOf(X509_get0_notBefore(leaf)),
+                             absl::InfiniteFuture()};
+  // Clients ignore an expired cross-signature beyond a CA that they trust.
+  const std::vector<CertificatePtr> path = PathToSystemCa(*pair);
+  for (const CertificatePtr& each : path.empty() ? pair->chain : path) {
+    certificate.not_after = std::min(certificate.not_after, TimeOf(X509_get0_notAfter(each.get())));
+  }
+  if (is_trusted != nullptr) *is_trusted = !path.empty();
+  return certificate;
 }
 
 absl::StatusOr<std::string> OpenCertificate(const Certificate& certificate,

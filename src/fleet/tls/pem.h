@@ -10,9 +10,11 @@
 namespace stele::fleet::tls {
 
 // Fails unless a TLS server can use both for that name, at some time. Both texts may have other
-// blocks too, and the chain may be in any order.
+// blocks too, and the chain may be in any order. The result expires with the first certificate of
+// the chain. `is_trusted` tells whether this machine's CAs verify it.
 absl::StatusOr<Certificate> SealCertificate(const std::string& chain, const std::string& key,
-                                            const std::string& name, const SecretKey& secret);
+                                            const std::string& name, const SecretKey& secret,
+                                            bool* is_trusted = nullptr);
 // The chain and the key, as the proxy reads them. Checks them again.
 absl::StatusOr<std::string> OpenCertificate(const Certificate& certificate,
                                             const SecretKey& secret);

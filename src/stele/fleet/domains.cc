@@ -33,7 +33,9 @@ class AwaitedDomain {
     if (!domain.lagging.empty() && !lagging_limit_->IsOver()) return false;
     if (domain.state == "failed" || domain.state == "expired") problems.push_back(*domain.problem);
     if (domain.state != "https") return true;
-    if (domain.problem) PrintFindings("Warning", {*domain.problem});
+    // A change of the settings has failed if the former certificate is still served.
+    if (domain.problem && domain.is_outdated) problems.push_back(*domain.problem);
+    if (domain.problem && !domain.is_outdated) PrintFindings("Warning", {*domain.problem});
     if (domain.hosts.empty()) {
       problems.push_back(
           {"", "", "no host serves " + domain.name + " with its certificate", "see stele status"});
@@ -53,6 +55,16 @@ class AwaitedDomain {
   std::optional<client::TimeLimit> lagging_limit_;
 };
 
+std::string MessageOf(const DomainState& domain) {
+  Words notes = {domain.problem.value_or(Finding()).text};
+  if (!domain.failing.empty()) {
+    notes.push_back(
+        absl::StrCat("not served on ", absl::StrJoin(domain.failing, ", "), " (see stele status)"));
+  }
+  std::erase(notes, "");
+  return absl::StrJoin(notes, "; ");
+}
+
 absl::Status RunDomains(cli::Session& session, const Words& arguments) {
   if (!arguments.empty()) return BadArguments("domains takes no argument");
   const absl::StatusOr<FleetState> state = LoadFleet(session);
@@ -62,7 +74,7 @@ absl::Status RunDomains(cli::Session& session, const Words& arguments) {
     rows.push_back({domain.name, domain.job, domain.state,
                     domain.expires ? cli::OutputTime(*domain.expires) : "-",
                     domain.hosts.empty() ? "-" : absl::StrJoin(domain.hosts, ","),
-                    domain.problem ? domain.problem->text : ""});
+                    MessageOf(domain)});
   }
   return cli::PrintListing(session, rows, {{"domains", DomainsJson(*state, absl::Now())}});
 }
@@ -108,7 +120,7 @@ Json DomainsJson(const FleetState& state, absl::Time now) {
                     {"issuer", domain.issuer},
                     {"expires", ToJson(domain.expires)},
                     {"hosts", domain.hosts},
-                    {"message", domain.problem.value_or(Finding()).text},
+                    {"message", MessageOf(domain)},
                     {"fix", domain.problem.value_or(Finding()).fix}});
   }
   return list;

@@ -88,7 +88,8 @@ absl::Status RunImages(cli::Session& session, const Words& arguments) {
 absl::Status RunImagesRemove(cli::Session& session, const Words& names) {
   if (names.empty()) return BadArguments("give the names of pushed images");
   for (const std::string& name : names) {
-    const std::string key = ImageNameKey(CanonicalImageName(name));
+    const size_t at = std::min(name.find('@'), name.size());
+    const std::string key = ImageNameKey(CanonicalImageName(name.substr(0, at)) + name.substr(at));
     // The guard holds if the name does not exist.
     const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});
     if (absent.ok() && absent->succeeded) {

@@ -237,8 +237,6 @@ absl::Status ImagePush::Preload(const Job& job) {
 
 absl::Status ImagePush::Publish(const std::vector<ArchivedImage>& images) const {
   for (const ArchivedImage& image : images) {
-    const auto last = state_->images.find(image.record.name);
-    if (last != state_->images.end() && last->second.id == image.record.id) continue;
     const absl::StatusOr<Outcome> written =
         CommitFor(*session_, {{}, {{ImageNameKey(image.record.name), Encode(image.record)}}});
     if (!written.ok()) return written.status();

@@ -52,18 +52,19 @@ absl::Status CheckAgentsRead(cli::Session& session, const JobRequest& request) {
 absl::Status UsePushedImage(cli::Session& session, JobRequest& request, bool dry_run) {
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return client.status();
-  const absl::StatusOr<Entry> name =
-      ReadEntry(**client, ImageNameKey(CanonicalImageName(request.spec.container.image)));
-  if (absl::IsPermissionDenied(name.status()) || (name.ok() && !name->value))
+  const absl::StatusOr<Changes> names =
+      ReadSnapshot(**client, ImageNameKey(CanonicalImageName(request.spec.container.image)));
+  if (absl::IsPermissionDenied(names.status()) || (names.ok() && names->entries.empty())) {
     return absl::OkStatus();
-  if (!name.ok()) return cli::CallFailure(session, name.status());
+  }
+  if (!names.ok()) return cli::CallFailure(session, names.status());
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
-  const JobImages images;
-  images.Pin(*state, request.spec.container);
-  if (dry_run) return absl::OkStatus();
   const auto stored = state->jobs.find(request.name);
   const std::optional<Job> before = stored == state->jobs.end() ? std::nullopt : stored->second.job;
+  if (before) request = InProjectOf(*before, request);
+  const JobImages images;
+  if (absl::Status pinned = images.Pin(*state, request); !pinned.ok() || dry_run) return pinned;
   return images.Deliver(session, *state, {{before, Deploy(before, request, absl::Now())}});
 }
 

@@ -6,28 +6,52 @@
 #include "absl/strings/str_cat.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/images/copies.h"
+#include "src/fleet/model/text.h"
 #include "src/stele/fleet/image_push.h"
 
 namespace stele::fleet {
 
-absl::Status JobImages::Build(const std::vector<ImageBuild>& builds) {
-  for (const ImageBuild& build : builds) {
+absl::Status JobImages::Build(const ComposeFile& file) {
+  for (const ImageBuild& build : file.builds) {
     absl::StatusOr<ArchivedImage> image = local_.Build(build);
     if (!image.ok()) return image.status();
+    image->record.name = ProjectImageName(build.image, file.project);
     built_.push_back(*std::move(image));
   }
   return absl::OkStatus();
 }
 
-void JobImages::Pin(const FleetState& state, ContainerSpec& spec) const {
-  const std::string name = CanonicalImageName(spec.image);
+absl::Status JobImages::Pin(const FleetState& state, JobRequest& job) const {
+  ContainerSpec& spec = job.spec.container;
+  const std::string own = ProjectImageName(spec.image, spec.project);
+  const PushedImage* chosen = nullptr;
+  for (const std::string& name : {own, CanonicalImageName(spec.image)}) {
+    const auto found = state.images.find(name);
+    if (found == state.images.end() || spec.pull == ContainerSpec::Pull::kAlways) continue;
+    if (chosen == nullptr || found->second.mod_revision > chosen->mod_revision)
+      chosen = &found->second;
+  }
   for (const ArchivedImage& image : built_) {
-    if (image.record.name == name) return fleet::Pin(image.record, spec);
+    if (image.record.name == own) chosen = &image.record;
   }
-  const auto pushed = state.images.find(name);
-  if (pushed != state.images.end() && spec.pull != ContainerSpec::Pull::kAlways) {
-    fleet::Pin(pushed->second, spec);
+  if (chosen != nullptr) fleet::Pin(*chosen, spec);
+  // In a registry, a stranger may own the name that another project has built.
+  const std::string any_project = ProjectImageName(spec.image, "");
+  const auto foreign = state.images.lower_bound(any_project);
+  const auto stored = state.jobs.find(job.name);
+  const bool pulls_it_already = stored != state.jobs.end() && stored->second.job &&
+                                stored->second.job->current.spec.container.image == spec.image &&
+                                stored->second.job->current.spec.container.image_id.empty();
+  if (chosen != nullptr || spec.pull != ContainerSpec::Pull::kMissing || pulls_it_already ||
+      foreign == state.images.end() || !foreign->first.starts_with(any_project)) {
+    return absl::OkStatus();
   }
+  return cli::Failure(
+      cli::kExitError,
+      Printable(absl::StrCat(job.name, ": only project ", foreign->first.substr(any_project.size()),
+                             " has built ", spec.image,
+                             ". Add --build, share it with `stele fleet push`, or set the pull "
+                             "policy `always` to take a registry's")));
 }
 
 absl::Status JobImages::Deliver(cli::Session& session, const FleetState& state,

@@ -13,9 +13,10 @@ class JobImages {
  public:
   void Register(cli::FlagSet& flags) { local_.Register(flags); }
 
-  absl::Status Build(const std::vector<ImageBuild>& builds);
-  // Pins the image if it was built now, or if its name was pushed and it is not always pulled.
-  void Pin(const FleetState& state, ContainerSpec& spec) const;
+  absl::Status Build(const ComposeFile& file);
+  // Pins the image if it was built now. Unless it is always pulled, it otherwise pins the one that
+  // was last pushed under that name, or built by the job's project.
+  absl::Status Pin(const FleetState& state, JobRequest& job) const;
   // Before the changes are written: sends what was built, and has the new images loaded.
   absl::Status Deliver(cli::Session& session, const FleetState& state,
                        const std::vector<JobChange>& changes) const;

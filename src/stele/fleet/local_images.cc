@@ -4,11 +4,13 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "src/command/child_program.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/model/text.h"
@@ -24,7 +26,9 @@ namespace fs = std::filesystem;
 constexpr char kScratchPrefix[] = "stele-images-";
 
 absl::Status ImageFailure(const std::string& what, const absl::Status& status) {
-  return cli::Failure(cli::kExitError, Printable(absl::StrCat(what, ": ", status.message())));
+  return cli::Failure(
+      cli::kExitError,
+      Printable(absl::StrCat(what, ": ", absl::StrReplaceAll(status.message(), {{"\n", "; "}}))));
 }
 
 // Its output is progress, and must not mix with the command's own.
@@ -143,8 +147,13 @@ absl::StatusOr<std::vector<ArchivedImage>> LocalImages::Read(const std::string& 
                                                              const std::string& name) {
   const absl::StatusOr<fs::path> directory = NewPath();
   if (!directory.ok()) return directory.status();
-  const absl::StatusOr<std::vector<ArchivedImage>> found = ReadImageArchive(archive, *directory);
+  if (archive == "-") return cli::Failure(cli::kExitBadArguments, "--archive needs a file");
+  absl::StatusOr<std::vector<ArchivedImage>> found = ReadImageArchive(archive, *directory);
   if (!found.ok()) return ImageFailure("cannot read the archive " + archive, found.status());
+  const auto lacks_name = [&name](const ArchivedImage& image) {
+    return std::ranges::count(image.names, CanonicalImageName(name), CanonicalImageName) == 0;
+  };
+  if (!std::ranges::all_of(*found, lacks_name)) std::erase_if(*found, lacks_name);
   std::vector<ArchivedImage> images;
   std::set<std::string> names;
   for (const ArchivedImage& image : *found) {
@@ -156,8 +165,9 @@ absl::StatusOr<std::vector<ArchivedImage>> LocalImages::Read(const std::string& 
       if (absl::Status valid = ValidateImageName(each); !valid.ok()) return valid;
       images.emplace_back(image).record.name = CanonicalImageName(each);
       if (names.insert(images.back().record.name).second) continue;
-      return cli::Failure(cli::kExitError, absl::StrCat("the archive has several images for ", each,
-                                                        "; save one image, of one platform"));
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat("the archive has several images, and not exactly one is ",
+                                       each, "; save one image, of one platform"));
     }
   }
   return images;

@@ -134,7 +134,7 @@ class ApplyCommand {
     project_.WarnOfOverride();
     for (const std::string& warning : file->warnings) cli::Warn(warning);
     if (absl::Status read = ReadKey(options.environment); !read.ok()) return read;
-    if (absl::Status built = images_.Build(file->builds); !built.ok()) return built;
+    if (absl::Status built = images_.Build(*file); !built.ok()) return built;
     absl::StatusOr<bool> is_written = false;
     while (is_written.ok() && !*is_written) is_written = Attempt(session, *file);
     if (!is_written.ok()) return is_written.status();
@@ -166,8 +166,14 @@ class ApplyCommand {
 
   // A name that only a build gives is never pulled, because a stranger may own it in a registry.
   absl::Status PinImage(const ComposeFile& file, const std::string& service,
-                        const FleetState& state, ContainerSpec& spec) {
-    images_.Pin(state, spec);
+                        const FleetState& state, JobRequest& job) {
+    const ContainerSpec& spec = job.spec.container;
+    // Without a project, its name would not be found, and the hosts would pull the image.
+    if (!file.builds.empty() && spec.project.empty()) {
+      return cli::Failure(cli::kExitError, absl::StrCat("--build needs permission to read ", kRoot,
+                                                        ", and agents of release 0.4.0"));
+    }
+    if (absl::Status pinned = images_.Pin(state, job); !pinned.ok()) return pinned;
     const auto unbuilt = file.unbuilt.find(service);
     if (unbuilt == file.unbuilt.end()) return absl::OkStatus();
     if (spec.image_id.empty() && !unbuilt->second) {
@@ -219,7 +225,7 @@ class ApplyCommand {
     changes_.clear();
     for (size_t i = 0; i < installation_.jobs.size(); ++i) {
       JobRequest& request = installation_.jobs[i];
-      absl::Status pinned = PinImage(file, file.jobs[i].name, state, request.spec.container);
+      absl::Status pinned = PinImage(file, file.jobs[i].name, state, request);
       if (!pinned.ok()) return pinned;
       absl::StatusOr<JobChange> change = ChangeOf(request, state);
       if (!change.ok()) return change.status();

@@ -250,14 +250,16 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
   }
   std::vector<Write> writes;
   std::string lines;
+  bool is_trusted = false;
   for (const std::string& name : *names) {
-    const absl::StatusOr<Certificate> sealed = tls::SealCertificate(*chain, *key, name, *secret);
+    const absl::StatusOr<Certificate> sealed =
+        tls::SealCertificate(*chain, *key, name, *secret, &is_trusted);
     if (!sealed.ok())
       return cli::Failure(cli::kExitInvalidInput, std::string(sealed.status().message()));
     const std::string until = cli::OutputTime(sealed->not_after);
     if (absl::Now() < sealed->not_before || absl::Now() > sealed->not_after) {
       return cli::Failure(cli::kExitInvalidInput,
-                          absl::StrCat("the certificate is valid only from ",
+                          absl::StrCat("the certificate, with its chain, is valid only from ",
                                        cli::OutputTime(sealed->not_before), " to ", until));
     }
     writes.push_back({kCertificatesPrefix + name, Encode(*sealed)});
@@ -265,6 +267,11 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
   }
   if (absl::Status written = WriteTlsRecords(session, writes); !written.ok()) return written;
   cli::Session::Write(lines);
+  if (!is_trusted) {
+    cli::Warn(
+        "this machine's CAs do not verify it. Unless its CA is private, clients will refuse it; "
+        "add the file that has the intermediate CAs too, often fullchain.pem");
+  }
   return AwaitNames(session, flags.wait, *names);
 }
 

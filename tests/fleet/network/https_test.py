@@ -201,7 +201,17 @@ class ProxyTest(HttpsCase):
         trusted = self.lab.directory / "trusted.pem"
         trusted.write_text(certificate.read_text())
         certificate.write_text(certificate.read_text().replace("\n", "\r\n"), encoding="utf-16")
-        add("*.own.example.com", "good", "good")
+        files["stale"] = [str(self.lab.directory / "stale.pem")]
+        pathlib.Path(files["stale"][0]).write_text(trusted.read_text() + fleet_lab.run(
+            ["openssl", "x509", "-in", files["other"][0], "-key", files["other"][1], "-days", "-1"]))
+        self.assertIn("with its chain", add("*.own.example.com", "stale", "good", 3).stderr)
+        self.assertIn("do not verify it", add("*.own.example.com", "good", "good").stderr)
+        self.deploy({"wild": job("site", [attachment("site.default", "wild")], on_host("host1"),
+                                 domains=[{"name": "*.own.example.com", "port": 8000}])})
+        self.wait("only covered names are redirected", lambda: [
+            lab_case.get(self.hosts[1].address, headers={"Host": f"{name}.own.example.com"})[0]
+            for name in ("b", "c.b")] == [308, 200])
+        self.stele("fleet", "stop", "wild")
         for host in self.hosts:
             self.assertEqual(self.fetch(host, "a.own.example.com", authority=trusted)[0], 200)
         self.stele("fleet", "tls", "rm", "*.own.example.com")

@@ -82,10 +82,9 @@ class TravelTest(ImagesCase):
         self.await_two_copies(first)
         for host in self.hosts:
             if host not in (first, added):
-                self.stele("fleet", "drain", host.name, "--detach")
+                self.stele("fleet", "drain", host.name)
+        self.assertTrue(all(added.name in each["hosts"] for each in self.images()))
         self.await_page(added, "two")
-        fleet_lab.wait_until("the added host has both",
-                             lambda: all(added.name in each["hosts"] for each in self.images()))
         second.kill()
         self.stele("fleet", "rollback", "web", "--detach")
         self.await_page(added, "one")
@@ -155,6 +154,20 @@ class RefusalTest(ImagesCase):
         self.stele("fleet", "run", "tool", "--image=tool", f"--constraint=host=={host.name}")
         self.assertEqual(self.jobs()["tool"]["image_id"], image["id"])
 
+    def test_a_project_keeps_what_it_has_built(self):
+        def apply(project, *flags, code=0):
+            file = self.source / f"{project}.yaml"
+            file.write_text(json.dumps({"name": project, "services": {project: {
+                "build": ".", "image": "same", "deploy": {"update_config": {"monitor": "1s"}}}}}))
+            (self.source / "page").write_text(project)
+            return self.stele("fleet", "apply", "-f", file, f"--builder={self.workshop.builder}",
+                              *flags, code=code)
+
+        apply("live", "--build")
+        self.assertIn("only project live has built same", apply("test", code=1).stderr)
+        apply("test", "--build")
+        self.assertIn("live unchanged", apply("live").stdout)
+
     def test_only_a_deployer_may_push(self):
         connection = http.client.HTTPConnection(f"{self.hosts[0].address}:2390", timeout=20)
         for method, path in ("POST", "blob?offset=0&digest="), ("GET", "provide?id="):
@@ -163,10 +176,12 @@ class RefusalTest(ImagesCase):
             self.assertEqual(connection.getresponse().status, 403)
             connection.close()
 
-    def test_buildah_builds_too(self):
+
+class BuildahTest(LabCase):
+    host_flags = [[]]
+
+    def test_it_builds_an_inline_file_with_arguments(self):
         buildah = fleet_lab.DOCKER_ROOT / "usr/bin/buildah"
-        if self.engine != "docker":
-            return  # it is unpacked with Docker
         wrapper = self.lab.directory / "buildah"
         wrapper.write_text(f'#!/bin/sh\nexec {buildah} --root {self.lab.directory}/buildah-root '
                            f'--runroot {self.lab.directory}/buildah-run --storage-driver vfs "$@"\n')

@@ -20,6 +20,7 @@ stele_python_test(stele_move_large_test large_test.py TIMEOUT 900 SERIAL LONG)
 stele_python_test(stele_move_large_3_5_test large_test.py TIMEOUT 900 SERIAL LONG
   ARGS ${etcd_3_5} MillionKeysTest)
 stele_python_test(stele_follow_test follow_test.py TIMEOUT 600 SHARDS 4 WEIGHT 2
+  LONG_ARGS CopyTest SecurityTest SwitchTest KillTest
   SHORT_ARGS SecurityTest CopyTest.test_it_copies_again_after_a_compaction
              CopyTest.test_it_keeps_its_copy_if_the_restored_source_has_compacted
              SwitchTest.test_clients_notice_neither_promotion_nor_return)

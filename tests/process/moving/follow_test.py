@@ -9,8 +9,7 @@ import time
 
 from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
-from moving_case import (EVERYTHING, PATIENCE_S, Member, Programs, enable_auth, end_all, main,
-                         write_history)
+from moving_case import EVERYTHING, PATIENCE_S, Member, enable_auth, end_all, main, write_history
 from tls_certificates import Authority
 from wire_client import WireClient, failure_of
 
@@ -24,7 +23,40 @@ def put_many(member, prefix, count, **fields):
             for number in range(first, min(count, first + 100))])
 
 
-class CopyTest(FollowTest):
+class RestoreCase(FollowTest):
+    def restore_behind_a_follower(self, *flags):
+        """Returns the follower, which is down, and the restored etcd."""
+        (etcd,) = source = self.etcd_cluster(1)
+        etcd.put(b"saved")
+        etcd.put(b"saved")
+        snapshot = self.root / "snapshot"
+        self.run_program("etcdctl", f"--endpoints={etcd.address}", "snapshot", "save", snapshot)
+        (member,) = self.follow(source)
+        member.put(b"only in the follower")
+        end_all([member, etcd])
+        shutil.rmtree(etcd.data_dir)
+        self.etcd_snapshot("restore", snapshot, f"--name={etcd.name}", f"--data-dir={etcd.data_dir}",
+                           f"--initial-cluster={etcd.initial_cluster}",
+                           f"--initial-advertise-peer-urls={etcd.peer_url}", *flags)
+        return member, etcd.start_etcd()
+
+
+class NewerEtcdTest(RestoreCase):
+    """etcd 3.4 lacks these flags."""
+
+    def test_a_source_that_was_restored_with_a_higher_revision(self):
+        member, etcd = self.restore_behind_a_follower("--bump-revision=1000000", "--mark-compacted")
+        for _ in range(30):
+            etcd.put(b"saved")
+        start_steled(member).connect()
+        self.await_problem([member], "restored from a backup")
+        end_all([member])
+        members = self.follow([etcd])
+        etcd.call("KV", "Compact", revision=etcd.put(b"later"), physical=True)
+        self.at(members, "follow", "promote", "--ignore-clients")
+
+
+class CopyTest(RestoreCase):
     def test_it_copies_history_and_leases_and_changes_nothing(self):
         source = self.etcd_cluster(3)
         write_history(source[0], b"before/")
@@ -74,41 +106,12 @@ class CopyTest(FollowTest):
         self.assertIn("a new snapshot", "".join(member.log() for member in members))
         self.assertIn('"keys":3', self.at(members, "quota", "list", "-w", "json").replace(" ", ""))
 
-    def restore_behind_a_follower(self, *flags):
-        """Returns the follower, which is down, and the restored etcd."""
-        (etcd,) = source = self.etcd_cluster(1)
-        etcd.put(b"saved")
-        etcd.put(b"saved")
-        snapshot = self.root / "snapshot"
-        self.run_program("etcdctl", f"--endpoints={etcd.address}", "snapshot", "save", snapshot)
-        (member,) = self.follow(source)
-        member.put(b"only in the follower")
-        end_all([member, etcd])
-        shutil.rmtree(etcd.data_dir)
-        self.etcd_snapshot("restore", snapshot, f"--name={etcd.name}", f"--data-dir={etcd.data_dir}",
-                           f"--initial-cluster={etcd.initial_cluster}",
-                           f"--initial-advertise-peer-urls={etcd.peer_url}", *flags)
-        return member, etcd.start_etcd()
-
     def test_it_keeps_its_copy_if_the_restored_source_has_compacted(self):
         member, etcd = self.restore_behind_a_follower()
         etcd.call("KV", "Compact", revision=[etcd.put(b"saved") for _ in range(30)][-1])
         start_steled(member).connect()
         self.await_problem([member], "restored from a backup")
         self.assertTrue(member.client.range(b"only in the follower", serializable=True).kvs)
-
-    def test_a_source_that_was_restored_with_a_higher_revision(self):
-        if "3.4." in self.run_program(Programs.etcd, "--version").stdout:
-            return  # it has no such flags
-        member, etcd = self.restore_behind_a_follower("--bump-revision=1000000", "--mark-compacted")
-        for _ in range(30):
-            etcd.put(b"saved")
-        start_steled(member).connect()
-        self.await_problem([member], "restored from a backup")
-        end_all([member])
-        members = self.follow([etcd])
-        etcd.call("KV", "Compact", revision=etcd.put(b"later"), physical=True)
-        self.at(members, "follow", "promote", "--ignore-clients")
 
     def test_it_reports_a_source_that_is_out_of_space(self):
         (etcd,) = source = self.etcd_cluster(1)

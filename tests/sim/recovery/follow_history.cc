@@ -203,6 +203,8 @@ class FollowHistory {
     etcd_.SaveBackup();
     const std::int64_t saved = etcd_.View()->current_revision();
     while (Newest()->current_revision() <= saved) WriteFor(kSecond);
+    Await("the copy lags",
+          [this] { return Newest()->current_revision() == etcd_.View()->current_revision(); });
     const std::int64_t kept = Newest()->current_revision();
     etcd_.Cut({1, 2, 3});
     etcd_.RestoreBackup();

@@ -18,6 +18,7 @@ const serviceRow = (job, domains) => [
   el('b', job.service), pill(job.state), meter(job.ready, job.wanted, `${job.ready} of ${job.wanted}`),
   mono(`${job.image} ${job.image_id.slice(0, 12)}`), number(job.version),
   listed(domains.filter((domain) => domain.job === job.name).map((domain) => domain.name)),
+  job.message || job.unplaced.reason || job.instances.find((/** @type {any} */ each) => each.message)?.message,
   [el('a', {href: linkTo('fleet', {view: 'logs', job: job.name})}, 'Logs'), ' · ',
     el('a', {href: linkTo('fleet', {view: 'events', job: job.name})}, 'Events')]];
 
@@ -27,7 +28,7 @@ export function drawProjects({jobs, domains, images}) {
   return [
     projects.length === 0 && el('div.card', empty('No projects', '`stele fleet apply` deploys a Compose file.')),
     projects.map((project) => card(project,
-      table(['Service', 'State', 'Ready', 'Image', '#Version', 'Domains', ''],
+      table(['Service', 'State', 'Ready', 'Image', '#Version', 'Domains', 'Message', ''],
         jobs.filter((job) => job.project === project).map((job) => serviceRow(job, domains))))),
     images.length > 0 && card('Images', table(['Image', 'ID', 'Pushed', 'Jobs', 'Rollback of', 'Hosts'],
       images.map((image) => [
@@ -52,4 +53,4 @@ export const drawDomains = ({domains}) => card('Domains', domains.length === 0
   : table(['Domain', 'Job', 'State', 'Certificate expires', 'Hosts', 'Message'], domains.map((domain) => [
     el('b.nowrap', domain.name), domain.job, pill(domain.state),
     [moment(domain.expires, '–'), domain.issuer === 'own' && [' ', pill('own')]], listed(domain.hosts),
-    domain.message && `${domain.message}. Fix: ${domain.fix}`])));
+    [domain.message, domain.fix].filter(Boolean).join('. Fix: ')])));
