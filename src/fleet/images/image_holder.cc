@@ -181,9 +181,12 @@ void ImageHolder::Sweep(const std::map<std::string, NeededImage>& needed, absl::
   const std::lock_guard lock(mutex_);
   if (!busy_.empty()) return;
   const absl::Time now = absl::Now();
-  for (PulledImage& image : images_) {
-    const auto use = needed.find(image.id);
-    if (use != needed.end()) image = {image.id, RepositoryOf(use->second.name), now};
+  for (const auto& [id, use] : needed) {
+    // The files decide, because the list may have been lost.
+    if (std::erase_if(images_, [&id = id](const PulledImage& each) { return each.id == id; }) > 0 ||
+        (IsDigest(id) && blobs_.Has(id))) {
+      images_.push_back({id, RepositoryOf(use.name), now});
+    }
   }
   for (const std::string& id :
        keep == absl::ZeroDuration() ? Words() : ExpiredImages(images_, keep, now)) {
@@ -194,13 +197,16 @@ void ImageHolder::Sweep(const std::map<std::string, NeededImage>& needed, absl::
     std::erase_if(images_, [&id](const PulledImage& each) { return each.id == id; });
     if (complete_.erase(id) > 0) Announce();
   }
+  if (!Save().ok()) return;
   std::set<std::string> kept;
   for (const PulledImage& image : images_) {
-    const Words layers = blobs_.ConfigOf(image.id).value_or(ImageConfig()).layers;
+    const absl::StatusOr<ImageConfig> config = blobs_.ConfigOf(image.id);
+    // Any file may be a layer of an image that cannot be read just now.
+    if (!config.ok() && blobs_.Has(image.id)) return;
     kept.insert(image.id);
-    kept.insert(layers.begin(), layers.end());
+    if (config.ok()) kept.insert(config->layers.begin(), config->layers.end());
   }
-  if (Save().ok()) blobs_.RemoveOthers(kept);
+  blobs_.RemoveOthers(kept);
 }
 
 }  // namespace stele::fleet

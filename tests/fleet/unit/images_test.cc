@@ -8,6 +8,7 @@
 #include "src/fleet/health/assessment.h"
 #include "src/fleet/images/blob_store.h"
 #include "src/fleet/images/copies.h"
+#include "src/fleet/images/image_holder.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
@@ -96,6 +97,36 @@ TEST(PushedImages, OnlyOldFilesThatNoImageNeedsAreRemoved) {
   EXPECT_TRUE(blobs.Has(Sha256Hex("kept")) && blobs.Has(Sha256Hex("asked for")));
   EXPECT_FALSE(blobs.Has(Sha256Hex("unused")));
   std::filesystem::remove_all(directory);
+}
+
+TEST(PushedImages, ANeededImageSurvivesTheLossOfTheList) {
+  namespace fs = std::filesystem;
+  std::string directory = ::testing::TempDir() + "stele-blobs-XXXXXX";
+  ASSERT_NE(mkdtemp(directory.data()), nullptr);
+  Words announced;
+  ImageHolder holder({}, directory, directory + "/no-engine",
+                     [&](Words ids) { announced = std::move(ids); });
+  const BlobStore& blobs = holder.blobs();
+  fs::create_directories(blobs.directory());
+  const auto add = [&](const std::string& content) {
+    const fs::path path = blobs.PathOf(Sha256Hex(content));
+    std::ofstream(path) << content;
+    fs::last_write_time(path, fs::file_time_type::clock::now() - std::chrono::hours(2));
+    return path;
+  };
+  const fs::path layer = add("layer");
+  const fs::path unused = add("unused");
+  const fs::path config =
+      add(R"({"os":"linux","architecture":"amd64","rootfs":{"diff_ids":["sha256:)" +
+          Sha256Hex("layer") + R"("]}})");
+  const std::map<std::string, NeededImage> needed = {
+      {config.filename(), {.name = "web:latest", .arch = "amd64"}}};
+  holder.Sweep(needed, absl::Hours(1));
+  EXPECT_TRUE(fs::exists(layer) && fs::exists(config));
+  EXPECT_FALSE(fs::exists(unused));
+  holder.Survey(/*reads=*/true);
+  EXPECT_THAT(announced, ElementsAre(config.filename()));
+  fs::remove_all(directory);
 }
 
 }  // namespace
