@@ -41,7 +41,7 @@ endmacro()
 
 # stele_add_test(NAME TIMEOUT seconds COMMAND program argument... [LABELS label...]
 #                [ENVIRONMENT NAME=value...] [WEIGHT slots | SERIAL] [SHARDS count]
-#                [LONG] [SHORT_ARGS argument...] [SHORT_SCALE factor])
+#                [LONG] [SHORT_ARGS argument...] [SHORT_SCALE factor] [LONG_ARGS argument...])
 # Registers a command as a test. Exit code 77 means that the test is skipped.
 #
 # ./dev test has three slots for each CPU, and two more. A test that mostly waits takes one slot, the
@@ -56,13 +56,13 @@ endmacro()
 #
 # A LONG test runs only in ./dev test --long. SHORT_ARGS and SHORT_SCALE imply LONG, and add the
 # test NAME.short to the default tier: the same command with more arguments, or with that
-# STELE_PROCESS_SCALE.
+# STELE_PROCESS_SCALE. LONG_ARGS are added to the long form only.
 #
 # Under a sanitizer, the timeout is four times as long and STELE_SANITIZED is set. Tests then do not
 # judge memory use or speed.
 function(stele_add_test name)
   cmake_parse_arguments(ARG "SERIAL;LONG" "TIMEOUT;WEIGHT;SHARDS;SHORT_SCALE"
-                        "COMMAND;LABELS;ENVIRONMENT;SHORT_ARGS" ${ARGN})
+                        "COMMAND;LABELS;ENVIRONMENT;SHORT_ARGS;LONG_ARGS" ${ARGN})
   if(ARG_UNPARSED_ARGUMENTS OR NOT ARG_TIMEOUT)
     message(FATAL_ERROR "${name}: no TIMEOUT, or unknown arguments: ${ARG_UNPARSED_ARGUMENTS}")
   endif()
@@ -104,7 +104,7 @@ function(stele_add_test name)
   endif()
   if(ARG_LONG)
     list(APPEND ARG_LABELS long)
-    add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+    add_test(NAME ${name} COMMAND ${ARG_COMMAND} ${ARG_LONG_ARGS})
   else()
     add_test(NAME ${name} COMMAND ${default_command})
   endif()

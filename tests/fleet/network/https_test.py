@@ -40,7 +40,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.close_connection = True
             return self.wfile.write(self.rfile.readline())
         body = json.dumps({name.lower(): value for name, value in self.headers.items()}).encode()
-        self.wfile.write(b"HTTP/1.1 200 OK\\r\\nContent-Length: %d\\r\\n\\r\\n%s" % (len(body), body))
+        self.wfile.write(b"HTTP/1.1 200 OK\\r\\nContent-Length: %d\\r\\n\\r\\n%s"
+                         % (len(body), body))
 server = grpc.server(concurrent.futures.ThreadPoolExecutor(), [Echo()])
 server.add_insecure_port("0.0.0.0:9001")
 server.start()
@@ -107,10 +108,12 @@ class ProxyTest(HttpsCase):
     def setUpClass(cls):
         super().setUpClass()
         cls.workshop.point("wrong.example.com", [cls.workshop.address])
-        cls.deploy({"web": job("site", [attachment("site.default", "web")], on_host("host1"), domains=[
-            {"name": SITE, "port": 9000}, {"name": "rpc.example.com", "port": 9001},
-            {"name": "wrong.example.com", "port": 9000}, {"name": "a.own.example.com", "port": 9000},
-            {"name": "plain.example.com", "port": 9000, "https": False}])})
+        domains = [{"name": SITE, "port": 9000}, {"name": "rpc.example.com", "port": 9001},
+                   {"name": "wrong.example.com", "port": 9000},
+                   {"name": "a.own.example.com", "port": 9000},
+                   {"name": "plain.example.com", "port": 9000, "https": False}]
+        cls.deploy({"web": job("site", [attachment("site.default", "web")], on_host("host1"),
+                               domains=domains)})
         server = cls.containers_of("web")[0].start(sys.executable, "-c", SERVER)
         cls.addClassCleanup(server.communicate)
         cls.addClassCleanup(cls.hosts[0].kill)
@@ -134,10 +137,11 @@ class ProxyTest(HttpsCase):
 
     def test_http_is_redirected_except_for_challenges(self):
         host = self.hosts[1]
-        curl = ["curl", "-sS", "--noproxy", "*", "--cacert", str(self.workshop.root_ca), "-o", "/dev/null",
-                "--connect-to", f"::{host.address}:", "-L", "-w",
+        curl = ["curl", "-sS", "--noproxy", "*", "--cacert", str(self.workshop.root_ca),
+                "-o", "/dev/null", "--connect-to", f"::{host.address}:", "-L", "-w",
                 "%{url_effective} %{http_version} %{http_code}"]
-        self.assertEqual(fleet_lab.run([*curl, f"http://{SITE}/a?b=c"]), f"https://{SITE}/a?b=c 2 200")
+        self.assertEqual(fleet_lab.run([*curl, f"http://{SITE}/a?b=c"]),
+                         f"https://{SITE}/a?b=c 2 200")
         own = f"http://{SITE}/.well-known/acme-challenge/of-the-job"
         self.assertEqual(fleet_lab.run([*curl, own]), f"{own} 1.1 200")
         self.assertEqual(lab_case.get(host.address, headers={"Host": "plain.example.com"})[0], 200)
@@ -145,7 +149,8 @@ class ProxyTest(HttpsCase):
 
     def test_only_a_trusted_proxy_names_the_client(self):
         host, caller = self.hosts[1], fleet_lab.CALLER_ADDRESS
-        forged = {"X-Forwarded-For": "192.0.2.7", "X-Forwarded-Proto": "https", "X-Real-IP": "1.2.3.4"}
+        forged = {"X-Forwarded-For": "192.0.2.7", "X-Forwarded-Proto": "https",
+                  "X-Real-IP": "1.2.3.4"}
 
         def seen(answer):
             headers = json.loads(answer[1])
@@ -170,13 +175,15 @@ class ProxyTest(HttpsCase):
     def test_websockets_and_grpc_pass(self):
         host = self.hosts[1]
         with self.secure_socket(host, SITE) as raw, raw.makefile("rwb", buffering=0) as stream:
-            stream.write(b"GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+            stream.write(b"GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"
+                         b"Upgrade: websocket\r\n"
                          b"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n" % SITE.encode())
             self.assertIn(b" 101 ", list(iter(stream.readline, b"\r\n"))[0])
             stream.write(b"both ways\n")
             self.assertEqual(stream.readline(), b"both ways\n")
         with grpc.secure_channel(
-                f"{host.address}:443", grpc.ssl_channel_credentials(self.workshop.root_ca.read_bytes()),
+                f"{host.address}:443",
+                grpc.ssl_channel_credentials(self.workshop.root_ca.read_bytes()),
                 [("grpc.ssl_target_name_override", "rpc.example.com"),
                  ("grpc.enable_http_proxy", 0)]) as channel:
             echoes = channel.stream_stream("/echo/Echo")(iter([b"one", b"two"]), timeout=20)
@@ -192,7 +199,8 @@ class ProxyTest(HttpsCase):
 
         def add(name, certificate, key, code=0):
             return self.stele("fleet", "tls", "add", name, f"--secret-key={self.key}", code=code,
-                              *[f"--cert-file={files[certificate][0]}", f"--key-file={files[key][1]}"])
+                              *[f"--cert-file={files[certificate][0]}",
+                                f"--key-file={files[key][1]}"])
 
         self.assertIn("not the certificate's", add("*.own.example.com", "good", "other", 3).stderr)
         self.assertIn("do not include", add(SITE, "good", "good", 3).stderr)
@@ -203,7 +211,8 @@ class ProxyTest(HttpsCase):
         certificate.write_text(certificate.read_text().replace("\n", "\r\n"), encoding="utf-16")
         files["stale"] = [str(self.lab.directory / "stale.pem")]
         pathlib.Path(files["stale"][0]).write_text(trusted.read_text() + fleet_lab.run(
-            ["openssl", "x509", "-in", files["other"][0], "-key", files["other"][1], "-days", "-1"]))
+            ["openssl", "x509", "-in", files["other"][0], "-key", files["other"][1],
+             "-days", "-1"]))
         self.assertIn("with its chain", add("*.own.example.com", "stale", "good", 3).stderr)
         self.assertIn("do not verify it", add("*.own.example.com", "good", "good").stderr)
         self.deploy({"wild": job("site", [attachment("site.default", "wild")], on_host("host1"),
@@ -244,13 +253,15 @@ class RenewalTest(HttpsCase):
         # Only the first two can order, and the job is on the third, whose proxy the CA asks.
         *ordering, serving = self.hosts
         serving.agent.end()
-        serving.environment["PATH"] = f"{fleet_lab.ENGINE_ROOT}/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"
+        serving.environment["PATH"] = (
+            f"{fleet_lab.ENGINE_ROOT}/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin")
         serving.start_agent()
         self.deploy({"web": job("site", [attachment("site.default", "web")], on_host(serving.name),
                                 domains=[{"name": SITE, "port": 8000}])})
         self.enable()
         self.assertEqual(self.issued(), 1)
-        endings, results = ({host: kind() for host in self.hosts} for kind in (threading.Event, list))
+        endings = {host: threading.Event() for host in self.hosts}
+        results = {host: [] for host in self.hosts}
         threads = {host: threading.Thread(target=self.keep_asking, daemon=True,
                                           args=(host, endings[host], results[host]))
                    for host in self.hosts}
@@ -299,8 +310,8 @@ class IdleTest(HttpsCase):
         self.enable()
 
         def ticks(host):
-            fields = pathlib.Path(f"/proc/{host.agent.pid}/stat").read_text().rpartition(")")[2].split()
-            return sum(map(int, fields[11:15]))
+            stat = pathlib.Path(f"/proc/{host.agent.pid}/stat").read_text()
+            return sum(map(int, stat.rpartition(")")[2].split()[11:15]))
 
         time.sleep(10)
         before, seconds = {host: ticks(host) for host in self.hosts}, 60

@@ -111,8 +111,8 @@ class RefusalTest(ImagesCase):
                          f"nothing has changed, because {host.name} runs web.*too full")
         fleet_lab.run([*host.namespaces.enter, "umount", str(blobs)])
         archive = self.archive_with(architecture="s390x")
-        self.assertIn("built for s390x",
-                      self.stele("fleet", "push", f"--archive={archive}", "site-web", code=1).stderr)
+        refused = self.stele("fleet", "push", f"--archive={archive}", "site-web", code=1)
+        self.assertIn("built for s390x", refused.stderr)
         self.assertIn("web unchanged", self.apply("two").stdout)
         self.assertEqual(self.containers(), before)
 
@@ -184,7 +184,8 @@ class BuildahTest(LabCase):
         buildah = fleet_lab.DOCKER_ROOT / "usr/bin/buildah"
         wrapper = self.lab.directory / "buildah"
         wrapper.write_text(f'#!/bin/sh\nexec {buildah} --root {self.lab.directory}/buildah-root '
-                           f'--runroot {self.lab.directory}/buildah-run --storage-driver vfs "$@"\n')
+                           f'--runroot {self.lab.directory}/buildah-run '
+                           '--storage-driver vfs "$@"\n')
         wrapper.chmod(0o755)
         source = self.lab.directory / "inline"
         source.mkdir()

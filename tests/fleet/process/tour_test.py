@@ -13,7 +13,8 @@ from lab_case import ROOT, LabCase, fleet_lab, main
 
 class TourTest(unittest.TestCase):
     def test_readme(self):
-        tour = re.search(r"```sh\n(\. build/fleet.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+        readme = (ROOT / "README.md").read_text()
+        tour = re.search(r"```sh\n(\. build/fleet.*?)```", readme, re.S)[1]
         checkout = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (checkout / "build").mkdir()
         (checkout / "examples").symlink_to(ROOT / "examples")

@@ -91,7 +91,8 @@ class FollowClientsTest(FollowTest):
                 "key": hashlib.sha1(b"%d/%d" % (batch, number)).hexdigest()[:24].encode(),
                 "value": os.urandom(256)}} for number in range(1000)])
         self.start_api_server(source)
-        nodes = [Node(self.root, name, [each.address for each in source]) for name in ("one", "two")]
+        addresses = [each.address for each in source]
+        nodes = [Node(self.root, name, addresses) for name in ("one", "two")]
         for node, state in zip(nodes, ["role", "state"]):
             node.start()
             self.addCleanup(node.kill)
@@ -105,7 +106,7 @@ class FollowClientsTest(FollowTest):
                 Repeater(self.create_map, 0.05) as maps:
             began = time.monotonic()
             members = self.follow(source, 3, [*DEFAULT_TIMES, "--follow-check-interval=10m",
-                                              f"--stele-cache-bytes={64 << 20}"])
+                                              f"--stele-cache-bytes={64 << 20}"], seconds=400)
             print(f"copied and compared in {time.monotonic() - began:.0f} s; peak MB "
                   f"{[peak_megabytes(each) for each in members]}", flush=True)
             self.start_api_server(members)

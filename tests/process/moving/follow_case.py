@@ -90,14 +90,14 @@ class Clients:
 
 
 class FollowTest(MovingTest):
-    def follow(self, source, count=1, flags=()):
+    def follow(self, source, count=1, flags=(), seconds=PATIENCE_S):
         """Running members that have a complete copy."""
         members = self.prepare(count, [f"--follow={urls(source)}", "--follow-check-interval=2s",
                                        *flags])
         for member in members:
             member.credentials = source[0].credentials
         start_all(members, start_steled)
-        self.await_status(members, "equal", lambda status: "equal_revision" in status)
+        self.await_status(members, "equal", lambda status: "equal_revision" in status, seconds)
         return members
 
     def command(self, members, *words):
@@ -114,8 +114,8 @@ class FollowTest(MovingTest):
                               capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         return json.loads(done.stdout or "{}")
 
-    def await_status(self, members, what, condition):
-        deadline = time.monotonic() + PATIENCE_S
+    def await_status(self, members, what, condition, seconds=PATIENCE_S):
+        deadline = time.monotonic() + seconds
         while not ((status := self.status(members)) and condition(status)):
             self.assertLess(time.monotonic(), deadline,
                             f"never {what}: {status}\n{members[0].log()[-3000:]}")

@@ -35,7 +35,8 @@ class RestoreCase(FollowTest):
         member.put(b"only in the follower")
         end_all([member, etcd])
         shutil.rmtree(etcd.data_dir)
-        self.etcd_snapshot("restore", snapshot, f"--name={etcd.name}", f"--data-dir={etcd.data_dir}",
+        self.etcd_snapshot("restore", snapshot, f"--name={etcd.name}",
+                           f"--data-dir={etcd.data_dir}",
                            f"--initial-cluster={etcd.initial_cluster}",
                            f"--initial-advertise-peer-urls={etcd.peer_url}", *flags)
         return member, etcd.start_etcd()
@@ -189,7 +190,8 @@ class SecurityTest(FollowTest):
         member.wait_until("refused alice", lambda: failure_of(lambda: anybody.range(b"a/1")))
         self.await_problem([without_login], "the source refuses this member")
         source[0].put(b"secret")
-        self.assertIn("is running", self.at([without_login], "follow", "promote", "--force", code=1))
+        self.assertIn("is running",
+                      self.at([without_login], "follow", "promote", "--force", code=1))
         self.assertFalse(without_login.client.range(b"secret", serializable=True).kvs)
 
     def test_an_open_source_does_not_cancel_the_root_password(self):

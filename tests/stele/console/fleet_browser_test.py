@@ -33,21 +33,24 @@ class FleetTabsTest(BrowserCase):
             self.put(f"/stele/fleet/{path}", json.dumps({"format": 3, **fields}))
 
         networks = [{"network": "shop.default"}]
-        for name, more in [("db", {"image": "postgres:17"}),
-                           ("web", {"image": "shop-web", "image_id": IMAGE_ID, "image_arch": "amd64"})]:
+        built = {"image": "shop-web", "image_id": IMAGE_ID, "image_arch": "amd64"}
+        for name, more in [("db", {"image": "postgres:17"}), ("web", built)]:
             container = {"project": "shop", "service": name, "networks": networks, **more}
             record(f"jobs/{name}", rollout="complete", current={"spec": {"container": container}})
             record(f"hosts/h1/instances/{name}-1-a", job=name, container=container)
             record(f"status/h1/{name}-1-a", state="ready")
         for number in 1, 2:
-            record(f"hosts/h{number}/agent", address=f"192.0.2.{number}", subnet=f"10.80.2{number}.0/24",
+            record(f"hosts/h{number}/agent", address=f"192.0.2.{number}",
+                   subnet=f"10.80.2{number}.0/24",
                    url=f"http://127.0.0.1:{agent.server_port}", images=[IMAGE_ID], key_id="1f",
                    network={"tls_revision": 1000, "has_lego": True})
-        record("images/names/shop-web:latest", id=IMAGE_ID, arch="amd64", pushed_at="2026-12-24T10:00:00Z")
-        record("hosts/h1/volumes/stele.db.data", project="shop", source="data", bytes=3 << 30, backup={},
-               backup_at="2026-12-24T03:00:00Z", backup_problem=MARKUP)
+        record("images/names/shop-web:latest", id=IMAGE_ID, arch="amd64",
+               pushed_at="2026-12-24T10:00:00Z")
+        record("hosts/h1/volumes/stele.db.data", project="shop", source="data", bytes=3 << 30,
+               backup={}, backup_at="2026-12-24T03:00:00Z", backup_problem=MARKUP)
         record("network/jobs/web", number=1, networks=networks,
-               domains=[{"name": name, "port": 80} for name in ("shop.example.com", "typo.example.com")])
+               domains=[{"name": name, "port": 80}
+                        for name in ("shop.example.com", "typo.example.com")])
         acme = "https://ca.example/dir"
         record("network/tls/settings", acme=acme, email="a@example.com", key_id="1f")
         record("network/tls/certificates/shop.example.com", acme=acme, key={"key_id": "1f"},
@@ -65,7 +68,8 @@ class FleetTabsTest(BrowserCase):
         self.add_project()
         for tab, texts in [("Volumes", ["3 GiB", "2026-12-2", MARKUP]),
                            ("Domains", ["2099-04-0", "h1, h2", "no such host"]),
-                           ("Events", ["web-1-a"]), ("Projects", ["shop.example.com", IMAGE_ID[:12]])]:
+                           ("Events", ["web-1-a"]),
+                           ("Projects", ["shop.example.com", IMAGE_ID[:12]])]:
             page.click(".tabs a", tab)
             for text in texts:
                 page.wait_for("td", text)
