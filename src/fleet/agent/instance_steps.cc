@@ -343,8 +343,10 @@ Life AfterPull(Life life, const Assignment* assignment, absl::StatusOr<Image> im
     life.status.image = image->reference;
     life.image = *std::move(image);
   } else if (!life.IsRunning()) {
+    // A pushed image exists, so another host may have it or room for it.
+    const bool is_pushed = assignment != nullptr && !assignment->container.image_id.empty();
     FailToStart(life, assignment, image.status(), now,
-                absl::StrContains(image.status().message(), "no space left"));
+                is_pushed || absl::StrContains(image.status().message(), "no space left"));
   }
   return life;
 }

@@ -34,7 +34,8 @@ void AddEach(const char* flag, const Setting& setting, Words& flags) {
   for (const std::string& value : values) flags.push_back(absl::StrCat(flag, "=", value));
 }
 
-void AddBuildSecrets(const Setting& setting, const Project& project, Words& flags) {
+void AddBuildSecrets(const Setting& setting, const Project& project, ImageBuild& build) {
+  const StringMap& variables = setting.source().variables;
   for (const Setting& item : setting.Items()) {
     std::string source;
     (item.is_map() ? item.At("source") : item).Read(source);
@@ -44,23 +45,27 @@ void AddBuildSecrets(const Setting& setting, const Project& project, Words& flag
     if (secret == project.secrets.end()) {
       item.Error(Quoted(source) + " is not under the top-level key `secrets`");
     } else if (const Setting file = secret->second.At("file"); file.present()) {
-      flags.push_back(absl::StrCat("--secret=id=", id,
-                                   ",src=", file.PathTo(file.Text().value_or("")).string()));
+      build.flags.push_back(absl::StrCat("--secret=id=", id,
+                                         ",src=", file.PathTo(file.Text().value_or("")).string()));
+    } else if (const std::string name = secret->second.At("environment").Text().value_or("");
+               variables.contains(name)) {
+      // The value may be from a file of variables, which the builder does not read.
+      build.flags.push_back(absl::StrCat("--secret=id=", id, ",env=", name));
+      build.variables.push_back(absl::StrCat(name, "=", variables.at(name)));
     } else {
-      flags.push_back(absl::StrCat("--secret=id=", id,
-                                   ",env=", secret->second.At("environment").Text().value_or("")));
+      item.Error(name.empty() ? "the secret of a build needs `file` or `environment`"
+                              : absl::StrCat("variable ", Quoted(name), " is not set"));
     }
   }
 }
 
-void ReadBuildFlags(Section& keys, const Project& project, Words& flags) {
+void ReadBuildFlags(Section& keys, Words& flags) {
   AddPairs("--build-arg", keys["args"], flags);
   AddPairs("--label", keys["labels"], flags);
   AddEach("--target", keys["target"], flags);
   AddEach("--network", keys["network"], flags);
   AddEach("--ssh", keys["ssh"], flags);
   AddEach("--shm-size", keys["shm_size"], flags);
-  AddBuildSecrets(keys["secrets"], project, flags);
   for (const auto& [name, context] : keys["additional_contexts"].Pairs()) {
     flags.push_back(absl::StrCat("--build-context=", name, "=",
                                  ContextAt(keys["additional_contexts"], context.value_or(""))));
@@ -93,7 +98,8 @@ ImageBuild ReadBuild(const Setting& service, const Project& project) {
     if (platforms.size() > 1) {
       keys["platforms"].Error("an image is built for one; choose it with the service's `platform`");
     }
-    ReadBuildFlags(keys, project, build.flags);
+    ReadBuildFlags(keys, build.flags);
+    AddBuildSecrets(keys["secrets"], project, build);
   } else {
     setting.Read(context);
   }

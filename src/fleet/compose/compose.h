@@ -27,6 +27,7 @@ struct ImageBuild {
   std::string dockerfile;       // empty: the builder's default
   std::string dockerfile_text;  // in place of a file
   Words flags;                  // those that docker, podman and buildah have in common
+  Words variables;              // NAME=value, for secrets
 
   bool operator==(const ImageBuild&) const = default;
 };

@@ -246,9 +246,10 @@ class Installer {
       for (const Domain& domain : job.spec.domains) {
         const std::string& holder = holders.emplace(domain.name, job.name).first->second;
         if (holder == job.name) continue;
-        return absl::FailedPreconditionError(absl::StrCat(job.name, ": the domain ", domain.name,
-                                                          " leads to ", holder,
-                                                          "; remove it there first"));
+        return absl::FailedPreconditionError(absl::StrCat(
+            job.name, ": the domain ", domain.name, " leads to ", holder,
+            IsAmong(holder, result_.orphans) ? ", which the file no longer has; add --prune"
+                                             : "; remove it there first"));
       }
     }
     return absl::OkStatus();

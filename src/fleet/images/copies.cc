@@ -43,7 +43,7 @@ std::vector<const Host*> ImageHosts(const FleetState& state) {
   std::vector<const Host*> hosts;
   for (const auto& [name, stored] : state.hosts) {
     if (stored.host && stored.host->reads_format >= kFormatWithImages &&
-        !stored.host->url.empty() && stored.host->dispute.empty() && !state.drains.contains(name)) {
+        !stored.host->url.empty() && !state.drains.contains(name)) {
       hosts.push_back(&*stored.host);
     }
   }

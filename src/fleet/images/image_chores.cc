@@ -42,6 +42,7 @@ absl::Status OrderCopy(const Site& site, const CopyOrder& order) {
   if (!ticket.ok()) return ticket.status();
   const auto agent = AgentClient::For(order.url, site.connection, ticket->secret);
   if (!agent.ok()) return agent.status();
+  (*agent)->DetectDeadHost();
   return (*agent)->RunTransfer([](FrameKind, const std::string&) { return absl::OkStatus(); },
                                "/v1/images/provide?id=" + order.id);
 }

@@ -47,6 +47,8 @@ struct NetworkReport {
   std::vector<std::string> firewalls = {};
   std::vector<NetworkFault> faults = {};
   int64_t tls_revision = 0;  // the proxy follows the records of HTTPS up to this revision
+  // The keys of those records that only an operator can write again, without their prefix.
+  std::vector<std::string> tls_records = {};
   bool has_lego = false;
 
   bool operator==(const NetworkReport&) const = default;

@@ -315,6 +315,7 @@ void Fields(Visitor& field, NetworkReport& report) {
   field("firewalls", report.firewalls);
   field("faults", report.faults);
   field("tls_revision", report.tls_revision);
+  field("tls_records", report.tls_records);
   field("has_lego", report.has_lego);
 }
 

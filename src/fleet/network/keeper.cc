@@ -272,6 +272,7 @@ void Keeper::Test(const View& view) {
                     .firewalls = firewall_.others(),
                     .faults = plan.faults,
                     .tls_revision = tls_revision_,
+                    .tls_records = view.tls.OperatorsRecords(),
                     .has_lego = IsInstalled("lego")});
 }
 

@@ -204,7 +204,7 @@ class Planner {
         service,
         absl::StrCat(what, " has no HTTPS on this host, because its certificate cannot be used (",
                      problem->second,
-                     "); give the agent the fleet's --secret-key, or replace the certificate"));
+                     "); the agent needs the fleet's --secret-key, and room on its disk"));
     return "";
   }
 

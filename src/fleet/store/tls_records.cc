@@ -103,6 +103,16 @@ int64_t TlsRecords::LastRevision() const {
   return last;
 }
 
+Words TlsRecords::OperatorsRecords() const {
+  Words keys;
+  if (settings) keys.emplace_back(kTlsSettingsKey);
+  for (const auto& [name, certificate] : certificates) {
+    if (certificate.acme.empty()) keys.push_back(kCertificatesPrefix + name);
+  }
+  for (std::string& key : keys) key.erase(0, sizeof(kTlsPrefix) - 1);
+  return keys;
+}
+
 const Certificate* TlsRecords::CertificateFor(const std::string& domain) const {
   const auto exact = certificates.find(domain);
   const auto wildcard =

@@ -74,6 +74,8 @@ struct TlsRecords {
 
   int64_t RevisionOf(const std::string& key) const;
   int64_t LastRevision() const;
+  // The keys of the settings and of the added certificates, without kTlsPrefix.
+  Words OperatorsRecords() const;
   // An operator's certificate comes first, also a wildcard. Null if there is none.
   const Certificate* CertificateFor(const std::string& domain) const;
 };

@@ -1,7 +1,9 @@
 #include "src/fleet/transfer/agent_client.h"
 
+#include <netinet/tcp.h>
 #include <openssl/pem.h>
 
+#include <csignal>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -78,6 +80,19 @@ absl::StatusOr<std::unique_ptr<AgentClient>> AgentClient::For(const std::string&
   agent->http_.set_tcp_nodelay(true);
   agent->http_.set_bearer_token_auth(secret);
   return agent;
+}
+
+void AgentClient::DetectDeadHost() {
+  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL would raise it for the lost connection
+  http_.set_socket_options([](socket_t socket) {
+    const auto set = [socket](int level, int option, int value) {
+      setsockopt(socket, level, option, &value, sizeof(value));
+    };
+    set(SOL_SOCKET, SO_KEEPALIVE, 1);
+    set(IPPROTO_TCP, TCP_KEEPIDLE, 5);
+    set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
+    set(IPPROTO_TCP, TCP_USER_TIMEOUT, 20'000);
+  });
 }
 
 absl::Status AgentClient::RunTransfer(const OnFrame& on_frame, const std::string& path) {

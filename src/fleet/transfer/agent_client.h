@@ -46,6 +46,9 @@ class AgentClient {
   explicit AgentClient(const std::string& url) : url_(url), http_(url) {}
 
   httplib::Client& http() { return http_; }
+  // Calls then fail if the host's kernel is silent for 20 s, however long the agent may take.
+  // The process ignores SIGPIPE from then on.
+  void DetectDeadHost();
   // Has the agent do what the ticket's Transfer says. The response is a series of frames that ends
   // with kExitCode or kFailure, and `on_frame` gets the others. Its error ends the call.
   using OnFrame = std::function<absl::Status(FrameKind, const std::string&)>;

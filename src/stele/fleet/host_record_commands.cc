@@ -1,9 +1,11 @@
 // stele fleet hosts accept and rm.
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
@@ -24,13 +26,38 @@ namespace {
 
 struct AcceptFlags {
   bool all = false;
+  bool drops_https = false;
 
-  void Register(cli::FlagSet& flags) { flags.Add("all", &all, "All hosts that disagree"); }
+  void Register(cli::FlagSet& flags) {
+    flags.Add("all", &all, "All hosts that disagree");
+    flags.Add("drop-https", &drops_https,
+              "Even if the store lacks settings or certificates that the hosts use for HTTPS");
+  }
 };
 
 std::string DisputeOf(const FleetState& state, const std::string& host) {
   const auto stored = state.hosts.find(host);
   return stored == state.hosts.end() || !stored->second.host ? "" : stored->second.host->dispute;
+}
+
+absl::Status CheckHttpsIsKept(const FleetState& state, const Words& hosts) {
+  std::set<std::string> commands;
+  for (const std::string& host : hosts) {
+    if (DisputeOf(state, host).empty()) continue;
+    for (const std::string& record : state.hosts.at(host).host->network.tls_records) {
+      const std::string key = kTlsPrefix + record;
+      if (state.tls.RevisionOf(key) != 0) continue;
+      commands.insert(key == kTlsSettingsKey
+                          ? "`stele fleet tls enable`"
+                          : absl::StrCat("`stele fleet tls add '",
+                                         absl::StripPrefix(key, kCertificatesPrefix), "'`"));
+    }
+  }
+  if (commands.empty()) return absl::OkStatus();
+  return CommandError(absl::StrCat(
+      "nothing has changed, because the hosts would delete their certificates, and this store "
+      "lacks what HTTPS needs. Repeat ",
+      absl::StrJoin(commands, " and "), " with --detach first, or add --drop-https"));
 }
 
 absl::Status AwaitAgreement(cli::Session& session, const std::string& host) {
@@ -53,7 +80,8 @@ absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const Fl
   for (const auto& [name, stored] : state.hosts) {
     if (flags.all) hosts.push_back(name);
   }
-  absl::Status status;
+  absl::Status status = flags.drops_https ? absl::OkStatus() : CheckHttpsIsKept(state, hosts);
+  if (!status.ok()) return status;
   for (const std::string& host : hosts) {
     StoredMark stored = state.marks.contains(host) ? state.marks.at(host) : StoredMark();
     stored.mark.accepted = DisputeOf(state, host);

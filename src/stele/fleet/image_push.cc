@@ -167,6 +167,7 @@ absl::Status ImagePush::SendTo(const Host& host, const ArchivedImage& image) con
   const auto agent =
       AgentClient::For(UrlOfAgent(*state_, host.name), session_->flags(), ticket_.secret);
   if (!agent.ok()) return agent.status();
+  (*agent)->DetectDeadHost();
   (*agent)->http().set_read_timeout(15L * 60);  // it checks a whole layer after its last piece
   Json sizes = Json::object();
   for (const auto& [digest, file] : image.parts) sizes[digest] = std::filesystem::file_size(file);
@@ -197,6 +198,7 @@ absl::Status ImagePush::Provide(const Host& host, const PushedImage& image, bool
   const auto agent =
       AgentClient::For(UrlOfAgent(*state_, host.name), session_->flags(), ticket_.secret);
   if (!agent.ok()) return agent.status();
+  (*agent)->DetectDeadHost();
   absl::Duration speak_at = client::BootTime() + absl::Seconds(2);
   absl::Status status = (*agent)->RunTransfer(
       [&](FrameKind /*kind*/, const std::string& text) {

@@ -9,8 +9,10 @@
 #include <cstdlib>
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "src/command/child_program.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/model/text.h"
@@ -32,8 +34,8 @@ absl::Status ImageFailure(const std::string& what, const absl::Status& status) {
 }
 
 // Its output is progress, and must not mix with the command's own.
-absl::Status RunAloud(const Words& words) {
-  const auto program = cli::ChildProgram::Start(words, {}, {.writes_to_errors = true});
+absl::Status RunAloud(const Words& words, const Words& variables) {
+  const auto program = cli::ChildProgram::Start(words, variables, {.writes_to_errors = true});
   return program.ok() ? program->Wait() : program.status();
 }
 
@@ -103,7 +105,11 @@ absl::StatusOr<fs::path> LocalImages::NewPath() {
 
 absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   if (absl::Status chosen = ChooseBuilder(); !chosen.ok()) return chosen;
-  Words words = {builder_, "build", "--tag=" + build.image};
+  if (absl::Status valid = ValidateImageName(build.image); !valid.ok()) return valid;
+  // Another build may take the tag at any moment, so the image is exported by its ID.
+  const absl::StatusOr<fs::path> id_file = NewPath();
+  if (!id_file.ok()) return id_file.status();
+  Words words = {builder_, "build", "--tag=" + build.image, "--iidfile=" + id_file->string()};
   // Otherwise they drop HEALTHCHECK, and give the same source a new ID each time.
   if (Is("podman") || Is("buildah")) words.insert(words.end(), {"--format=docker", "--layers"});
   words.insert(words.end(), build.flags.begin(), build.flags.end());
@@ -118,23 +124,31 @@ absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   }
   words.push_back(build.context);
   std::fprintf(stderr, "%s: building with %s\n", build.image.c_str(), builder_.c_str());
-  const absl::Status built = RunAloud(words);
+  const absl::Status built = RunAloud(words, build.variables);
   if (!built.ok()) return ImageFailure("nothing is deployed; cannot build " + build.image, built);
-  return Export(build.image);
+  const std::string written = ContentOf(*id_file);
+  const std::string id(absl::StripPrefix(absl::StripAsciiWhitespace(written), "sha256:"));
+  if (IsDigest(id)) return Save(id, build.image);
+  return ImageFailure("nothing is deployed; cannot build " + build.image,
+                      absl::UnknownError(builder_ + " has written no image ID to its --iidfile"));
 }
 
 absl::StatusOr<ArchivedImage> LocalImages::Export(const std::string& name) {
   if (absl::Status valid = ValidateImageName(name); !valid.ok()) return valid;
   if (absl::Status chosen = ChooseBuilder(); !chosen.ok()) return chosen;
+  // Without a tag, Docker would save all images of the repository.
+  const bool has_tag = name.find(':', name.rfind('/') + 1) != std::string::npos;
+  return Save(has_tag ? name : name + ":latest", name);
+}
+
+absl::StatusOr<ArchivedImage> LocalImages::Save(const std::string& source,
+                                                const std::string& name) {
   const absl::StatusOr<fs::path> archive = NewPath();
   if (!archive.ok()) return archive.status();
-  // Without a tag, Docker would save all images of the repository.
-  const std::string tagged =
-      name.find(':', name.rfind('/') + 1) == std::string::npos ? name + ":latest" : name;
   std::fprintf(stderr, "%s: exporting\n", name.c_str());
   const Words words = Is("buildah")
-                          ? Words{builder_, "push", tagged, "docker-archive:" + archive->string()}
-                          : Words{builder_, "save", "--output=" + archive->string(), tagged};
+                          ? Words{builder_, "push", source, "docker-archive:" + archive->string()}
+                          : Words{builder_, "save", "--output=" + archive->string(), source};
   const absl::Status saved = RunProgram(words, absl::Hours(1)).status();
   if (!saved.ok()) return ImageFailure(absl::StrCat(builder_, " cannot export ", name), saved);
   absl::StatusOr<std::vector<ArchivedImage>> images = Read(*archive, name);

@@ -33,6 +33,8 @@ class LocalImages {
  private:
   absl::Status ChooseBuilder();
   bool Is(const char* builder) const;
+  // `source` is a tagged name or an ID in the builder.
+  absl::StatusOr<ArchivedImage> Save(const std::string& source, const std::string& name);
   // It does not exist yet.
   absl::StatusOr<std::filesystem::path> NewPath();
 

@@ -20,6 +20,7 @@ absl::StatusOr<bool> DiffersOn(cli::Session& session, const FleetState& state, c
   if (!agent.ok()) return agent.status();
   std::fprintf(stderr, "%s: pulling %s\n", job.name.c_str(),
                job.current.spec.container.image.c_str());
+  (*agent)->DetectDeadHost();
   (*agent)->http().set_read_timeout(15L * 60);
   const httplib::Result result = (*agent)->http().Get("/v1/image?job=" + job.name);
   if (!result) return (*agent)->Failure(result.error());

@@ -274,6 +274,18 @@ TEST_F(ComposeTest, BuildIsReadOnlyWhenItIsUsed) {
                                                 "--target=small", "--platform=linux/arm64"));
 }
 
+TEST_F(ComposeTest, TheBuilderGetsASecretFromTheFileOfVariables) {
+  const std::string text = R"(services: {web: {build: {secrets: [token]}}}
+secrets: {token: {environment: TOKEN}}
+)";
+  options_.builds = true;
+  EXPECT_THAT(Errors(text), ::testing::Contains(HasSubstr("is not set")));
+  Save(".env", "TOKEN=hush\n");
+  const ImageBuild build = Accepted(text).builds.at(0);
+  EXPECT_THAT(build.flags, ElementsAre("--secret=id=token,env=TOKEN"));
+  EXPECT_THAT(build.variables, ElementsAre("TOKEN=hush"));
+}
+
 TEST_F(ComposeTest, ReportsAllErrorsWithTheirLines) {
   EXPECT_THAT(
       Errors(R"(services:

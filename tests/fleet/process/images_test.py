@@ -1,11 +1,16 @@
 """Images are built on one machine and travel between the hosts, without a registry."""
 
+import concurrent.futures
 import gzip
 import hashlib
 import http.client
 import json
 import os
+import re
 import shutil
+import signal
+import socket
+import ssl
 
 from lab_case import LabCase, fleet_lab, get, main
 
@@ -45,10 +50,10 @@ class ImagesCase(LabCase):
     def images(self):
         return json.loads(self.stele("fleet", "images", "-w", "json").stdout)["images"]
 
-    def await_page(self, host, text):
+    def await_page(self, host, text, port=8080):
         def shows():
             try:
-                return get(f"{host.address}:8080")[1] == text
+                return get(f"{host.address}:{port}")[1] == text
             except (OSError, http.client.HTTPException):
                 return False
         fleet_lab.wait_until(f"{host.name} serves {text}", shows)
@@ -168,6 +173,19 @@ class RefusalTest(ImagesCase):
         apply("test", "--build")
         self.assertIn("live unchanged", apply("live").stdout)
 
+    def test_a_build_that_takes_the_tag_meanwhile_is_not_deployed(self):
+        builder, racing = self.workshop.builder, self.lab.directory / self.lab.engine
+        racing.write_text(f'#!/bin/sh\n{builder} "$@" || exit\n'
+                          f'[ "$1" != build ] || {builder} tag {fleet_lab.IMAGE} raced\n')
+        racing.chmod(0o755)
+        file = self.source / "raced.yaml"
+        file.write_text(json.dumps({"name": "raced", "services": {"raced": {
+            "build": ".", "image": "raced", "ports": ["8081:8000"],
+            "deploy": {"update_config": {"monitor": "1s"}}}}}))
+        (self.source / "page").write_text("mine")
+        self.stele("fleet", "apply", "-f", file, f"--builder={racing}", "--build")
+        self.await_page(self.hosts[0], "mine", 8081)
+
     def test_only_a_deployer_may_push(self):
         connection = http.client.HTTPConnection(f"{self.hosts[0].address}:2390", timeout=20)
         for method, path in ("POST", "blob?offset=0&digest="), ("GET", "provide?id="):
@@ -175,6 +193,63 @@ class RefusalTest(ImagesCase):
                                {"Authorization": "Bearer guessed"})
             self.assertEqual(connection.getresponse().status, 403)
             connection.close()
+
+
+class LossTest(ImagesCase):
+    host_flags = [[], []]
+
+    @classmethod
+    def prepare_store(cls):
+        cls.key = cls.lab.directory / "secret.key"
+        cls.key.write_text(os.urandom(32).hex())
+        cls.host_flags = [[f"--secret-key={cls.key}"] for _ in cls.host_flags]
+
+    def test_of_the_store_and_then_of_a_host_that_receives(self):
+        (self.source / "compose.yaml").write_text(
+            COMPOSE.replace("deploy: {", "deploy: {mode: global, ")
+            + "    x-stele: {domains: [{name: own.example.com, port: 8000}]}\n")
+        certificate, key = (self.lab.directory / name for name in ("own.pem", "own.key"))
+        fleet_lab.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj",
+                       "/CN=own", "-addext", "subjectAltName=DNS:own.example.com", "-days", "100",
+                       "-out", str(certificate), "-keyout", str(key)])
+        add = ["fleet", "tls", "add", "own.example.com", f"--secret-key={self.key}",
+               f"--cert-file={certificate}", f"--key-file={key}"]
+
+        def serves_https():
+            context = ssl.create_default_context(cafile=certificate)
+            try:
+                with context.wrap_socket(socket.create_connection((self.hosts[0].address, 443), 5),
+                                         server_hostname="own.example.com"):
+                    return True
+            except OSError:
+                return False
+
+        self.apply("one", "--build")
+        self.stele(*add)
+        self.kill_store()
+        shutil.rmtree(self.lab.directory / "store")
+        self.start_store()
+        fleet_lab.wait_until("both hosts object", lambda: self.stele(
+            "fleet", "hosts").stdout.count("hosts accept") == 2)
+        self.apply("two", "--build", "--detach")
+        self.assertIn("tls add 'own.example.com'",
+                      self.stele("fleet", "hosts", "accept", "--all", code=1).stderr)
+        self.assertTrue(serves_https())
+        self.stele(*add, "--detach")
+        self.stele("fleet", "hosts", "accept", "--all")
+        self.await_page(self.hosts[0], "two")
+        fleet_lab.wait_until("HTTPS is served", serves_https)
+
+        # With its engine stopped, the host is cut off while the command waits for the answer.
+        victim = self.hosts[0]
+        victim.engine.send(signal.SIGSTOP)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pushed = pool.submit(self.stele, "fleet", "push", f"--builder={self.workshop.builder}",
+                                 fleet_lab.IMAGE)
+            fleet_lab.wait_until("it has waited for a second", lambda: re.search(
+                r"lastrcv:\d{4}", fleet_lab.run(["ss", "-Htni", "dst", f"{victim.address}:2390"])))
+            victim.set_connected(False)
+            self.assertIn("to host2", pushed.result().stderr)
 
 
 class BuildahTest(LabCase):

@@ -93,6 +93,13 @@ TEST_F(InstanceSteps, UnderAnOldSchedulerNoVolumeIsAskedFor) {
   EXPECT_EQ(At(0), Action::kRun);
 }
 
+TEST_F(InstanceSteps, AHostThatCannotGetAPushedImageIsAtFault) {
+  assignment_.container.image_id = std::string(64, 'a');
+  At(0);
+  life_ = AfterPull(life_, &assignment_, absl::ResourceExhaustedError("too full"), now_);
+  EXPECT_TRUE(life_.status.cannot_start);
+}
+
 TEST_F(InstanceSteps, OnlyARefusedStartIsTheHostsFault) {
   At(0);
   life_ = AfterPull(life_, &assignment_, absl::NotFoundError("no such image"), now_);
