@@ -49,8 +49,9 @@ absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
                               const absl::StatusOr<std::string>& body,
                               httplib::Response& response) {
     if (!body.ok()) return Answer(response, 400, std::string(body.status().message()));
-    if (ImageApi::IsFor(request))
+    if (ImageApi::IsFor(request)) {
       return images_.OnBody(SecretOf(request), request, *body, response);
+    }
     if (request.path == "/v1/exec") return exec_.Start(SecretOf(request), *body, response);
     if (request.path == "/v1/transfer/input") {
       return ServeUpload(site_, SecretOf(request), request.get_param_value("offset"), *body,

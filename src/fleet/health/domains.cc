@@ -120,8 +120,9 @@ bool HasOrderingHost(const FleetState& state, const std::string& key_id) {
 std::vector<DomainState> DomainStates(const FleetState& state, absl::Time now) {
   std::vector<DomainState> domains;
   for (const auto& [name, job] : state.network_jobs) {
-    for (const Domain& domain : job.domains)
+    for (const Domain& domain : job.domains) {
       domains.push_back(StateOfDomain(state, name, domain, now));
+    }
   }
   std::ranges::stable_sort(domains, {}, &DomainState::name);
   return domains;

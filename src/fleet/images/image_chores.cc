@@ -30,8 +30,9 @@ std::optional<CopyOrder> NextCopy(const FleetState& state, const Retries& retrie
   for (const auto& [id, image] : NeededImages(state)) {
     for (const std::string& host :
          image.holders.empty() ? Words() : HostsForCopy(state, id, image.arch)) {
-      if (!retries.contains({id, host}))
+      if (!retries.contains({id, host})) {
         return CopyOrder{id, image.name, host, UrlOfAgent(state, host)};
+      }
     }
   }
   return std::nullopt;

@@ -112,8 +112,9 @@ absl::Status ImageHolder::Load(const std::string& id, const ImageConfig& config,
   const Json manifest = {
       {"Config", id + ".json"}, {"RepoTags", Words{EngineNameOf(id)}}, {"Layers", config.layers}};
   if (status.ok()) status = WriteAtomically(parts / (id + ".json"), text);
-  if (status.ok())
+  if (status.ok()) {
     status = WriteAtomically(parts / "manifest.json", "[" + JsonText(manifest) + "]");
+  }
   const auto report = [&progress](std::string_view) { return progress("loading", 0, 0); };
   if (status.ok()) status = StreamProgram(tar, report).status();
   if (!status.ok()) return status;

@@ -32,8 +32,9 @@ absl::Status PeerFetch::FindPeers() {
   std::ranges::shuffle(peers_, std::mt19937(std::random_device()()));
   peers_.resize(std::min(peers_.size(), kMaxPeers));
   absl::StatusOr<Ticket> ticket = WriteTicket(*access_.client, ImageTicketKey, "");
-  if (ticket.ok()) ticket_ = *std::move(ticket);
-  return ticket.status();
+  if (!ticket.ok()) return ticket.status();
+  ticket_ = *std::move(ticket);
+  return absl::OkStatus();
 }
 
 absl::Status PeerFetch::Get(const std::string& digest, const OnProgress& progress) {
@@ -49,10 +50,11 @@ absl::Status PeerFetch::Get(const std::string& digest, const OnProgress& progres
   Words failures;
   while (failures.size() < peers_.size()) {
     absl::Status status = GetFrom(peers_.front().second, digest, progress);
-    if (status.ok() || absl::IsResourceExhausted(status) || absl::IsCancelled(status))
+    if (status.ok() || absl::IsResourceExhausted(status) || absl::IsCancelled(status)) {
       return status;
+    }
     failures.push_back(absl::StrCat("from ", peers_.front().first, ": ", status.message()));
-    std::ranges::rotate(peers_, peers_.begin() + 1);
+    std::rotate(peers_.begin(), peers_.begin() + 1, peers_.end());
   }
   return absl::UnknownError(absl::StrJoin(failures, "; "));
 }

@@ -98,8 +98,9 @@ class ConfigWriter {
     if (!plan_.http_sites.empty()) AddHttpFrontend();
     if (!plan_.tls_sites.empty()) AddTlsFrontend();
     if (ends_tls) AddHttpsFrontend();
-    for (const auto& [name, lines] : backends_)
+    for (const auto& [name, lines] : backends_) {
       absl::StrAppend(&text_, "\nbackend ", name, "\n", lines);
+    }
     return std::move(text_);
   }
 

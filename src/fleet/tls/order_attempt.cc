@@ -101,8 +101,9 @@ bool AttemptOrder(const OrderSite& site, const SecretKey& secret, const TlsRecor
       *site.client, {{Unchanged(records, certificate_key)},
                      {{certificate_key, Encode(*certificate)}, {order_key, std::nullopt}}});
   if (saved.ok()) site.info("got a certificate for " + domain);
-  if (!saved.ok())
+  if (!saved.ok()) {
     site.warn(absl::StrCat("cannot store the certificate of ", domain, ": ", saved.message()));
+  }
   return is_clock_right;
 }
 

@@ -78,8 +78,9 @@ absl::StatusOr<ServerPair> ReadPair(const std::string& chain, const std::string&
     return X509_check_private_key(each.get(), pair.key.get()) == 1;
   });
   ERR_clear_error();
-  if (leaf == pair.chain.end())
+  if (leaf == pair.chain.end()) {
     return absl::InvalidArgumentError("the key is not the certificate's");
+  }
   std::rotate(pair.chain.begin(), leaf, leaf + 1);
   // One certificate that the proxy refuses would keep it from loading all others.
   const server::SslContextPtr context(SSL_CTX_new(TLS_server_method()));
@@ -118,8 +119,9 @@ std::vector<CertificatePtr> PathToSystemCa(const ServerPair& pair) {
   if (X509_STORE_CTX_init(context.get(), store.get(), pair.chain[0].get(), others) == 1 &&
       X509_verify_cert(context.get()) == 1) {
     const STACK_OF(X509)* const found = X509_STORE_CTX_get0_chain(context.get());
-    for (int i = 0; i < sk_X509_num(found); ++i)
+    for (int i = 0; i < sk_X509_num(found); ++i) {
       path.emplace_back(X509_dup(sk_X509_value(found, i)));
+    }
   }
   sk_X509_free(others);
   ERR_clear_error();

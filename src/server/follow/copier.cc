@@ -161,8 +161,9 @@ absl::Status DrainCopy(const FollowMember& member) {
   }
   status.Update(window.Finish());
   member.board->SetActivity("");
-  if (status.ok())
+  if (status.ok()) {
     spdlog::info("follow: the copy of revision {} is loaded", copy.load().revision());
+  }
   return status;
 }
 

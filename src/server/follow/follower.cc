@@ -154,8 +154,9 @@ void Follower::OnPlanChanged() {
   const std::lock_guard lock(mutex_);
   if (std::exchange(plan_version_, view->follow().version()) == view->follow().version()) return;
   for (const auto& task : tasks_) task->Wake();
-  if (is_stopping_ || (plan.is_finished() && !plan.has_request()) || is_active_.exchange(true))
+  if (is_stopping_ || (plan.is_finished() && !plan.has_request()) || is_active_.exchange(true)) {
     return;
+  }
   StartTask("follow-poll", kReachTask, absl::Milliseconds(500),
             [this] { return PollSource(member_, hand_over_); });
   StartTask("follow-data", kCopyTask, absl::Milliseconds(250), [this] { return MoveData(); });
@@ -308,8 +309,9 @@ void Follower::Report(stelepb::FollowReport* report) const {
   report->set_leads(member_.is_leader());
   if (state.plan().is_finished()) return;
   if (report->leads()) {
-    for (std::string& problem : ProblemsOf(state.plan(), OtherKeeperOf(member_)))
+    for (std::string& problem : ProblemsOf(state.plan(), OtherKeeperOf(member_))) {
       report->add_problems(std::move(problem));
+    }
   }
   board_.Report(KeepsEqual(state.plan()), report);
   const absl::Duration lag = absl::Milliseconds(report->lag_ms());

@@ -162,15 +162,15 @@ class Forwarder::Write final : public Errand {
         command_.compact().revision() > view->current_revision()) {
       return ProposeHere();
     }
-    around_.source->Call(
-        BarrierCall(kRepeatableTimeout), [self = Shared(this)](absl::StatusOr<std::string> bytes) {
-          const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
-          const bool waits = source.ok()
-                                 ? source->header().revision() < self->command_.compact().revision()
-                                 : !IsUnreachable(source.status());
-          if (!waits) return self->ProposeHere();
-          self->around_.after(kCompactionPause, [self] { self->Route(); });
-        });
+    around_.source->Call(BarrierCall(kRepeatableTimeout),
+                         [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
+                           const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
+                           const bool waits = source.ok() ? source->header().revision() <
+                                                                self->command_.compact().revision()
+                                                          : !IsUnreachable(source.status());
+                           if (!waits) return self->ProposeHere();
+                           self->around_.after(kCompactionPause, [self] { self->Route(); });
+                         });
   }
 
   void RunAtSource(const View& view) override {
@@ -233,7 +233,7 @@ class Forwarder::Read final : public Errand {
   void RunAtSource(const View& view) override {
     if (Planted(Mutation::kReadsWithoutSource)) return done_(view);
     around_.source->Call(BarrierCall(kRepeatableTimeout),
-                         [self = Shared(this)](absl::StatusOr<std::string> bytes) {
+                         [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
                            const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
                            if (!source.ok()) return self->OnSourceError(source.status(), true);
                            self->AwaitCopied(source->header().revision(),

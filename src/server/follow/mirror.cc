@@ -191,8 +191,8 @@ absl::Status MirrorSource(const FollowMember& member) {
   if (state.copy().has_load()) return DrainCopy(member);
   if (!storage::TakesCopies(state.plan())) return absl::OkStatus();
   if (state.copy().is_missing()) return CopySnapshot(member);
-  if (absl::Status status = VerifySource(member); !status.ok()) return status;
-  const absl::Status status = Mirror(&member, *std::move(view)).Run();
+  if (absl::Status verified = VerifySource(member); !verified.ok()) return verified;
+  absl::Status status = Mirror(&member, *std::move(view)).Run();
   if (status == storage::CompactedError()) return CopyAgain(member);
   if (status != storage::RevisionDoesNotFitError()) return status;
   return member.Halt(state.plan(),

@@ -115,8 +115,9 @@ absl::StatusOr<RevisionTxn> TxnOfRevision(const storage::ReadView& view,
   std::vector<Run> runs;
   absl::Status status = ForEachEvent(view, batch, [&](const storage::Event& event) {
     if (runs.empty()) *made.txn.add_compare() = ModifiedAt(event.kv->key(), event.prev.main);
-    if (event.type == mvccpb::Event::PUT)
+    if (event.type == mvccpb::Event::PUT) {
       made.is_made = ModifiedAt(event.kv->key(), batch.revision);
+    }
     if (event.kv->lease() != 0) made.leases.insert(event.kv->lease());
     AddToRuns(event, &runs);
   });

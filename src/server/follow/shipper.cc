@@ -128,8 +128,8 @@ absl::Status Shipper::ShipSome(const storage::ReadView& view) {
   const std::string_view all("\0", 1);
   std::vector<storage::EventBatch> batches;
   std::int64_t next = 0;
-  const absl::Status read = view.ReadEvents(all, all, shipped_ + 1, /*with_prev_kv=*/false,
-                                            kShipBytes, kShipRevisions, &batches, &next);
+  absl::Status read = view.ReadEvents(all, all, shipped_ + 1, /*with_prev_kv=*/false, kShipBytes,
+                                      kShipRevisions, &batches, &next);
   if (read == storage::CompactedError()) {
     return absl::DataLossError("this cluster has compacted revisions that the source lacks");
   }

@@ -117,8 +117,9 @@ void SourceLink::OnLoggedIn(const absl::Status& status) {
 void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Done done) {
   const auto finish = std::make_shared<Source::Done>(std::move(done));
   CallOnce(*call, [this, call, finish](absl::StatusOr<std::string> bytes) {
-    if (!IsRefusedToken(bytes.status()) || options_.user.empty())
+    if (!IsRefusedToken(bytes.status()) || options_.user.empty()) {
       return (*finish)(std::move(bytes));
+    }
     LogIn([this, call, finish](const absl::Status& status) {
       if (status.ok()) return CallOnce(*call, std::move(*finish));
       const absl::Status unsent = UnreachableError(std::string(status.message()));

@@ -40,8 +40,9 @@ absl::Status CopyRevocations(const FollowMember& member) {
   request.set_prefix(pki::kRevokedUsersPrefix);
   const auto listed = member.Call<stelepb::ListSettingsResponse>(
       {"/stelepb.Stele/ListSettings", request.SerializeAsString()});
-  if (!listed.ok())
+  if (!listed.ok()) {
     return absl::IsUnimplemented(listed.status()) ? absl::OkStatus() : listed.status();
+  }
   const pki::Registry here = pki::Registry::Of(member.View()->Settings("pki/"));
   for (const stelepb::Setting& setting : listed->settings()) {
     stelepb::Revocation there;

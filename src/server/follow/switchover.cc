@@ -115,8 +115,9 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
                   source.status());
   }
   attempt_.is_source_stele = source->is_stele;
-  if (source->IsFrozenByOther(plan))
+  if (source->IsFrozenByOther(plan)) {
     return Obstacle("the source is frozen, or has a CORRUPT alarm");
+  }
   if (absl::Status own = RequireNoOtherKeeper(member_, source->is_stele); !own.ok()) return own;
   const absl::StatusOr<double> quota = AwaitUnusedSource(plan.request().ignores_clients());
   if (!quota.ok()) return quota.status();

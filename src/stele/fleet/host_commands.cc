@@ -160,8 +160,9 @@ cli::Runner PrepareDrain(cli::FlagSet& flags) {
     if (absl::Status written = WriteDrain(session, arguments, drain.get()); !written.ok()) {
       return written;
     }
-    if (absl::Status copied = AwaitImageCopies(session, *wait, arguments[0]); !copied.ok())
+    if (absl::Status copied = AwaitImageCopies(session, *wait, arguments[0]); !copied.ok()) {
       return copied;
+    }
     return Await(session, *wait,
                  {[&](const auto& overviews) { return JudgeDrain(arguments[0], overviews); }});
   };

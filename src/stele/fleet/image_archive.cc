@@ -78,8 +78,9 @@ absl::Status AddOciEntries(const fs::path& directory, const std::string& name, c
   OciManifest manifest;
   absl::Status status = ReadMember(directory, name, manifest);
   for (OciDescriptor& each : manifest.manifests) {
-    if (!status.ok() || depth > 2 || each.annotations.contains("vnd.docker.reference.type"))
+    if (!status.ok() || depth > 2 || each.annotations.contains("vnd.docker.reference.type")) {
       continue;
+    }
     std::string own = each.annotations["io.containerd.image.name"];
     // The other annotation is often only a tag.
     const std::string& reference = each.annotations["org.opencontainers.image.ref.name"];

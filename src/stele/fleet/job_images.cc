@@ -28,8 +28,9 @@ absl::Status JobImages::Pin(const FleetState& state, JobRequest& job) const {
   for (const std::string& name : {own, CanonicalImageName(spec.image)}) {
     const auto found = state.images.find(name);
     if (found == state.images.end() || spec.pull == ContainerSpec::Pull::kAlways) continue;
-    if (chosen == nullptr || found->second.mod_revision > chosen->mod_revision)
+    if (chosen == nullptr || found->second.mod_revision > chosen->mod_revision) {
       chosen = &found->second;
+    }
   }
   for (const ArchivedImage& image : built_) {
     if (image.record.name == own) chosen = &image.record;

@@ -6,6 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/command/session.h"
+#include "src/command/stele_calls.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/store/client_calls.h"
 #include "src/fleet/store/fleet_state.h"

@@ -237,8 +237,9 @@ class ApplyCommand {
     if (!std::exchange(has_imported_, true)) {
       absl::Status sent =
           deploy_.dry_run ? absl::OkStatus() : images_.Deliver(session, state, changes_);
-      if (sent.ok())
+      if (sent.ok()) {
         sent = ImportLargePaths(session, state, file.imports, changes_, deploy_.dry_run);
+      }
       if (!sent.ok()) return sent;
     }
     if (deploy_.dry_run) return true;

@@ -64,8 +64,9 @@ absl::StatusOr<std::string> CommonKeyId(const FleetState& state) {
     return TlsFailure(absl::StrCat("the agents of ", first->name, " and ", name,
                                    " have different secret keys; give the same to all"));
   }
-  if (first == nullptr)
+  if (first == nullptr) {
     return TlsFailure("no host with a container network is up; see `stele fleet hosts`");
+  }
   return first->key_id;
 }
 
@@ -140,22 +141,25 @@ struct EnableFlags {
     }
     if (!proxies.empty()) settings.trusted_proxies.clear();
     for (const std::string& proxy : proxies) {
-      if (proxy != "none")
+      if (proxy != "none") {
         settings.trusted_proxies.push_back(Ipv4::Parse(proxy) ? proxy + "/32" : proxy);
+      }
     }
     if (set->IsGiven("proxy-protocol") || settings.trusted_proxies.empty()) {
       settings.proxy_protocol = proxy_protocol;
     }
-    if (const absl::Status valid = Validate(settings); !valid.ok())
+    if (const absl::Status valid = Validate(settings); !valid.ok()) {
       return BadArguments(valid.message());
+    }
     return settings;
   }
 };
 
 absl::Status RunEnable(const EnableFlags& flags, cli::Session& session, const FleetState& state,
                        const Words& arguments) {
-  if (!arguments.empty())
+  if (!arguments.empty()) {
     return BadArguments("enable takes no argument; it applies to all domains");
+  }
   absl::StatusOr<TlsSettings> settings =
       flags.AppliedTo(state.tls.settings.value_or(TlsSettings{.acme = kLetsEncrypt}));
   absl::Status status = settings.ok() ? RequireNewAgents(state) : settings.status();
@@ -179,8 +183,9 @@ absl::Status RunDisable(const WaitFlags& flags, cli::Session& session, const Fle
                         const Words& arguments) {
   if (!arguments.empty()) return BadArguments("disable takes no argument");
   std::vector<Write> writes = {{kTlsSettingsKey, std::nullopt}};
-  for (const auto& [domain, order] : state.tls.orders)
+  for (const auto& [domain, order] : state.tls.orders) {
     writes.push_back({kOrdersPrefix + domain, std::nullopt});
+  }
   for (const auto& [domain, certificate] : state.tls.certificates) {
     if (!certificate.acme.empty()) writes.push_back({kCertificatesPrefix + domain, std::nullopt});
   }
@@ -191,12 +196,14 @@ absl::Status RunDisable(const WaitFlags& flags, cli::Session& session, const Fle
 }
 
 absl::StatusOr<Words> DomainNames(Words names) {
-  if (names.empty())
+  if (names.empty()) {
     return BadArguments("give the name of a domain; `stele fleet domains` lists them");
+  }
   for (std::string& name : names) {
     absl::AsciiStrToLower(&name);
-    if (const absl::Status valid = ValidateDomainName(name); !valid.ok())
+    if (const absl::Status valid = ValidateDomainName(name); !valid.ok()) {
       return BadArguments(valid.message());
+    }
   }
   return names;
 }
@@ -254,8 +261,9 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
   for (const std::string& name : *names) {
     const absl::StatusOr<Certificate> sealed =
         tls::SealCertificate(*chain, *key, name, *secret, &is_trusted);
-    if (!sealed.ok())
+    if (!sealed.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(sealed.status().message()));
+    }
     const std::string until = cli::OutputTime(sealed->not_after);
     if (absl::Now() < sealed->not_before || absl::Now() > sealed->not_after) {
       return cli::Failure(cli::kExitInvalidInput,
@@ -287,8 +295,9 @@ absl::Status RunTlsRemove(const WaitFlags& flags, cli::Session& session, const F
     writes.push_back({kCertificatesPrefix + name, std::nullopt});
   }
   if (absl::Status written = WriteTlsRecords(session, writes); !written.ok()) return written;
-  for (const std::string& name : *names)
+  for (const std::string& name : *names) {
     cli::Session::Write(name + ": the certificate is removed\n");
+  }
   return AwaitNames(session, flags, *names);
 }
 

@@ -35,8 +35,8 @@ std::string FollowState(const FollowReport& report) {
   const std::string source = absl::StrCat("cluster ", absl::Hex(plan.source_cluster_id()));
   if (plan.phase() == FollowPlan::DEMOTED) return "frozen by " + source;
   if (Follows(plan)) return (plan.halt().empty() ? "following " : "stopped following ") + source;
-  const std::string promoted = absl::StrCat(plan.is_forced() ? "promoted by force" : "promoted",
-                                            " at revision ", plan.promoted_revision());
+  std::string promoted = absl::StrCat(plan.is_forced() ? "promoted by force" : "promoted",
+                                      " at revision ", plan.promoted_revision());
   if (plan.is_finished()) return promoted;
   const bool is_kept = plan.keeps_source() && plan.halt().empty();
   return absl::StrCat(promoted, is_kept ? ", keeping " : ", replacing ", source,
@@ -115,8 +115,9 @@ std::string FollowDetails(const FollowReport& report) {
     absl::StrAppend(&lines, "Source:   ", text::Printable(absl::StrJoin(report.endpoints(), ",")),
                     "\n");
   }
-  if (!report.activity().empty())
+  if (!report.activity().empty()) {
     absl::StrAppend(&lines, "Working:  ", FollowActivity(report), "\n");
+  }
   if (!HasLag(report)) return lines;
   absl::StrAppend(&lines, "Lag:      ", FollowLagText(report));
   if (report.source_revision() > 0) {

@@ -9,8 +9,9 @@ namespace stele::storage {
 
 absl::Status FollowTable::Open(const EngineSnapshot& snapshot) {
   absl::StatusOr<stelepb::FollowState> state = ReadFollowState(snapshot);
-  if (state.ok()) state_ = std::make_shared<const stelepb::FollowState>(*std::move(state));
-  return state.status();
+  if (!state.ok()) return state.status();
+  state_ = std::make_shared<const stelepb::FollowState>(*std::move(state));
+  return absl::OkStatus();
 }
 
 void FollowTable::Save(stelepb::FollowState state, WriteBatch* batch) {

@@ -99,8 +99,9 @@ absl::Status CopyRevision(ApplyPass& pass, FollowCommand::Revision* copied) {
     if (!staged.ok()) return staged.status();
     auto* const changes = number < copied->pieces() ? &*staged : copied->mutable_changes();
     for (mvccpb::Event& event : *changes->mutable_events()) {
-      if (absl::Status status = CopyEvent(pass, &event, &may_be_expiry); !status.ok())
+      if (absl::Status status = CopyEvent(pass, &event, &may_be_expiry); !status.ok()) {
         return status;
+      }
     }
   }
   if (!pass.writes.HasDraft()) return RevisionDoesNotFitError();

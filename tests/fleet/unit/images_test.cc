@@ -109,7 +109,7 @@ TEST(PushedImages, ANeededImageSurvivesTheLossOfTheList) {
   const BlobStore& blobs = holder.blobs();
   fs::create_directories(blobs.directory());
   const auto add = [&](const std::string& content) {
-    const fs::path path = blobs.PathOf(Sha256Hex(content));
+    fs::path path = blobs.PathOf(Sha256Hex(content));
     std::ofstream(path) << content;
     fs::last_write_time(path, fs::file_time_type::clock::now() - std::chrono::hours(2));
     return path;

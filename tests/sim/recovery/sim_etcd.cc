@@ -251,8 +251,9 @@ absl::StatusOr<std::string> SimEtcd::ServeLease(const std::string& method,
                                                 const std::string& request) {
   if (method == "LeaseLeases") {
     pb::LeaseLeasesResponse response;
-    for (const storage::LeaseChange& lease : View()->Leases())
+    for (const storage::LeaseChange& lease : View()->Leases()) {
       response.add_leases()->set_id(lease.id);
+    }
     return Reply(response);
   }
   stelepb::Command command;
@@ -286,8 +287,9 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
   stelepb::Command command;
   if (method == "Put") *command.mutable_put() = RequestOf<pb::PutRequest>(call.request);
   if (method == "Alarm") *command.mutable_alarm() = RequestOf<pb::AlarmRequest>(call.request);
-  if (method == "Compact")
+  if (method == "Compact") {
     *command.mutable_compact() = RequestOf<pb::CompactionRequest>(call.request);
+  }
   if (method == "DeleteRange") {
     *command.mutable_delete_range() = RequestOf<pb::DeleteRangeRequest>(call.request);
   }
@@ -300,8 +302,9 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
   if (method == "Status") {
     pb::StatusResponse response;
     response.set_raftappliedindex(store_->applied_index().value - index_offset_);
-    for (const pb::AlarmMember& alarm : View()->Alarms())
+    for (const pb::AlarmMember& alarm : View()->Alarms()) {
       response.add_errors(server::AlarmText(alarm));
+    }
     return Reply(response);
   }
   if (method == "HashKV") {
