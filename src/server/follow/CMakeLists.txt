@@ -3,7 +3,7 @@ stele_library(stele_follow
   SOURCES board.cc comparison.cc copier.cc fence.cc follow_member.cc follow_method.cc follower.cc
           forwarded_call.cc forwarder.cc mirror.cc proposal_window.cc revision_txn.cc shipper.cc
           source_clients.cc source_leases.cc source_poll.cc source_users.cc switch_rules.cc
-          source_revocations.cc switchover.cc view_waits.cc
+          key_comparison.cc source_revocations.cc switchover.cc view_waits.cc
           etcd_copy.cc grpc_source.cc snapshot_download.cc source_link.cc store_copy.cc
   LIBS stele_backup_state stele_curl stele_enrolment)
 stele_unity_group(forwarder.cc forwarded_call.cc follow_method.cc switch_rules.cc view_waits.cc)

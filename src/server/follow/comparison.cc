@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/server/follow/fence.h"
+#include "src/server/follow/key_comparison.h"
 #include "src/server/follow/source_poll.h"
 #include "src/storage/follow/follow_rules.h"
 
@@ -11,12 +13,8 @@ namespace stele::server {
 namespace {
 
 constexpr absl::Duration kHashTimeout = absl::Minutes(2);
-constexpr absl::Duration kCatchUpTime = absl::Seconds(10);
-
-struct HashResult {
-  std::int64_t revision = 0;
-  bool is_equal = false;
-};
+// etcd blocks its writes while it hashes, which takes about a tenth of a second for this size.
+constexpr std::int64_t kHashedEtcdBytesMax = std::int64_t{32} << 20U;
 
 // The hashes are comparable only with the same compact revision.
 absl::Status CompactAsSource(const FollowMember& member, std::int64_t revision) {
@@ -29,7 +27,7 @@ absl::Status CompactAsSource(const FollowMember& member, std::int64_t revision) 
   return absl::IsOutOfRange(status) ? absl::OkStatus() : status;
 }
 
-absl::StatusOr<HashResult> CompareMember(const FollowMember& member, int endpoint) {
+absl::StatusOr<MemberComparison> CompareHashes(const FollowMember& member, int endpoint) {
   if (const auto barrier = member.Barrier(kSourceTimeout, endpoint); !barrier.ok()) {
     return barrier.status();
   }
@@ -37,9 +35,7 @@ absl::StatusOr<HashResult> CompareMember(const FollowMember& member, int endpoin
       {"/etcdserverpb.Maintenance/HashKV", "", kHashTimeout, endpoint});
   if (!theirs.ok()) return theirs.status();
   const std::int64_t revision = theirs->header().revision();
-  if (!member.AwaitRevision(revision, kCatchUpTime).ok()) {
-    return absl::UnavailableError("this cluster has not reached the source's revision");
-  }
+  if (const auto reached = CatchUpWith(member, revision); !reached.ok()) return reached.status();
   if (absl::Status status = CompactAsSource(member, theirs->compact_revision()); !status.ok()) {
     return status;
   }
@@ -50,7 +46,24 @@ absl::StatusOr<HashResult> CompareMember(const FollowMember& member, int endpoin
   }
   const absl::StatusOr<storage::KvHash> ours = view->HashKvAsSource(revision);
   if (!ours.ok()) return ours.status();
-  return HashResult{revision, ours->hash == theirs->hash()};
+  return MemberComparison{revision, ours->hash == theirs->hash()};
+}
+
+MemberComparisons CompareAllHashes(const FollowMember& member) {
+  MemberComparisons results;
+  while (results.size() < member.source->endpoints().size() && member.Leads()) {
+    results.push_back(CompareHashes(member, static_cast<int>(results.size())));
+  }
+  return results;
+}
+
+absl::StatusOr<MemberComparisons> CompactAndCompareKeys(const FollowMember& member) {
+  const absl::StatusOr<std::int64_t> compacted = FindLaterCompaction(member);
+  absl::Status status = compacted.status();
+  if (status.ok()) status = CatchUpWith(member, *compacted).status();
+  if (status.ok()) status = CompactAsSource(member, *compacted);
+  if (!status.ok()) return status;
+  return CompareKeys(member);
 }
 
 absl::Status RecordComparison(const FollowMember& member, const stelepb::FollowPlan& before,
@@ -72,11 +85,18 @@ absl::Status RecordComparison(const FollowMember& member, const stelepb::FollowP
 absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member) {
   const stelepb::FollowPlan before = member.Plan();
   const std::vector<std::string>& endpoints = member.source->endpoints();
+  if (endpoints.empty()) return absl::UnavailableError("this member was started without --follow");
+  const absl::StatusOr<SourceState> source = ReadSourceState(member, kSourceTimeout);
+  if (!source.ok()) return source.status();
+  const bool hashes = source->is_stele || source->bytes <= kHashedEtcdBytesMax;
+  const absl::StatusOr<MemberComparisons> results =
+      hashes ? CompareAllHashes(member) : CompactAndCompareKeys(member);
+  if (!results.ok()) return results.status();
   Comparison comparison;
   std::int64_t revision = 0;
-  absl::Status failure = absl::UnavailableError("this member was started without --follow");
-  for (std::size_t i = 0; i < endpoints.size() && member.Leads(); ++i) {
-    const absl::StatusOr<HashResult> result = CompareMember(member, static_cast<int>(i));
+  absl::Status failure = absl::CancelledError("this member is no longer the leader");
+  for (std::size_t i = 0; i < results->size(); ++i) {
+    const absl::StatusOr<MemberComparison>& result = (*results)[i];
     if (!result.ok()) {
       if (i == 0 || !IsUnreachable(result.status())) failure = result.status();
       continue;
@@ -84,8 +104,9 @@ absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member) {
     revision = std::max(revision, result->revision);
     comparison.equal_members += result->is_equal ? 1 : 0;
     if (result->is_equal || !comparison.difference.empty()) continue;
-    comparison.difference = fmt::format("the hash of {} at revision {} differs from this cluster's",
-                                        endpoints[i], result->revision);
+    comparison.difference =
+        fmt::format("the {} of {} at revision {} {} from this cluster's", hashes ? "hash" : "keys",
+                    endpoints[i], result->revision, hashes ? "differs" : "differ");
   }
   if (revision == 0) return failure;
   if (comparison.equal_members > 0 && !comparison.difference.empty()) {

@@ -1,4 +1,4 @@
-// Compares HashKV of every member of the source with the store here.
+// Compares every member of the source with the store here: by HashKV, or a large etcd by its keys.
 #pragma once
 
 #include <string>

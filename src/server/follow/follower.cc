@@ -43,6 +43,11 @@ bool KeepsEqual(const stelepb::FollowPlan& plan) {
   return storage::TakesCopies(plan) || ShipsToSource(plan);
 }
 
+bool IsComparable(const stelepb::FollowState& state) {
+  return KeepsEqual(state.plan()) && storage::HasReadableKeys(state) &&
+         !state.plan().is_source_frozen_by_other();
+}
+
 std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan, std::int64_t other_keeper) {
   std::vector<std::string> problems;
   if (!plan.halt().empty()) problems.push_back(plan.halt());
@@ -162,8 +167,10 @@ void Follower::OnPlanChanged() {
   StartTask("follow-data", kCopyTask, absl::Milliseconds(250), [this] { return MoveData(); });
   StartTask("follow-leases", "cannot keep the leases equal", absl::Milliseconds(250),
             [this] { return KeepLeases(); });
-  StartTask("follow-check", "cannot compare with the source", absl::Milliseconds(500),
-            [this] { return Check(); });
+  StartTask("follow-look", "cannot check the source's users", absl::Milliseconds(500),
+            [this] { return Look(); });
+  StartTask("follow-compare", "cannot compare with the source", absl::Milliseconds(500),
+            [this] { return Compare(); });
   StartTask("follow-switch", "cannot finish the switch", absl::Milliseconds(100),
             [this] { return switchover_.Run(); });
   after_(kTickInterval, [this] { Tick(); });
@@ -229,35 +236,23 @@ absl::Status Follower::KeepLeases() {
   return status;
 }
 
-absl::Status Follower::Check() {
+absl::Status Follower::Look() {
   const stelepb::FollowState state = member_.View()->follow();
-  if (!member_.Leads() || !KeepsEqual(state.plan()) || !storage::HasReadableKeys(state) ||
-      state.plan().is_source_frozen_by_other()) {
-    hashes_due_ = absl::ZeroDuration();
-    differences_ = 0;
+  if (!member_.Leads() || !IsComparable(state) || !storage::TakesCopies(state.plan())) {
+    users_due_ = absl::ZeroDuration();
     return absl::OkStatus();
   }
-  if (state.plan().has_request()) return absl::CancelledError();  // the switch does its own checks
-  absl::Status status;
-  const bool looks = storage::TakesCopies(state.plan()) && member_.Now() >= look_due_;
-  if (looks) {
-    const absl::Duration began = member_.Now();
-    const SourceClients::Signs signs = clients_.Look(member_);
-    // Before the users, or a reused name would have its new rights with the old certificates.
-    status = CopyRevocations(member_);
-    status.Update(CheckUsers(signs.auth_revision));
-    if (signs.unlisted) status.Update(NoteUnlisted(*signs.unlisted));
-    // Many leases, and snapshots for the users, take a fifth of the time at most.
-    look_due_ =
-        began + std::max(kSourceLookInterval, (status.ok() ? 5 : 1) * (member_.Now() - began));
-  }
-  const bool is_unproven = state.plan().equal_revision() == 0 && check_status_.ok() && looks;
-  if (member_.Now() >= hashes_due_ || (is_unproven && state.plan().difference().empty())) {
-    check_status_ = CheckHashes();
-  } else if (!looks) {
-    return absl::CancelledError();
-  }
-  status.Update(check_status_);
+  const absl::Duration began = member_.Now();
+  // A switch does its own checks.
+  if (state.plan().has_request() || began < look_due_) return absl::CancelledError();
+  const SourceClients::Signs signs = clients_.Look(member_);
+  // Before the users, or a reused name would have its new rights with the old certificates.
+  absl::Status status = CopyRevocations(member_);
+  status.Update(CheckUsers(signs.auth_revision));
+  if (signs.unlisted) status.Update(NoteUnlisted(*signs.unlisted));
+  // Many leases, and snapshots for the users, take a fifth of the time at most.
+  look_due_ =
+      began + std::max(kSourceLookInterval, (status.ok() ? 5 : 1) * (member_.Now() - began));
   return status;
 }
 
@@ -271,12 +266,16 @@ absl::Status Follower::NoteUnlisted(const std::vector<std::string>& urls) const 
 absl::Status Follower::CheckUsers(std::uint64_t revision_in_metrics) {
   const auto version = ReadUsersVersion(member_, kSourceTimeout);
   if (!version.ok()) return version.status();
-  // etcd 3.4 has no call for this. Its metrics may be unreadable, so each comparison copies too.
+  // etcd 3.4 has no call for this. Its metrics may be unreadable, so they are copied at intervals
+  // too.
   if (!version->has_value()) {
     const UsersVersion here = UsersVersionOf(*member_.View());
     const bool has_changed = revision_in_metrics > here.revision ||
                              (!here.is_enabled && IsSourceAuthOn(member_).value_or(false));
-    return has_changed || member_.Now() >= hashes_due_ ? RefreshUsers(member_) : absl::OkStatus();
+    if (!has_changed && member_.Now() < users_due_) return absl::OkStatus();
+    absl::Status status = RefreshUsers(member_);
+    if (status.ok()) users_due_ = member_.Now() + check_interval_;
+    return status;
   }
   // A forwarded change reaches this cluster a moment after the source.
   const auto is_equal = [wanted = **version](const storage::ReadView& view) {
@@ -285,14 +284,26 @@ absl::Status Follower::CheckUsers(std::uint64_t revision_in_metrics) {
   return member_.AwaitView(is_equal, kTickInterval).ok() ? absl::OkStatus() : RefreshUsers(member_);
 }
 
-absl::Status Follower::CheckHashes() {
-  const stelepb::FollowPlan before = member_.Plan();
+absl::Status Follower::Compare() {
+  const stelepb::FollowState state = member_.View()->follow();
+  const stelepb::FollowPlan& before = state.plan();
+  if (!member_.Leads() || !IsComparable(state)) {
+    comparison_due_ = absl::ZeroDuration();
+    differences_ = 0;
+    return absl::OkStatus();
+  }
+  // A new copy has cleared the last result.
+  const bool is_unproven = was_decided_ && storage::TakesCopies(before) &&
+                           before.equal_revision() == 0 && before.difference().empty();
+  if (before.has_request() || (member_.Now() < comparison_due_ && !is_unproven)) {
+    return absl::CancelledError();
+  }
   const absl::StatusOr<Comparison> comparison = CompareWithSource(member_);
   const bool all_differ = comparison.ok() && comparison->equal_members == 0;
-  const bool is_decided = comparison.ok() && !all_differ;
-  hashes_due_ =
-      member_.Now() + (is_decided ? check_interval_ : std::min(check_interval_, kRecheckAfter));
-  if (is_decided) differences_ = 0;
+  was_decided_ = comparison.ok() && !all_differ;
+  comparison_due_ =
+      member_.Now() + (was_decided_ ? check_interval_ : std::min(check_interval_, kRecheckAfter));
+  if (was_decided_) differences_ = 0;
   if (all_differ && ++differences_ >= kDifferencesToHalt) {
     return member_.Halt(before, "the clusters have different data: " + comparison->difference);
   }

@@ -64,10 +64,10 @@ class Follower {
   // These run on the tasks' threads.
   absl::Status MoveData();
   absl::Status KeepLeases();
-  absl::Status Check();
+  absl::Status Look();
   absl::Status NoteUnlisted(const std::vector<std::string>& urls) const;
   absl::Status CheckUsers(std::uint64_t revision_in_metrics);
-  absl::Status CheckHashes();
+  absl::Status Compare();
   void Tick();
 
   const std::function<void(absl::Duration, std::function<void()>)> after_;
@@ -90,8 +90,9 @@ class Follower {
   absl::Duration leases_due_;
   absl::Duration leader_seen_at_ = -absl::InfiniteDuration();
   absl::Duration look_due_;
-  absl::Duration hashes_due_;
-  absl::Status check_status_;
+  absl::Duration users_due_;
+  absl::Duration comparison_due_;
+  bool was_decided_ = false;
   int differences_ = 0;
 
   std::mutex mutex_;  // guards what follows

@@ -130,9 +130,14 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
                               kQuotaShareMax * static_cast<double>(quota_bytes_)) {
     return Obstacle("this cluster is near its quota; raise --quota-backend-bytes first");
   }
-  absl::Status status = CopyRevocations(member_);
+  const absl::Duration began = member_.Now();
+  absl::Status status = RequireEqualHashes();
+  // A client may have come during a long comparison.
+  if (status.ok() && member_.Now() - began > kUnusedAfter) {
+    status = AwaitUnusedSource(plan.request().ignores_clients()).status();
+  }
+  if (status.ok()) status = CopyRevocations(member_);
   if (status.ok()) status = RefreshUsers(member_);
-  if (status.ok()) status = RequireEqualHashes();
   if (status.ok() && plan.request().keeps_source() && !source->is_stele) {
     status =
         GrantAtSource(member_, {{KeeperMarkOf(member_), kKeeperMarkTtlSeconds}}, kSourceTimeout);
@@ -168,13 +173,13 @@ absl::StatusOr<double> Switchover::AwaitUnusedSource(bool ignores_clients) const
 }
 
 absl::Status Switchover::RequireEqualHashes() const {
-  member_.board->SetActivity("comparing the hashes");
+  member_.board->SetActivity("comparing the data");
   absl::StatusOr<Comparison> comparison = CompareWithSource(member_);
   for (int i = 1; i < kComparisonsMax && !comparison.ok(); ++i) {
     member_.replica.host->Sleep(kComparisonPause);
     comparison = CompareWithSource(member_);
   }
-  if (!comparison.ok()) return Prefix("cannot compare the hashes: ", comparison.status());
+  if (!comparison.ok()) return Prefix("cannot compare the data: ", comparison.status());
   return comparison->difference.empty() ? absl::OkStatus() : Obstacle(comparison->difference);
 }
 

@@ -7,6 +7,7 @@ usage: follow_clients_test.py --etcd ETCD --server STELED
 Ends with 77 without root, Patroni, PostgreSQL or kube-apiserver.
 """
 
+import contextlib
 import hashlib
 import http.client
 import json
@@ -30,6 +31,22 @@ from secure_members import Repeater  # noqa: E402
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 DEFAULT_TIMES = ["--heartbeat-interval=100", "--election-timeout=1000"]
+RESTARTING = ["sh", "-c", 'while true; do "$@"; done', "sh"]
+
+
+def children_of(pid):
+    return [int(each) for each in
+            pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
+def patroni_of(node):
+    """The shell's other child is PostgreSQL."""
+    (shell,) = children_of(node.process.pid)
+    for pid in children_of(shell):
+        with contextlib.suppress(OSError):
+            if pathlib.Path(f"/proc/{pid}/cmdline").read_text().endswith(f"{node.file}\0"):
+                return pid
+    return None
 
 
 class FollowClientsTest(FollowTest):
@@ -45,12 +62,17 @@ class FollowClientsTest(FollowTest):
             old.end()
 
     def move_patroni(self, nodes, members):
+        """Patroni reads its endpoints only at its start. While paused, it leaves PostgreSQL up."""
+        self.run_program("patronictl", "-c", nodes[0].file, "pause", "--wait")
         for node in nodes:
             settings = json.loads(node.file.read_text())
             settings["etcd3"]["hosts"] = [each.address for each in members]
             node.file.write_text(json.dumps(settings))
-            children = pathlib.Path(f"/proc/{node.process.pid}/task/{node.process.pid}/children")
-            os.kill(int(children.read_text()), signal.SIGHUP)
+            old = patroni_of(node)
+            os.kill(old, signal.SIGTERM)
+            self.wait_until("saw Patroni restart", lambda: patroni_of(node) not in (old, None)
+                            and node.about().get("dcs_last_seen"))
+        self.run_program("patronictl", "-c", nodes[0].file, "resume", "--wait")
 
     def create_map(self, number):
         with self.api_lock:
@@ -66,6 +88,7 @@ class FollowClientsTest(FollowTest):
         connection.request("GET", f"{MAPS}?watch=1&resourceVersion={version}",
                            headers={"Authorization": f"Bearer {TOKEN}"})
         response, names = connection.getresponse(), []
+        self.addCleanup(connection.sock.close)
 
         def read():
             try:
@@ -76,9 +99,11 @@ class FollowClientsTest(FollowTest):
         return names
 
     def switch(self, members, *words):
+        began = time.monotonic()
         outcome = json.loads(self.run_program(
             *self.command(members, "follow", *words, "-w", "json")).stdout)
-        print(f"{words[0]}: requests were held for {outcome['pause_ms']} ms", flush=True)
+        print(f"{words[0]} took {time.monotonic() - began:.0f} s, and held requests for "
+              f"{outcome['pause_ms']} ms", flush=True)
         self.assertLess(outcome["pause_ms"], 1000)
 
     def test_nothing_fails_and_nothing_fails_over(self):
@@ -86,6 +111,7 @@ class FollowClientsTest(FollowTest):
         self.api_lock = threading.Lock()
         source = self.etcd_cluster(3, ["--max-txn-ops=1000", *DEFAULT_TIMES])
         etcd = source[0]
+        self.wait_until = etcd.wait_until
         for batch in range(1000):
             etcd.call("KV", "Txn", success=[{"request_put": {
                 "key": hashlib.sha1(b"%d/%d" % (batch, number)).hexdigest()[:24].encode(),
@@ -94,9 +120,10 @@ class FollowClientsTest(FollowTest):
         addresses = [each.address for each in source]
         nodes = [Node(self.root, name, addresses) for name in ("one", "two")]
         for node, state in zip(nodes, ["role", "state"]):
+            node.command = [*RESTARTING, *node.command]
             node.start()
             self.addCleanup(node.kill)
-            etcd.wait_until("had PostgreSQL", lambda: node.about().get(state) in (
+            self.wait_until("had PostgreSQL", lambda: node.about().get(state) in (
                 "master", "primary", "running"))
         one = nodes[0]
         self.assertEqual(one.query("CREATE TABLE t (n int)"), "")
@@ -118,14 +145,14 @@ class FollowClientsTest(FollowTest):
             self.switch(members, "back")
             time.sleep(TTL_S + 2)
             last = len(maps.results)
-            etcd.wait_until("delivered the events", lambda: f"n{last}" in watched)
+            self.wait_until("delivered the events", lambda: f"n{last}" in watched)
             self.start_api_server(source)
             self.move_patroni(nodes, source)
             time.sleep(5)
 
         codes, seconds = zip(*maps.results)
         print(f"{len(rows.results)} rows, {len(codes)} ConfigMaps; the slowest from the promotion "
-              f"to the return took {max(seconds[first:last]):.3f} s")
+              f"to the return took {max(seconds[first:last]):.3f} s, and of all {max(seconds):.3f} s")
         self.assertEqual(set(codes), {201})
         self.assertLess(max(seconds[first:last]), 1)
         self.assertEqual(watched[watched.index(f"n{first}"):][:last - first],

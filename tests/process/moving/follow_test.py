@@ -4,8 +4,10 @@ usage: follow_test.py [--etcd ETCD] --server STELED [TEST...]"""
 
 import random
 import shutil
+import signal
 import subprocess
 import time
+import urllib.request
 
 from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
@@ -75,6 +77,28 @@ class CopyTest(RestoreCase):
         self.assertIn("Follow: following cluster", self.at(members, "status"))
         self.assertEqual(leader_of(members).metric("stele_follow_problems"), 0)
         self.assertNotEqual(members[0].identity()[0], source[0].identity()[0])
+
+    def test_a_large_etcd_is_compared_without_a_call_that_blocks_its_writes(self):
+        source = self.etcd_cluster(2)
+        put_many(source[0], b"many/", 2500)
+        source[0].put(b"many/001999", b"the right value")
+        for number in range(36):
+            source[0].put(b"large/%d" % number, b"x" * 1_000_000)
+        (member,) = members = self.follow(source)
+        compacted = source[0].put(b"last")
+        source[0].call("KV", "Compact", revision=compacted)
+        member.wait_until("was compacted", lambda: member.hash_kv()[1] == compacted)
+        self.await_status(members, "equal", lambda now: now.get("equal_revision", 0) >= compacted)
+        for etcd in source:
+            with urllib.request.urlopen(f"http://{etcd.address}/metrics") as page:
+                self.assertIn(b"\netcd_mvcc_hash_rev_duration_seconds_count 0\n", page.read())
+
+        end_all(source[1:], signal.SIGTERM)
+        database = source[1].data_dir / "member/snap/db"
+        database.write_bytes(database.read_bytes().replace(b"the right value", b"the wrong value"))
+        source[1].start_etcd().connect()
+        self.await_problem(members, f"the keys of http://{source[1].address} at revision")
+        self.assertIn("differ", self.at(members, "follow", "promote", "--ignore-clients", code=1))
 
     def test_a_lease_expires_only_in_the_source(self):
         source = self.etcd_cluster(1)

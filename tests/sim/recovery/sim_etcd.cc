@@ -296,11 +296,17 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
   if (method == "Txn") {
     *command.mutable_txn() = RequestOf<pb::TxnRequest>(call.request);
     if (absl::Status valid = server::ValidateTxn(command.txn(), 128); !valid.ok()) return valid;
-    if (server::NatureOf(command.txn()).read_only) return Reply(pb::TxnResponse());
+    if (server::NatureOf(command.txn()).read_only) {
+      pb::TxnResponse response;
+      if (absl::Status read = View()->ReadOnlyTxn(command.txn(), &response); !read.ok())
+        return read;
+      return Reply(response);
+    }
   }
   if (command.operation_case() != stelepb::Command::OPERATION_NOT_SET) return ServeCommand(command);
   if (method == "Status") {
     pb::StatusResponse response;
+    response.set_dbsize(reported_bytes_);
     response.set_raftappliedindex(store_->applied_index().value - index_offset_);
     for (const pb::AlarmMember& alarm : View()->Alarms()) {
       response.add_errors(server::AlarmText(alarm));

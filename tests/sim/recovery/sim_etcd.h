@@ -60,6 +60,8 @@ class SimEtcd {
   RandomStream random_;
   const Micros latency_;
   const Micros watch_delay_ = random_.Pick({0, 50, 400}) * kMillisecond;
+  // The size decides how the follower compares.
+  const std::int64_t reported_bytes_ = random_.Chance(0.5) ? 1 << 30 : 0;
   const std::shared_ptr<storage::MemDisk> disk_ = std::make_shared<storage::MemDisk>();
   std::unique_ptr<storage::MemEngine> engine_;
   std::unique_ptr<storage::StateMachine> store_;

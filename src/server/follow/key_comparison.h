@@ -1,0 +1,29 @@
+// Compares the members of a large etcd with the store here, a page of keys at a time. etcd's HashKV
+// would block a member's writes while it reads the whole database.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+struct MemberComparison {
+  std::int64_t revision = 0;
+  bool is_equal = false;
+};
+
+// By endpoint.
+using MemberComparisons = std::vector<absl::StatusOr<MemberComparison>>;
+
+// Compares keys, values, revisions, versions and leases, but no history. Blocks.
+absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member);
+
+// The source's compact revision if it is later than this cluster's, or else 0. Blocks.
+absl::StatusOr<std::int64_t> FindLaterCompaction(const FollowMember& member);
+
+// This cluster's store, once it has the source's revision.
+absl::StatusOr<Reader::View> CatchUpWith(const FollowMember& member, std::int64_t revision);
+
+}  // namespace stele::server
