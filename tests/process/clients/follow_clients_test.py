@@ -152,7 +152,8 @@ class FollowClientsTest(FollowTest):
 
         codes, seconds = zip(*maps.results)
         print(f"{len(rows.results)} rows, {len(codes)} ConfigMaps; the slowest from the promotion "
-              f"to the return took {max(seconds[first:last]):.3f} s, and of all {max(seconds):.3f} s")
+              f"to the return took {max(seconds[first:last]):.3f} s, and of all "
+              f"{max(seconds):.3f} s")
         self.assertEqual(set(codes), {201})
         self.assertLess(max(seconds[first:last]), 1)
         self.assertEqual(watched[watched.index(f"n{first}"):][:last - first],

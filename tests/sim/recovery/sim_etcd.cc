@@ -298,8 +298,8 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
     if (absl::Status valid = server::ValidateTxn(command.txn(), 128); !valid.ok()) return valid;
     if (server::NatureOf(command.txn()).read_only) {
       pb::TxnResponse response;
-      if (absl::Status read = View()->ReadOnlyTxn(command.txn(), &response); !read.ok())
-        return read;
+      absl::Status read = View()->ReadOnlyTxn(command.txn(), &response);
+      if (!read.ok()) return read;
       return Reply(response);
     }
   }
