@@ -26,8 +26,9 @@ stele_add_test(stele_fleet_reachability_test.short TIMEOUT 600 LABELS process sh
 stele_add_test(stele_fleet_reachability_docker_test LONG TIMEOUT 900 LABELS process
                COMMAND ${run} --engine docker --newest -k UpgradeTest -k test_off)
 
-set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/https_test.py
-        --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+# Debian's Python has the grpc module.
+set(run ${CMAKE_COMMAND} -E env GRPC_ENABLE_FORK_SUPPORT=0
+        /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/https_test.py --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 stele_add_test(stele_fleet_https_test LONG SERIAL TIMEOUT 900 LABELS process COMMAND ${run})
 stele_add_test(stele_fleet_https_test.short TIMEOUT 600 LABELS process short
                COMMAND ${run} -k ProxyTest)

@@ -108,7 +108,8 @@ class ApplicationTest(LabCase):
         example_images.write_archive(archive)
         for host in self.hosts:
             host.cli("load", "--input", str(archive))
-        self.assertNotIn("Warning", self.apply().stderr)
+        self.assertEqual(re.findall("Warning: (.*)", self.apply().stderr),
+                         ["app is not built without --build; the hosts pull localhost/shop:1"])
         orders = {self.order(host)[2] for host in self.hosts}
         self.assertEqual(orders, {"1", "2", "3"})
         self.assertEqual(self.logs("migrate").count("CREATE TABLE"), 1)

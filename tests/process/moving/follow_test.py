@@ -29,8 +29,9 @@ class RestoreCase(FollowTest):
     def restore_behind_a_follower(self, *flags):
         """Returns the follower, which is down, and the restored etcd."""
         (etcd,) = source = self.etcd_cluster(1)
-        etcd.put(b"saved")
-        etcd.put(b"saved")
+        # A restore shows in the log by as many entries as the backup has revisions.
+        for _ in range(50):
+            etcd.put(b"saved")
         snapshot = self.root / "snapshot"
         self.run_program("etcdctl", f"--endpoints={etcd.address}", "snapshot", "save", snapshot)
         (member,) = self.follow(source)

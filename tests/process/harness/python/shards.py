@@ -17,6 +17,12 @@ class ShardLoader(unittest.TestLoader):
         if status_file := os.environ.get("GTEST_SHARD_STATUS_FILE"):
             pathlib.Path(status_file).touch()
 
+    def _takes_next(self):
+        return next(self._numbers) % self._count == self._index
+
     def getTestCaseNames(self, testCaseClass):
-        return [name for name in super().getTestCaseNames(testCaseClass)
-                if next(self._numbers) % self._count == self._index]
+        return [name for name in super().getTestCaseNames(testCaseClass) if self._takes_next()]
+
+    def loadTestsFromName(self, name, module=None):
+        is_of_another_shard = ".test" in name and not self._takes_next()
+        return self.suiteClass() if is_of_another_shard else super().loadTestsFromName(name, module)
