@@ -1,7 +1,11 @@
 #include "src/server/follow/source_revocations.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <map>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/pki/authorities.h"
@@ -10,9 +14,17 @@
 namespace stele::server {
 namespace {
 
-// The generation is the source's, so that neither site takes the other's copy for a new revocation.
-absl::Status RevokeHere(const BlockingReplica& replica, const pki::Registry& here,
-                        const std::string& user, std::uint64_t generation) {
+// Under this prefix a cluster notes the revocations that it has made because that other cluster
+// did. So they do not return to it when the sites have switched.
+std::string CopiesPrefix(std::uint64_t source_cluster_id) {
+  return absl::StrCat("follow/revoked-for/", absl::Hex(source_cluster_id), "/");
+}
+
+absl::Status RevokeHere(const FollowMember& member, const std::string& user,
+                        std::uint64_t generation) {
+  spdlog::info("follow: revoking the certificates of {}, as the source has", user);
+  const BlockingReplica& replica = member.replica;
+  const pki::Registry here = pki::Registry::Of(member.View()->Settings("pki/"));
   const stelepb::Authorities& authorities = here.authorities;
   stelepb::Revocation revocation;
   revocation.set_user(user);
@@ -28,36 +40,46 @@ absl::Status RevokeHere(const BlockingReplica& replica, const pki::Registry& her
     if (!status.ok()) return status;
   }
   revocation.clear_key_id();
-  revocation.set_generation(generation);
-  return replica.Put(pki::kRevokedUsersPrefix + user, revocation.SerializeAsString());
+  revocation.set_generation(std::max(generation, here.revoked.GenerationOf(user) + 1));
+  const std::string value = revocation.SerializeAsString();
+  const absl::Status noted =
+      replica.Put(CopiesPrefix(member.Plan().source_cluster_id()) + user, value);
+  return noted.ok() ? replica.Put(pki::kRevokedUsersPrefix + user, value) : noted;
+}
+
+// The generations of the source's revocations under this prefix, by user.
+absl::StatusOr<std::map<std::string, std::uint64_t>> GenerationsAtSource(
+    const FollowMember& member, const std::string& prefix) {
+  stelepb::ListSettingsRequest request;
+  request.set_prefix(prefix);
+  const auto listed = member.Call<stelepb::ListSettingsResponse>(
+      {"/stelepb.Stele/ListSettings", request.SerializeAsString()});
+  std::map<std::string, std::uint64_t> generations;
+  if (absl::IsUnimplemented(listed.status())) return generations;
+  if (!listed.ok()) return listed.status();
+  for (const stelepb::Setting& setting : listed->settings()) {
+    stelepb::Revocation each;
+    if (each.ParseFromString(setting.value())) generations[each.user()] = each.generation();
+  }
+  return generations;
 }
 
 }  // namespace
 
 absl::Status CopyRevocations(const FollowMember& member) {
   if (!FindSetting(*member.View(), pki::kAuthoritiesSetting)) return absl::OkStatus();
-  stelepb::ListSettingsRequest request;
-  request.set_prefix(pki::kRevokedUsersPrefix);
-  const auto listed = member.Call<stelepb::ListSettingsResponse>(
-      {"/stelepb.Stele/ListSettings", request.SerializeAsString()});
-  if (!listed.ok()) {
-    return absl::IsUnimplemented(listed.status()) ? absl::OkStatus() : listed.status();
-  }
-  const pki::Registry here = pki::Registry::Of(member.View()->Settings("pki/"));
-  for (const stelepb::Setting& setting : listed->settings()) {
-    stelepb::Revocation there;
-    // A rotation here removes the revocation, which must not be made again then.
-    const std::string seen = "follow/" + setting.name();
-    if (!there.ParseFromString(setting.value()) ||
-        FindSetting(*member.View(), seen).value_or(stelepb::Setting()).value() == setting.value()) {
-      continue;
-    }
-    absl::Status status;
-    if (there.generation() > here.revoked.GenerationOf(there.user())) {
-      spdlog::info("follow: revoking the certificates of {}, as the source has", there.user());
-      status = RevokeHere(member.replica, here, there.user(), there.generation());
-    }
-    if (status.ok()) status = member.replica.Put(seen, setting.value());
+  const auto revoked = GenerationsAtSource(member, pki::kRevokedUsersPrefix);
+  if (!revoked.ok() || revoked->empty()) return revoked.status();
+  auto copies = GenerationsAtSource(member, CopiesPrefix(member.replica.facts->cluster_id()));
+  if (!copies.ok()) return copies.status();
+  for (const auto& [user, generation] : *revoked) {
+    // The generations of two sites cannot be compared, because they come from different clocks.
+    const std::string seen = absl::StrCat("follow/", pki::kRevokedUsersPrefix, user);
+    const std::string value = std::to_string(generation);
+    if (FindSetting(*member.View(), seen).value_or(stelepb::Setting()).value() == value) continue;
+    absl::Status status =
+        (*copies)[user] == generation ? absl::OkStatus() : RevokeHere(member, user, generation);
+    if (status.ok()) status = member.replica.Put(seen, value);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

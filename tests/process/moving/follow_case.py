@@ -42,7 +42,8 @@ class Clients:
         self.lease = members[0].call("Lease", "LeaseGrant", TTL=20).ID
         members[0].put(b"held", lease=self.lease)
         self.clients = [WireClient(member.address) for member in members]
-        self.watch = self.clients[0].watch(**EVERYTHING, start_revision=members[0].revision())
+        self.watch = self.clients[0].watch_many(
+            [{**EVERYTHING, "start_revision": members[0].revision()}], timeout=None)
         self.ending = threading.Event()
         self.threads = [threading.Thread(target=self._write, args=(number,), daemon=True)
                         for number in range(len(members))]

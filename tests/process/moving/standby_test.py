@@ -65,30 +65,51 @@ class StandbyTest(FollowTest):
         self.await_status([new], "forgot the loss", lambda now: not now["problems"])
 
 
+def flags_to_follow(source):
+    files = source.root_files
+    return [f"--follow=https://{source.address}", f"--follow-cacert={files}/ca.crt",
+            f"--follow-cert={files}/client.crt", f"--follow-key={files}/client.key"]
+
+
 class SecureStandbyTest(SecureTest):
+    def await_refusal(self, files):
+        self.first.wait_until("revoked them too", lambda: self.run_client(
+            "stele", "get", "k", "--command-timeout=1s", files=files).returncode != 0)
+
     def test_a_secure_cluster_follows_another(self):
         self.server = Programs.steled
         source = self.init()
         self.stele("put", "k", "first")
-        files = source.root_files
-        flags = [f"--follow=https://{source.address}", f"--follow-cacert={files}/ca.crt",
-                 f"--follow-cert={files}/client.crt", f"--follow-key={files}/client.key"]
+        files, flags = source.root_files, flags_to_follow(source)
         standby = self.init(*flags)
         self.joiner(None, *flags).start().ready()
         standby.wait_until("had a copy", lambda: self.run_client(
             "stele", "follow", "status").returncode == 0)
         self.stele("put", "k", "second")
         self.assertIn("second", self.stele("get", "k", files=files))
-        alice = self.root / "alice"
+        # Generations are times, so this is as if the standby's clock were ahead.
+        for _ in range(20):
+            self.stele("cert", "revoke", "--all-of", "alice", code=1)  # it has no such user yet
+        alice, again, bob = (self.root / name for name in ("alice", "again", "bob"))
         self.stele("cert", "issue", "alice", "--role=root")
         self.stele("get", "k", files=alice)
         self.stele("cert", "revoke", "--all-of", "alice", files=files)
-        standby.wait_until("revoked them too", lambda: self.run_client(
-            "stele", "get", "k", "--command-timeout=1s", files=alice).returncode != 0)
+        self.await_refusal(alice)
+        self.stele("cert", "issue", "alice", f"--out={again}", files=files)
+        self.stele("cert", "issue", "bob", "--role=root", files=files)
         self.stele("follow", "promote", "--ignore-clients")
         self.stele("put", "k", "third")
         self.assertIn("healthy", self.stele("status"))
         self.assertIn("true", self.stele("auth", "status"))
+
+        # The first site gets new revocations, but not the copy of its own.
+        source.stop()
+        source.start(*flags_to_follow(standby)).ready()
+        source.wait_until("followed", lambda: "third" in self.run_client(
+            "stele", "get", "k", files=bob).stdout)
+        self.stele("cert", "revoke", "--all-of", "bob")
+        self.await_refusal(bob)
+        self.stele("get", "k", files=again)
 
     def test_a_secure_follower_of_an_open_source_says_that_it_is_open(self):
         self.server = Programs.steled

@@ -83,14 +83,14 @@ class WireClient:
         """The responses of a watch, as an iterator that can be cancelled."""
         return self.watch_many([create])
 
-    def watch_many(self, creates):
+    def watch_many(self, creates, timeout=PATIENCE_S):
         """The same of several watches on one stream."""
         path, request, response = self._method("Watch", "Watch")
         call = self.channel.stream_stream(path, request.SerializeToString, response.FromString)
         asked = queue.SimpleQueue()
         for create in creates:
             asked.put(request(create_request=create))
-        return call(iter(asked.get, None), timeout=PATIENCE_S, wait_for_ready=True,
+        return call(iter(asked.get, None), timeout=timeout, wait_for_ready=True,
                     metadata=self.metadata)
 
     def put(self, key, value=b"", **fields):
