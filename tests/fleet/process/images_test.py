@@ -107,6 +107,7 @@ class RefusalTest(ImagesCase):
 
     def test_a_full_disk_and_another_architecture_stop_nothing(self):
         self.apply("one", "--build")
+        fleet_lab.wait_until("earlier jobs have stopped", lambda: len(self.containers()) == 1)
         before = self.containers()
         host = self.host_of(self.instances("web")[0])
         blobs = host.directory / "agent/images/blobs"
