@@ -11,7 +11,6 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
                                                   const stelepb::JoinRequest& request) {
   ClientOptions options;
   options.endpoints = {url};
-  options.dial_timeout = absl::Seconds(1);
   options.tls.ca_file = ca_file;
   options.tls.skip_verify = ca_file.empty();
   options.tls.server_name = pki::kMemberHostName;

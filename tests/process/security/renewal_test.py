@@ -4,13 +4,17 @@ usage: renewal_test.py --server STELED [TEST...]
 """
 
 import os
+import pathlib
 import sys
 import time
 import unittest
 
 from secure_clients import SecureClientsTest
-from secure_members import Repeater, SecureTest
+from secure_members import Repeater, SecureTest, free_address
 from shards import ShardLoader
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
+from relay import Relay  # noqa: E402
 
 IS_LONG = float(os.environ.get("STELE_PROCESS_SCALE", 1)) >= 1
 LIFETIME_S, RENEWALS = (20, 5) if IS_LONG else (10, 1)
@@ -78,6 +82,16 @@ class RenewalTest(SecureClientsTest):
         self.assertIn("yes", self.run_client("etcdctl", "get", "kept").stdout)
         self.stele("fleet", "run", "job", "--image=app", "--detach")
         self.first.wait_until("ran a job", lambda: "started job-" in agent_log.read_text())
+
+    def test_an_agent_gets_its_certificate_over_a_link_with_a_round_trip_of_600_ms(self):
+        def join_port(address):
+            return int(address.split(":")[1]) + 3
+
+        distant = free_address()
+        relay = Relay(join_port(self.init().address), join_port(distant), delay_s=0.3)
+        self.addCleanup(relay.close)
+        _, agent_log = self.start_agent(join=distant)
+        self.first.wait_until("enrolled the agent", lambda: "joined as" in agent_log.read_text())
 
 
 if __name__ == "__main__":

@@ -31,14 +31,15 @@ class SecureClientsTest(SecureTest):
         self.addCleanup(process.kill)
         return process, log
 
-    def start_agent(self, *flags):
+    def start_agent(self, *flags, join=None):
         if not (self.root / "engine").exists():
             engine = FakeEngine(self.root / "engine")
             self.addCleanup(engine.server_close)
             self.addCleanup(engine.shutdown)
             self.agent_token = self.invite("--agent")
         return self.background(
-            "stele-agent", f"--join={self.first.address}", f"--join-token-file={self.agent_token}",
+            "stele-agent", f"--join={join or self.first.address}",
+            f"--join-token-file={self.agent_token}",
             "--name=h1", "--address=127.0.0.1", "--state-dir=agent", "--dns-listen=off",
             "--http-listen=off", "--network=off", f"--engine=unix://{self.root}/engine", *flags)
 
