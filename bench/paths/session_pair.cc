@@ -1,6 +1,9 @@
 #include "bench/paths/session_pair.h"
 
 #include <sys/socket.h>
+#if __has_include(<valgrind/callgrind.h>)
+#include <valgrind/callgrind.h>
+#endif
 
 #include <array>
 #include <span>
@@ -39,6 +42,18 @@ SessionPair::~SessionPair() {
   session_->Abandon();
   RunTasks();
   session_.reset();
+}
+
+void SessionPair::set_counted(bool counted) {
+  counted_ = counted;
+#ifdef CALLGRIND_START_INSTRUMENTATION
+  // The set-up runs three times as fast without callgrind's instrumentation.
+  if (counted) {
+    CALLGRIND_START_INSTRUMENTATION;
+  } else {
+    CALLGRIND_STOP_INSTRUMENTATION;
+  }
+#endif
 }
 
 void SessionPair::Exchange() {

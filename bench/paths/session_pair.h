@@ -36,7 +36,7 @@ class SessionPair final : public server::ConnectionHost {
   // Client and server in turns until neither has anything to say.
   void Exchange();
   // From here on the server's turns are taken by CountedTurn.
-  void set_counted(bool counted) { counted_ = counted; }
+  void set_counted(bool counted);
 
   // ConnectionHost.
   void Wake() override {}
