@@ -18,12 +18,18 @@ constexpr int kAmendAttemptsMax = 8;
 
 }  // namespace
 
-SourceCall BarrierCall(absl::Duration timeout, int endpoint) {
+SourceCall RangeCall(const etcdserverpb::RangeRequest& range, absl::Duration timeout,
+                     int endpoint) {
   etcdserverpb::TxnRequest request;
-  etcdserverpb::RangeRequest* const range = request.add_success()->mutable_request_range();
-  range->set_key(std::string(1, '\0'));
-  range->set_count_only(true);
+  *request.add_success()->mutable_request_range() = range;
   return {"/etcdserverpb.KV/Txn", request.SerializeAsString(), timeout, endpoint};
+}
+
+SourceCall BarrierCall(absl::Duration timeout, int endpoint) {
+  etcdserverpb::RangeRequest range;
+  range.set_key(std::string(1, '\0'));
+  range.set_count_only(true);
+  return RangeCall(range, timeout, endpoint);
 }
 
 absl::StatusOr<Reader::View> FollowMember::AwaitView(ViewWaits::Condition condition,

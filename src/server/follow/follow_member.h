@@ -17,8 +17,11 @@ namespace stele::server {
 
 inline constexpr absl::Duration kSourceTimeout = absl::Seconds(5);
 
-// A linearizable read that returns nothing, as a Txn. So the source's count of Range calls is
-// that of its other clients.
+// A read as a Txn, so that the source's count of Range calls is that of its other clients.
+SourceCall RangeCall(const etcdserverpb::RangeRequest& range,
+                     absl::Duration timeout = kSourceTimeout, int endpoint = kAnyEndpoint);
+
+// A linearizable read that returns nothing.
 SourceCall BarrierCall(absl::Duration timeout = kSourceTimeout, int endpoint = kAnyEndpoint);
 
 template <class Response>

@@ -16,13 +16,6 @@ constexpr std::size_t kPageBytes = std::size_t{1} << 20U;
 
 std::string OpenBound() { return {'\0'}; }
 
-// As a Txn, for the reason that BarrierCall gives.
-SourceCall RangeCall(const etcdserverpb::RangeRequest& range, int endpoint = kAnyEndpoint) {
-  etcdserverpb::TxnRequest request;
-  *request.add_success()->mutable_request_range() = range;
-  return {"/etcdserverpb.KV/Txn", request.SerializeAsString(), kSourceTimeout, endpoint};
-}
-
 bool AreEqualVersions(const mvccpb::KeyValue& one, const mvccpb::KeyValue& other) {
   return one.key() == other.key() && one.value() == other.value() &&
          one.create_revision() == other.create_revision() &&
@@ -51,7 +44,7 @@ absl::StatusOr<bool> ComparePage(const FollowMember& member,
   for (std::size_t i = 0; i < results->size(); ++i) {
     if (!(*results)[i].value_or(MemberComparison()).is_equal) continue;
     asked.push_back(i);
-    calls.push_back(RangeCall(range, static_cast<int>(i)));
+    calls.push_back(RangeCall(range, kSourceTimeout, static_cast<int>(i)));
   }
   const std::vector<absl::StatusOr<std::string>> pages = member.CallAll(std::move(calls));
   bool is_any_equal = false;
