@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import socket
 import sys
@@ -32,6 +33,7 @@ class Fleet(contextlib.ExitStack):
         self.acknowledged = []
         self.job = "db"
         self.archive = None  # of the job's image, once that is a pushed one
+        self.web_site = None
         self.store_may_differ = False
 
     def open(self):
@@ -47,9 +49,11 @@ class Fleet(contextlib.ExitStack):
         self.lab.on_boot = lambda host: host.namespaces.ip(
             f"route add default via {fleet_lab.CALLER_ADDRESS}")
         self.reconnect()
+        secret_key = self.lab.directory / "secret.key"
+        secret_key.write_text(os.urandom(32).hex())
         for _ in range(2):
             self.lab.add_host([f"--cacert={self.files}/ca.crt", f"--cert={self.files}/client.crt",
-                               f"--key={self.files}/client.key"])
+                               f"--key={self.files}/client.key", f"--secret-key={secret_key}"])
         wait_until("both hosts are up", lambda: self.report().get("hosts_up") == 2)
         self.apply()
         self.await_rows()
@@ -77,7 +81,8 @@ class Fleet(contextlib.ExitStack):
         file = self.site.root / "compose.yaml"
         if self.archive:  # a restored store may not know it
             self.site.admin("fleet", "push", "--archive", self.archive, "pushed")
-        file.write_text(json.dumps({"name": "drill", "services": {self.job: {
+        others = self.web_site.services() if self.web_site else {}
+        file.write_text(json.dumps({"name": "drill", "services": {**others, self.job: {
             "image": "pushed" if self.archive else fleet_lab.IMAGE, "command": command,
             "volumes": ["data:/data"],
             "deploy": {"update_config": {"monitor": "1s"}}}}}))
@@ -109,3 +114,5 @@ class Fleet(contextlib.ExitStack):
         assert not lost, f"{len(lost)} acknowledged rows are missing, such as {min(lost)}"
         numbers = [int(row.split()[0]) for row in rows]
         assert numbers == list(range(1, len(rows) + 1)), "the volume had two writers"
+        if self.web_site:
+            self.web_site.check()

@@ -3,6 +3,7 @@
 from actions import restore_after_total_loss
 from fleet import Fleet
 from site_under_test import wait_until
+from web_site import WebSite
 
 FLEET_ACTIONS = {}
 
@@ -31,6 +32,12 @@ def push_a_new_image(_drill, fleet):
     builder.cli("save", f"--output={fleet.archive}", "localhost/new")
     builder.cli("rmi", "localhost/new")
     fleet.apply()
+
+
+@fleet_action
+def serve_a_new_domain_with_https(_drill, fleet):
+    fleet.web_site = fleet.web_site or WebSite(fleet)
+    fleet.web_site.add_domain()
 
 
 @fleet_action
