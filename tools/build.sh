@@ -40,6 +40,9 @@ install_listed() {
 
 bootstrap() { install_listed packages.txt packages-test.txt; }
 
+# Debian's npm conflicts with other vendors' packages of Node.js, which include their own.
+install_npm() { command -v npm >/dev/null || tools/install_packages npm; }
+
 bootstrap_with_references() {
   bootstrap
   [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_references

@@ -22,14 +22,19 @@ lint_plugin() {
   [[ -d $include/clang-tidy ]] || tools/install_packages libclang-14-dev
   [[ $plugin -nt $source ]] && return
   mkdir -p build/lint
-  step "Building $plugin" c++ -std=c++17 -O1 -shared -fPIC -fno-rtti -isystem "$include" "$source" -o "$plugin"
+  step "Compiling $plugin" ccache c++ -std=c++17 -O1 -fPIC -fno-rtti -isystem "$include" \
+    -c "$source" -o "$plugin.o"
+  c++ -shared "$plugin.o" -o "$plugin"
 }
 
-# tidy [FILE...]: clang-tidy on these source files, or on all.
-tidy() {
+prepare_tidy() {
   configure
   lint_plugin
   build stele_generated
+}
+
+# tidy [FILE...]: clang-tidy on these source files, or on all. Needs prepare_tidy.
+tidy() {
   local database=build/$preset/lint
   mkdir -p "$database"
   say "clang-tidy"
@@ -42,8 +47,6 @@ tidy() {
 # Installs LINT_JS_PACKAGES in build/lint/js, and again when the list has changed.
 install_js_linters() {
   local target=build/lint/js
-  # Debian's npm conflicts with other vendors' packages of Node.js, which include their own.
-  command -v npm >/dev/null || tools/install_packages npm
   [[ ! -f $target/version || $(<"$target/version") != "${LINT_JS_PACKAGES[*]}" ]] || return 0
   mkdir -p "$target"
   step "Installing in $target: ${LINT_JS_PACKAGES[*]}" npm install --prefix "$target" \
@@ -107,17 +110,33 @@ lint_new() {
       *.sh) scripts+=("$file") ;;
     esac
   done < <(new_files)
-  ((${#cxx[@]} == 0)) || step clang-format clang-format --dry-run --Werror "${cxx[@]}"
-  ((${#python[@]} == 0)) || step flake8 flake8 --max-line-length=100 "${python[@]}"
-  ((${#typed[@]} == 0)) || step mypy mypy --strict --scripts-are-modules --follow-imports=silent \
-    --cache-dir=build/mypy "${typed[@]}"
-  ((${#javascript[@]} == 0)) || lint_js "${javascript[@]}"
-  # SC2154: the scripts that ./dev sources share variables.
-  ((${#scripts[@]} == 0)) || step shellcheck shellcheck -x --exclude=SC2154 "${scripts[@]}"
+  ((${#javascript[@]} == 0)) || install_npm
+  # clang-tidy's preparation uses one CPU, so the other linters run beside it.
+  local log=build/lint/others.log code=0
+  mkdir -p build/lint
+  {
+    ((${#cxx[@]} == 0)) || step clang-format clang-format --dry-run --Werror "${cxx[@]}"
+    ((${#python[@]} == 0)) || step flake8 flake8 --max-line-length=100 "${python[@]}"
+    ((${#typed[@]} == 0)) || step mypy mypy --strict --scripts-are-modules --follow-imports=silent \
+      --cache-dir=build/mypy "${typed[@]}"
+    ((${#javascript[@]} == 0)) || lint_js "${javascript[@]}"
+    # SC2154: the scripts that ./dev sources share variables.
+    ((${#scripts[@]} == 0)) || step shellcheck shellcheck -x --exclude=SC2154 "${scripts[@]}"
+  } >"$log" 2>&1 &
+  local others=$!
+  ((${#sources[@]} == 0)) || prepare_tidy
+  wait "$others" || code=$?
+  cat "$log"
+  ((code == 0)) || return "$code"
   ((${#sources[@]} == 0)) || tidy "${sources[@]}"
 }
 
 lint() {
   bootstrap
-  if [[ ${1:-} == --new ]]; then lint_new; else tidy "$@"; fi
+  if [[ ${1:-} == --new ]]; then
+    lint_new
+  else
+    prepare_tidy
+    tidy "$@"
+  fi
 }

@@ -14,8 +14,7 @@ long_part_options() {
 bootstrap_long_tests() {
   [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
   install_listed packages-long.txt
-  # Debian's npm conflicts with other vendors' packages of Node.js, which include their own.
-  command -v npm >/dev/null || tools/install_packages npm
+  install_npm
   tools/prepare_long_tests "$@"
 }
 
