@@ -9,7 +9,9 @@ docker`. `Host.cli` runs the command line of either engine, and `Host.import_ima
 With `newest=True`, the engine is that of `tools/unpack_newest_engines`.
 """
 
+import contextlib
 import ctypes
+import http.client
 import io
 import json
 import os
@@ -21,7 +23,7 @@ import sysconfig
 import tarfile
 import tempfile
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 ENGINE_ROOT = pathlib.Path(__file__).resolve().parents[1] / "build/engine/root"
 DOCKER_ROOT = ENGINE_ROOT.parents[1] / "docker/root"
@@ -91,6 +93,15 @@ ONLY_CGROUP_V2 = "cd /sys/fs/cgroup; [ ! -d unified ] || mount --bind unified /s
 def die_with_parent() -> None:
     set_parent_death_signal = 1
     ctypes.CDLL(None).prctl(set_parent_death_signal, signal.SIGKILL)
+
+
+def get_page(connection: http.client.HTTPConnection, path: str = "/",
+             headers: Mapping[str, str] | None = None) -> tuple[int, str]:
+    """The status and the body. Closes the connection."""
+    with contextlib.closing(connection):
+        connection.request("GET", path, headers=headers or {})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
 
 
 def wait_until(what: str, condition: Callable[[], object], limit: float = PATIENCE_S) -> float:

@@ -1,8 +1,10 @@
 """A machine beside the hosts of a lab, with an engine that builds images and a CA for ACME."""
 
+import http.client
 import json
 import pathlib
 import shlex
+import socket
 import ssl
 import tempfile
 import urllib.request
@@ -71,3 +73,13 @@ class Workshop(Host):
     def point(self, name: str, addresses: Sequence[str]) -> None:
         self.request(f"http://{self.address}:8055/clear-a", {"host": name})
         self.request(f"http://{self.address}:8055/add-a", {"host": name, "addresses": addresses})
+
+    def connect(self, host: Host, name: str, authority: pathlib.Path | None = None,
+                first: bytes = b"") -> http.client.HTTPConnection:
+        """With TLS, as a visitor who trusts this CA. `first` is sent before the handshake."""
+        context = ssl.create_default_context(cafile=authority or self.root_ca)
+        connection = http.client.HTTPConnection(name)
+        with socket.create_connection((host.address, 443), timeout=10) as plain:
+            plain.sendall(first)
+            connection.sock = context.wrap_socket(plain, server_hostname=name)
+        return connection

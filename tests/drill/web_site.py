@@ -1,11 +1,8 @@
 """A service whose domains get certificates from a local ACME server."""
 
 import http.client
-import socket
-import ssl
 
 from fleet import fleet_lab
-from site_under_test import wait_until
 
 from fleet_workshop import Workshop  # fleet has extended the path
 
@@ -34,22 +31,12 @@ class WebSite:
 
     def fetch(self, host, domain):
         """The page, or else the reason."""
-        context = ssl.create_default_context(cafile=self.workshop.root_ca)
-        connection = http.client.HTTPConnection(domain)
         try:
-            with socket.create_connection((host.address, 443), timeout=5) as plain:
-                connection.sock = context.wrap_socket(plain, server_hostname=domain)
-            connection.request("GET", "/")
-            return connection.getresponse().read().decode().strip()
+            return fleet_lab.get_page(self.workshop.connect(host, domain))[1].strip()
         except (OSError, http.client.HTTPException) as error:
             return repr(error)
-        finally:
-            connection.close()
-
-    def failures(self):
-        return {(host.name, domain): answer for host in self.fleet.lab.hosts
-                for domain in self.domains if (answer := self.fetch(host, domain)) != PAGE}
 
     def check(self):
-        wait_until(lambda: f"every host serves every domain with HTTPS: {self.failures()}",
-                   lambda: not self.failures())
+        failures = {(host.name, domain): answer for host in self.fleet.lab.hosts
+                    for domain in self.domains if (answer := self.fetch(host, domain)) != PAGE}
+        assert not failures, f"status said healthy, but HTTPS fails: {failures}"

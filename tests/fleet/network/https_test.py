@@ -4,8 +4,6 @@ import http.client
 import json
 import os
 import pathlib
-import socket
-import ssl
 import sys
 import threading
 import time
@@ -80,25 +78,8 @@ class HttpsCase(NetworkCase):
     def issued(self):
         return self.workshop.ca.log_path.read_text().count("Issued certificate")
 
-    def secure_socket(self, host, name, authority=None, first=b""):
-        raw = socket.create_connection((host.address, 443), timeout=10)
-        raw.sendall(first)
-        context = ssl.create_default_context(cafile=authority or self.workshop.root_ca)
-        return context.wrap_socket(raw, server_hostname=name)
-
-    def connect(self, host, name, **how):
-        connection = http.client.HTTPConnection(name)
-        connection.sock = self.secure_socket(host, name, **how)
-        return connection
-
     def fetch(self, host, name=SITE, headers=None, **how):
-        connection = self.connect(host, name, **how)
-        try:
-            connection.request("GET", "/", headers=headers or {})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
-        finally:
-            connection.close()
+        return fleet_lab.get_page(self.workshop.connect(host, name, **how), headers=headers)
 
 
 class ProxyTest(HttpsCase):
@@ -174,7 +155,8 @@ class ProxyTest(HttpsCase):
 
     def test_websockets_and_grpc_pass(self):
         host = self.hosts[1]
-        with self.secure_socket(host, SITE) as raw, raw.makefile("rwb", buffering=0) as stream:
+        raw = self.workshop.connect(host, SITE).sock
+        with raw, raw.makefile("rwb", buffering=0) as stream:
             stream.write(b"GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"
                          b"Upgrade: websocket\r\n"
                          b"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n" % SITE.encode())
@@ -234,7 +216,7 @@ class RenewalTest(HttpsCase):
         """Twenty requests on each connection, and none is repeated."""
         while not ending.is_set():
             try:
-                connection = self.connect(host, SITE)
+                connection = self.workshop.connect(host, SITE)
                 serial = connection.sock.getpeercert()["serialNumber"]
                 connection.auto_open = False
                 for _ in range(20):

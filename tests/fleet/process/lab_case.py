@@ -23,14 +23,7 @@ SKIPPED = 77
 
 
 def get(address, path="/", headers=None):
-    """The status and the body."""
-    connection = http.client.HTTPConnection(address, timeout=5)
-    try:
-        connection.request("GET", path, headers=headers or {})
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    finally:
-        connection.close()
+    return fleet_lab.get_page(http.client.HTTPConnection(address, timeout=5), path, headers)
 
 
 def serves(address, path="/"):
