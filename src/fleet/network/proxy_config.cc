@@ -59,6 +59,8 @@ constexpr char kHttpBackend[] = R"(  mode http
 
 // From the frontend that reads the server name to the one that ends TLS.
 constexpr char kInnerSocket[] = "abns@stele-https";
+// The name in the Host header, without a port or the dot of an absolute name.
+constexpr char kHostName[] = "req.hdr(host),field(1,:),rtrim(.)";
 constexpr char kChallengePath[] = "/.well-known/acme-challenge/";
 
 std::string BindLine(int64_t port) { return absl::StrCat("  bind :", port, "\n"); }
@@ -71,12 +73,12 @@ std::string NameTest(const char* sample, const std::string& name) {
                       name.substr(is_wildcard ? 1 : 0), " }");
 }
 
-std::string HostTest(const std::string& name) { return NameTest("req.hdr(host),field(1,:)", name); }
+std::string HostTest(const std::string& name) { return NameTest(kHostName, name); }
 
 // Unlike the domain, a wildcard in a certificate stands for only one label.
 std::string CoveredHostTest(const std::string& name) {
   if (!name.starts_with("*.")) return HostTest(name);
-  return absl::StrCat(" { req.hdr(host),field(1,:) -i -m reg '^[^.]+",
+  return absl::StrCat(" { ", kHostName, " -i -m reg '^[^.]+",
                       absl::StrReplaceAll(name.substr(1), {{".", "[.]"}}), "$' }");
 }
 

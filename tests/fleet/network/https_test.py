@@ -128,6 +128,12 @@ class ProxyTest(HttpsCase):
         self.assertEqual(lab_case.get(host.address, headers={"Host": "plain.example.com"})[0], 200)
         self.assertEqual(self.fetch(host, headers={"Host": "plain.example.com"})[0], 421)
 
+    def test_a_name_may_end_with_a_dot(self):
+        host = self.hosts[1]
+        self.assertEqual(self.fetch(host, headers={"Host": f"{SITE}.:443"})[0], 200)
+        self.assertEqual([lab_case.get(host.address, headers={"Host": f"{name}."})[0]
+                          for name in (SITE, "plain.example.com")], [308, 200])
+
     def test_only_a_trusted_proxy_names_the_client(self):
         host, caller = self.hosts[1], fleet_lab.CALLER_ADDRESS
         forged = {"X-Forwarded-For": "192.0.2.7", "X-Forwarded-Proto": "https",
