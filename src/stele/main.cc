@@ -1,30 +1,43 @@
 // The program `stele`: finds the command, parses its flags, runs it, reports how it ended.
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/command/confirm.h"
 #include "src/command/exit_status.h"
 #include "src/command/progress.h"
+#include "src/command/runner.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/all_commands.h"
+#include "src/stele/etcd/command_lookup.h"
 #include "src/stele/etcd/help.h"
+#include "src/stele/etcd/suggestion.h"
 #include "src/stele/extensions.h"
 
 namespace stele::cli {
 namespace {
 
 // A usage error in the form scripts and people know, with where to look.
-absl::Status UsageError(const std::string& message, const std::string& help_of) {
-  return Failure(kExitError, absl::StrCat(message, "\nRun 'stele ", help_of.empty() ? "" : help_of,
-                                          help_of.empty() ? "--help" : " --help", "' for usage."));
+absl::Status UsageError(const std::string& message, const std::string& help_of,
+                        ExitCode code = kExitError) {
+  return Failure(code, absl::StrCat(message, "\nRun 'stele ", help_of.empty() ? "" : help_of,
+                                    help_of.empty() ? "--help" : " --help", "' for usage."));
+}
+
+// For an abbreviated command. A script cannot be asked, and must keep working.
+bool IsMeant(const Command& command) {
+  const std::string meaning = absl::StrCat("the command is short for `stele ", command.path, "`");
+  if (HasTerminal() && isatty(STDERR_FILENO) == 1) {
+    return IsAnsweredWithYes(absl::StrCat("Warning: ", meaning, ". Run it?"));
+  }
+  Warn(meaning + "; write it in full");
+  return true;
 }
 
 class Program {
@@ -41,12 +54,10 @@ class Program {
     FlagSet before_command = global;
     AddLockTimeout(before_command);
     bool help = TakeHelpWord(before_command);
-    const Command* command = TakeCommand(before_command);
-    if (command == nullptr && !unknown_.empty() && !help) {
-      return UsageError(
-          absl::StrCat("unknown command \"", unknown_, "\" for \"stele", group_.empty() ? "" : " ",
-                       group_, "\"", SuggestCommand(group_, unknown_, commands_)),
-          group_);
+    const Lookup found = TakeCommand(commands_, before_command, &words_);
+    const Command* const command = found.command;
+    if (!found.unknown.empty()) {
+      return UnknownCommand(found.group, found.unknown, global, kExitError);
     }
     FlagSet flags;
     Runner runner;
@@ -58,13 +69,21 @@ class Program {
     flags.Shorthand('h');
     auto arguments = flags.Parse(words_);
     if (!arguments.ok()) {
-      return UsageError(std::string(arguments.status().message()),
-                        command == nullptr ? group_ : command->path);
+      return UsageError(absl::StrCat(arguments.status().message(), SuggestFlag(words_, flags)),
+                        command == nullptr ? found.group : command->path);
+    }
+    const bool has_stray_word =
+        command != nullptr && command->arguments.empty() && !arguments->empty();
+    if (has_stray_word && !WordsAfter(command->path, commands_).empty()) {
+      return UnknownCommand(command->path, arguments->front(), global, kExitBadArguments);
     }
     if (help || command == nullptr) {
-      Session::Write(command == nullptr ? HelpOfGroup(group_, commands_, global)
+      Session::Write(command == nullptr ? HelpOfGroup(found.group, commands_, global)
                                         : HelpOf(*command, own));
       return absl::OkStatus();
+    }
+    if (found.needs_confirmation && !IsMeant(*command)) {
+      return Failure(kExitError, "nothing was changed");
     }
     absl::Status ready = GlobalFlags::ReadEnvironment(global, flags);
     if (!ready.ok()) return ready;
@@ -75,7 +94,13 @@ class Program {
     Session session(global_flags, argv0_);
     if (session.format() != Format::kSimple && session.format() != Format::kTable)
       Progress::Disable();
-    return runner(session, *arguments);
+    absl::Status status = runner(session, *arguments);
+    // Like etcdctl's, some commands accept arguments that they do not use, silently in a script.
+    if (has_stray_word && ExitCodeOf(status) != kExitBadArguments && isatty(STDERR_FILENO) == 1) {
+      Warn(absl::StrCat(command->path, " takes no arguments, and has ignored \"",
+                        absl::StrJoin(*arguments, " "), "\""));
+    }
+    return status;
   }
 
  private:
@@ -94,47 +119,14 @@ class Program {
     return true;
   }
 
-  // The command's or group's word that `start` begins, as etcdctl takes it: when it fits only one.
-  std::string FullWord(const std::string& start) const {
-    const std::string group = group_.empty() ? "" : absl::StrCat(group_, " ");
-    std::set<std::string> fitting;
-    for (const Command& command : commands_) {
-      if (!absl::StartsWith(command.path, absl::StrCat(group, start))) continue;
-      if (command.is_extension && group.empty()) continue;
-      const size_t end = command.path.find(' ', group.size());
-      fitting.insert(command.path.substr(group.size(), end - group.size()));
-    }
-    return fitting.size() == 1 ? *fitting.begin() : start;
-  }
-
-  // Removes the words that name the command and finds it. Null when they name none: unknown_ is
-  // then the word that fits nothing, empty when there is none, and group_ what came before it.
-  const Command* TakeCommand(const FlagSet& global) {
-    while (true) {
-      const auto positions = global.ArgumentPositions(words_);
-      if (positions.empty()) return nullptr;
-      const std::string word = FullWord(words_[positions[0]]);
-      const std::string path = group_.empty() ? word : absl::StrCat(group_, " ", word);
-      // A command may also be a group, as `fleet volumes` is.
-      const bool goes_on =
-          positions.size() > 1 &&
-          std::ranges::count(commands_, absl::StrCat(path, " ", words_[positions[1]]),
-                             &Command::path) > 0;
-      bool is_group = false;
-      for (const Command& command : commands_) {
-        if (command.path == path && !goes_on) {
-          Erase(positions[0]);
-          return &command;
-        }
-        is_group = is_group || absl::StartsWith(command.path, absl::StrCat(path, " "));
-      }
-      if (!is_group) {
-        unknown_ = word;
-        return nullptr;
-      }
-      Erase(positions[0]);
-      group_ = path;
-    }
+  absl::Status UnknownCommand(const std::string& group, const std::string& word,
+                              const FlagSet& global, ExitCode code) const {
+    std::string suggestion = SuggestCommand(group, word, commands_);
+    // The word may be the value of a mistyped flag.
+    if (suggestion.empty()) suggestion = SuggestFlag(words_, global);
+    return UsageError(absl::StrCat("unknown command \"", word, "\" for \"stele",
+                                   group.empty() ? "" : " ", group, "\"", suggestion),
+                      group, code);
   }
 
   void Erase(size_t position) {
@@ -144,8 +136,6 @@ class Program {
   const std::string argv0_;
   std::vector<std::string> words_;
   const std::vector<Command> commands_;
-  std::string group_;
-  std::string unknown_;
   absl::Duration lock_timeout_;
 };
 

@@ -7,8 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
-#include "src/text/nearest.h"
 
 namespace stele::cli {
 namespace {
@@ -79,19 +77,6 @@ std::string HelpOfGroup(const std::string& group, const std::vector<Command>& co
                   "environment):\n", FlagLines(global),
                   "\n`stele help <command>` shows a command's own flags and examples.\n");
   return text;
-}
-
-std::string SuggestCommand(const std::string& group, const std::string& word,
-                           const std::vector<Command>& commands) {
-  std::vector<std::string> words;
-  for (const Command& command : commands) {
-    absl::string_view rest = command.path;
-    if (group.empty() || absl::ConsumePrefix(&rest, group + " ")) {
-      words.emplace_back(rest.substr(0, rest.find(' ')));
-    }
-  }
-  const std::string meant = server::NearestWord(word, words);
-  return meant.empty() ? "" : absl::StrCat("\nDid you mean \"", meant, "\"?");
 }
 
 std::string HelpOf(const Command& command, const FlagSet& own) {

@@ -16,8 +16,4 @@ std::string HelpOfGroup(const std::string& group, const std::vector<Command>& co
 // One command with its own flags and examples.
 std::string HelpOf(const Command& command, const FlagSet& own);
 
-// A second line for the error about an unknown `word` after `group`; empty if no command is near.
-std::string SuggestCommand(const std::string& group, const std::string& word,
-                           const std::vector<Command>& commands);
-
 }  // namespace stele::cli

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/command/child_program.h"
+#include "src/command/confirm.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/history/paired_secrets.h"
@@ -86,8 +87,8 @@ absl::StatusOr<std::string> RunEditorAndCheck(const fs::path& draft, const std::
     if (!value.ok()) return value;
     const absl::Status valid = values::AfterEditing(original, &*value);
     if (valid.ok()) return value;
-    if (!HasTerminal() ||
-        !IsAnsweredWithYes(absl::StrCat("Not saved: ", valid.message(), ".\nEdit it again?"))) {
+    if (!cli::HasTerminal() || !cli::IsAnsweredWithYes(absl::StrCat("Not saved: ", valid.message(),
+                                                                    ".\nEdit it again?"))) {
       return absl::AbortedError(absl::StrCat("nothing was changed: ", valid.message(),
                                              ", or add --decode=false to save any text"));
     }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/command/confirm.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/history/key_file.h"
@@ -211,7 +212,7 @@ class ApplyCommand {
             ? ""
             : absl::StrCat("--prune would delete ", text::Quoted(neighbour->key()),
                            ", which is outside ", text::Quoted(prefix + "/"));
-    if (HasTerminal() && std::ranges::any_of(plan.changes, deletes)) {
+    if (cli::HasTerminal() && std::ranges::any_of(plan.changes, deletes)) {
       review->question =
           absl::StrCat(danger, danger.empty() ? "" : ".\n", "Apply ", PlanSummary(plan), "?");
     } else if (!danger.empty()) {

@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/command/confirm.h"
 #include "src/command/progress.h"
 #include "src/stele/history/batches.h"
 #include "src/stele/history/paired_secrets.h"
@@ -44,7 +45,7 @@ absl::StatusOr<bool> MayWrite(const Review& review, const std::string& summary) 
     cli::Session::Write(absl::StrCat("Would ", review.verb, " ", summary, ".\n"));
     return false;
   }
-  if (review.question.empty() || IsAnsweredWithYes(review.question)) return true;
+  if (review.question.empty() || cli::IsAnsweredWithYes(review.question)) return true;
   return absl::CancelledError("nothing was changed");
 }
 
@@ -146,7 +147,7 @@ absl::StatusOr<Review> ReviewFlags::Begin(const cli::Session& session, bool deco
 
 void ReviewFlags::RequireConfirmation(const std::string& question, Review* review) const {
   if (is_dry_run_ || is_confirmed_) return;
-  if (HasTerminal()) {
+  if (cli::HasTerminal()) {
     review->question = question;
   } else {
     review->refusal.Update(absl::FailedPreconditionError(
@@ -191,17 +192,6 @@ void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, con
   }
   if (!plan.skipped.empty()) cli::Session::Write(review.skip_note);
   if (plan.changes.empty()) cli::Session::Write("Nothing to change.\n");
-}
-
-bool HasTerminal() { return ::isatty(STDIN_FILENO) != 0; }
-
-bool IsAnsweredWithYes(const std::string& question) {
-  std::clearerr(stdin);  // `apply -f -` has read up to an end of file
-  std::cerr << question << " [y/N] " << std::flush;
-  std::string line;
-  std::getline(std::cin, line);
-  const std::string answer = absl::AsciiStrToLower(absl::StripAsciiWhitespace(line));
-  return answer == "y" || answer == "yes";
 }
 
 absl::Status ReviewAndCommit(const client::Caller& caller, client::ChangePlan plan,

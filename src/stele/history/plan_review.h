@@ -60,10 +60,6 @@ void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review*
 
 void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, const Review& review);
 
-// Whether a question can be asked.
-bool HasTerminal();
-bool IsAnsweredWithYes(const std::string& question);
-
 // Prints the diff. Unless the plan is empty or this is a dry run, it then commits and says so.
 absl::Status ReviewAndCommit(const client::Caller& caller, client::ChangePlan plan,
                              const Review& review);

@@ -2,7 +2,7 @@ stele_test(stele_cli_unit_test SOURCES cli_people_test.cc cli_txn_text_test.cc L
 stele_unity_group(cli_txn_text_test.cc)
 
 # The command line, as a whole.
-foreach(test IN ITEMS transcript transcript_auth transcript_duty cli_people)
+foreach(test IN ITEMS transcript transcript_auth transcript_duty cli_people mistyped_commands)
   set(short)
   if(test MATCHES ^transcript)
     set(short SHORT_ARGS -k On_steled)

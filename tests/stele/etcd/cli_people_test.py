@@ -397,11 +397,6 @@ class CommandLine(unittest.TestCase):
                               timeout=SECONDS_MAX)
         self.assertIn("lease", done.stdout.split())
 
-    def test_a_mistyped_command_gets_a_suggestion(self):
-        self.assertIn(b'Did you mean "status"?', run("statsu").stderr)
-        self.assertIn(b'Did you mean "list"?', run("member", "lsit").stderr)
-        self.assertNotIn(b"Did you mean", run("xyzzy").stderr)
-
     def test_help_groups_the_commands_by_subject(self):
         listing = run("--help").stdout.decode().split("Commands:")[1].split("Flags")[0]
         subjects = {}

@@ -1,0 +1,69 @@
+#include "src/stele/etcd/suggestion.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <iterator>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "src/stele/etcd/command_lookup.h"
+#include "src/text/nearest.h"
+
+namespace stele::cli {
+namespace {
+
+using Words = std::vector<std::string>;
+
+constexpr std::size_t kMaxSuggestions = 3;
+
+// Words that other programs have for the same thing.
+constexpr auto kSynonyms = std::to_array<const char*>(
+    {"del delete remove rm", "put set", "list ls ps", "status show ps", "apply up deploy"});
+
+bool AreSynonyms(const std::string& a, const std::string& b) {
+  return std::ranges::any_of(kSynonyms, [&](const char* line) {
+    const Words words = absl::StrSplit(line, ' ');
+    return std::ranges::count(words, a) > 0 && std::ranges::count(words, b) > 0;
+  });
+}
+
+std::string Question(const Words& meant) {
+  if (meant.empty() || meant.size() > kMaxSuggestions) return "";
+  return absl::StrCat("\nDid you mean \"", absl::StrJoin(meant, "\" or \""), "\"?");
+}
+
+}  // namespace
+
+std::string SuggestCommand(const std::string& group, const std::string& word,
+                           const std::vector<Command>& commands) {
+  const Words known = WordsAfter(group, commands);
+  Words meant;
+  std::ranges::copy_if(known, std::back_inserter(meant), [&word](const std::string& each) {
+    return each.starts_with(word) || AreSynonyms(each, word);
+  });
+  if (!meant.empty()) return Question(meant);
+  if (const std::string nearest = server::NearestWord(word, known); !nearest.empty()) {
+    return Question({nearest});
+  }
+  for (const Command& command : commands) {
+    if (command.path.ends_with(" " + word)) meant.push_back("stele " + command.path);
+  }
+  return Question(meant);
+}
+
+std::string SuggestFlag(const Words& words, const FlagSet& flags) {
+  Words known;
+  for (const Flag& flag : flags.flags()) known.push_back(flag.name);
+  for (const std::string& word : words) {
+    if (word == "--") break;
+    if (!word.starts_with("--")) continue;
+    const std::string name = word.substr(0, word.find('=')).substr(2);
+    const std::string nearest = server::NearestWord(name, known);
+    if (!nearest.empty() && nearest != name) return Question({"--" + nearest});
+  }
+  return "";
+}
+
+}  // namespace stele::cli
