@@ -82,12 +82,14 @@ class AuthoritySearch {
     if (IsTokenOwn()) return absl::OkStatus();
     const absl::StatusOr<bool> has_data = directory_.HasData();
     if (!has_data.ok()) return has_data.status();
+    const std::string beside = DataBeside(options_.data_dir);
     StartFacts facts = {.has_init = options_.init,
                         .is_first = is_first_,
                         .is_listed = others_.size() < options_.join.size(),
                         .has_token = !absl::IsNotFound(token_.status()),
                         .has_authorities = state_.has_authorities(),
-                        .has_data = *has_data};
+                        .has_data = *has_data,
+                        .has_data_beside = !beside.empty()};
     Greetings greetings;
     if (!facts.has_token && (facts.has_init || facts.has_authorities)) {
       greetings = GreetHosts(others_, state_.authorities());
@@ -100,6 +102,7 @@ class AuthoritySearch {
         state_.set_belongs_with_others(facts.others != OtherHosts::kSilent);
         return facts.has_authorities ? absl::OkStatus() : MakeAuthorities();
       case StartStep::kWait:
+        if (is_first_ && facts.others == OtherHosts::kAllEmpty) return WaitBecauseOf(beside);
         return Wait(*has_data, greetings);
       case StartStep::kRefuse:
         break;
@@ -130,6 +133,14 @@ class AuthoritySearch {
     }
     if (has_data && !is_first_) text += fmt::format(", but {} has data", options_.data_dir);
     return absl::UnavailableError(text);
+  }
+
+  absl::Status WaitBecauseOf(const std::string& data_beside) const {
+    return absl::UnavailableError(fmt::format(
+        "no new cluster is started, because {0} has a member's data while {1} has none. To serve "
+        "that data or a backup, stop this member and put it in place of {1}. To start an empty "
+        "cluster, move {0} to another parent directory",
+        data_beside, options_.data_dir));
   }
 
   std::string TokenPlace() const {

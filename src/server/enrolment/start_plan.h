@@ -15,6 +15,7 @@ struct StartFacts {
   bool has_token = false;        // for other CAs than its own
   bool has_authorities = false;  // from an earlier --init
   bool has_data = false;         // other than a single member's store that never had a key
+  bool has_data_beside = false;  // see DataBeside
   OtherHosts others = OtherHosts::kSilent;
 };
 
@@ -25,7 +26,8 @@ constexpr StartStep PlanStart(const StartFacts& facts) {
   if (facts.has_token) return StartStep::kEnrol;
   if (facts.others == OtherHosts::kSameCluster) return StartStep::kRunOwnCluster;
   if (facts.has_init) {
-    const bool is_new = facts.is_first && facts.others == OtherHosts::kAllEmpty;
+    const bool hides_data = facts.has_data_beside && !facts.has_data && !facts.has_authorities;
+    const bool is_new = facts.is_first && facts.others == OtherHosts::kAllEmpty && !hides_data;
     return is_new ? StartStep::kRunOwnCluster : StartStep::kWait;
   }
   // The first member may have been given the flags of the others after its start with --init.

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <utility>
+#include <vector>
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
@@ -23,6 +24,22 @@ bool LacksMemberData(const std::string& data_dir) {
   storage::PosixFileSystem fs;
   return !HasEntries(&fs, data_dir + "/member/wal") && !fs.Exists(data_dir + "/member/store") &&
          !BootRecordIn(data_dir).has_repair();
+}
+
+std::string DataBeside(const std::string& data_dir) {
+  std::error_code error;
+  // The slash makes the result the same whether or not the flag ends with one.
+  const std::filesystem::path own =
+      std::filesystem::absolute(data_dir + "/", error).lexically_normal().parent_path();
+  const std::string own_name = own.filename();
+  storage::PosixFileSystem fs;
+  for (const std::string& name : fs.List(own.parent_path()).value_or(std::vector<std::string>())) {
+    const bool extends =
+        name.starts_with(own_name) && name.find_first_of(".-_", own_name.size()) == own_name.size();
+    std::string path = own.parent_path() / name;
+    if (extends && !LacksMemberData(path)) return path;
+  }
+  return "";
 }
 
 absl::Status UsedDirectory::Lock() {

@@ -19,6 +19,10 @@ stelepb::BootRecord BootRecordIn(const std::string& data_dir);
 // Whether a start would have to bootstrap or join a cluster.
 bool LacksMemberData(const std::string& data_dir);
 
+// A directory with a member's data whose name extends that of `data_dir`, such as default.old: the
+// operator has moved it away, or has restored to the wrong place. Empty if there is none.
+std::string DataBeside(const std::string& data_dir);
+
 class UsedDirectory {
  public:
   explicit UsedDirectory(std::string path) : path_(std::move(path)) {}

@@ -14,4 +14,5 @@ stele_python_test(stele_archive_lineage_test lineage_test.py TIMEOUT 400
 stele_python_test(stele_archive_proof_test proof_test.py TIMEOUT 400
   SHORT_ARGS ProofTest CredentialsTest)
 stele_python_test(stele_archive_total_loss_test total_loss_test.py TIMEOUT 600 WEIGHT 2
-  SHORT_ARGS AuthoritiesTest ARGS --minio ${CMAKE_SOURCE_DIR}/build/long/minio/bin/minio)
+  SHORT_ARGS AuthoritiesTest RunbookTest
+  ARGS --minio ${CMAKE_SOURCE_DIR}/build/long/minio/bin/minio)

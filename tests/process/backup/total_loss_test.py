@@ -10,6 +10,7 @@ import re
 import secrets
 import shlex
 import shutil
+import subprocess
 import sys
 import tarfile
 import time
@@ -20,7 +21,7 @@ from archive_case import option
 from etcdctl_cluster import JUDGES_SPEED
 from secure_clients import SecureClientsTest
 from secure_members import Repeater
-from storages import Minio
+from storages import Directory, Minio
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/restoring.md"
 GOLDEN = pathlib.Path(__file__).with_name("golden") / "lineage_with_cas.tar.gz"
@@ -120,28 +121,83 @@ class AuthoritiesTest(TotalLossCase):
         self.assertNotEqual(self.run_client("stele", "get", "k", files=lost).returncode, 0)
 
 
+class RunbookCase(TotalLossCase):
+    def configure_as_the_checklist_says(self, members):
+        for member in members:
+            member.token = self.root / f"{member.name}.token"
+            member.flags = ["--init", "--join=" + ",".join(each.address for each in members),
+                            f"--join-token-file={member.token}"]
+
+    def run_as_printed(self, member, program, *words):
+        if program == "systemctl" and words[0] == "stop":
+            member.end()
+        elif program == "systemctl":
+            member.start()
+            if "--no-block" not in words:
+                member.ready()
+        elif program == ".":
+            self.assertEqual(pathlib.Path(words[0]), self.first.root_files / "env")
+        elif program == "stele":
+            print(self.stele(*words, files=None if member.root_files.exists() else self.root))
+        elif program != "mv" or member.data_dir.exists():
+            subprocess.run([program, *words], cwd=self.root, check=True)
+            if program == "install":
+                member.ready()
+
+    def follow_the_manual(self, members, storage, *restore_flags):
+        """Runs the printed commands with this test's addresses and paths, and as its user."""
+        self.configure_as_the_checklist_says(members)
+        (self.root / "env").touch()
+        text = MANUAL.read_text().split("## Runbook: a secure cluster")[1].split("\n## ")[0]
+        text = re.sub(r"\\\n|runuser -u stele -- |-o stele ", "", text)
+        for hosts, line in re.findall(r"(?m)^ +(all|host\d)\$ (.*)", text):
+            for member in members if hosts == "all" else [members[int(hosts[-1]) - 1]]:
+                places = {"s3://bucket/prod": " ".join([storage.url, *restore_flags]),
+                          r"--s3-endpoint \S+ --s3-credentials-file \S+": " ".join(storage.flags),
+                          "/etc/stele/backup.key": self.key, "/var/lib/stele/token": member.token,
+                          "/var/lib/stele/default": member.data_dir}
+                command = line
+                for pattern, place in places.items():
+                    command = re.sub(pattern, str(place), command)
+                self.run_as_printed(member, *shlex.split(command))
+
+
+class RunbookTest(RunbookCase):
+    def check_the_runbook_and_a_reboot(self, *restore_flags):
+        storage, members = Directory(self.root), self.cluster(3)
+        self.stele("put", "kept", "yes")
+        self.stele("backup", "enable", storage.url, "--key-file", self.key)
+        self.follow_the_manual(members, storage, *restore_flags)
+        for member in members:
+            member.end()
+        for member in members:
+            member.start()
+        for member in members:
+            self.assertIn("yes", self.stele("get", "kept", f"--endpoints={member.ready().address}"))
+        self.assertIn("restorable", self.stele("backup", "now"))
+
+    def test_the_services_keep_the_data_after_a_reboot(self):
+        self.check_the_runbook_and_a_reboot()
+
+    def test_with_new_cas(self):
+        self.check_the_runbook_and_a_reboot("--new-cas")
+
+    def test_no_empty_cluster_starts_beside_data(self):
+        first, second = members = [self.init(), self.member()]
+        self.stele("put", "kept", "yes")
+        first.stop()
+        beside = first.data_dir.rename(f"{first.data_dir}.stele")
+        self.configure_as_the_checklist_says(members)
+        second.start()
+        first.start().wait_for_log(f"no new cluster is started, because {beside}")
+        self.assertFalse(first.is_ready())
+        beside.rename(self.root / "given-up")
+        self.assertEqual(self.stele("get", "kept", files=first.ready().root_files), "")
+
+
 @unittest.skipUnless(shutil.which("kube-apiserver") and shutil.which(option("--minio")),
                      "needs Kubernetes and MinIO; see ./dev test --long")
-class RunbookTest(TotalLossCase):
-    def follow_the_manual(self, members, storage, files):
-        """Runs the printed commands with this test's addresses and paths."""
-        text = MANUAL.read_text().split("## Runbook: a secure cluster")[1].split("\n## ")[0]
-        endpoint, credentials = (flag.split("=")[1] for flag in storage.flags)
-        for host, line in re.findall(r"(?m)^ +host(\d)\$ (.*)", text.replace("\\\n", "")):
-            member = members[int(host) - 1]
-            places = {"https://s3.example:9000": endpoint, "/etc/stele/s3": credentials,
-                      "/etc/stele/backup.key": self.key, "default.stele": member.data_dir,
-                      "10.0.0.1": members[0].address, "token2": self.root / "token2",
-                      "token3": self.root / "token3"}
-            program, *words = (str(places.get(word, word)) for word in shlex.split(line))
-            if program == "steled":
-                member.flags = []
-                member.start(*words).ready()
-            elif program == ".":
-                files = member.data_dir / pathlib.Path(words[0]).parent.relative_to("default.stele")
-            else:
-                print(f"$ {line}\n{self.stele(*words, files=files)}")
-
+class KubernetesTest(RunbookCase):
     def test_kubernetes_and_an_agent_return_with_their_files(self):
         storage = Minio(self.root, option("--minio"))
         self.addCleanup(storage.close)
@@ -177,7 +233,7 @@ class RunbookTest(TotalLossCase):
         for member in members:
             member.wipe()
 
-        self.follow_the_manual(members, storage, files)
+        self.follow_the_manual(members, storage)
         self.assertEqual(len(self.listed()), 3)
         api.await_ready()
         self.first.wait_until("took a write", lambda: create("-after"))

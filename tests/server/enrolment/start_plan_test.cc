@@ -14,6 +14,13 @@ TEST(StartPlanTest, Table) {
   const std::vector<std::pair<StartFacts, StartStep>> rows = {
       {{.has_init = true, .is_first = true, .others = kAllEmpty}, kRunOwnCluster},
       {{.has_init = true, .is_first = true, .others = kSilent}, kWait},
+      {{.has_init = true, .is_first = true, .has_data_beside = true, .others = kAllEmpty}, kWait},
+      {{.has_init = true,
+        .is_first = true,
+        .has_data = true,
+        .has_data_beside = true,
+        .others = kAllEmpty},
+       kRunOwnCluster},
       {{.has_init = true, .is_first = true, .others = kOtherCluster}, kWait},
       {{.has_init = true, .is_first = true, .has_token = true, .others = kAllEmpty}, kEnrol},
       {{.has_init = true, .is_first = true, .has_authorities = true}, kWait},
