@@ -134,6 +134,8 @@ class VerifyCommand {
       return cli::Failure(cli::kExitError, "backup is off; name the URL of an archive");
     }
     if (absl::Status valid = access_.Fill(&*stored.config); !valid.ok()) return valid;
+    // A copy of the key is judged by the archive. The advice for a member's key would be wrong.
+    if (!access_.key_file.empty()) stored.config->clear_key_id();
     if (!archive_id_.empty()) {
       stored.progress.Clear();
       stored.progress.set_archive_id(archive_id_);

@@ -111,6 +111,14 @@ class CopiesTest(LineageCase):
 
 
 class KeysTest(LineageCase):
+    def test_a_wrong_copy_of_the_key_is_no_reason_for_a_new_archive(self):
+        member = self.production(self.new_key())
+        done = self.ask(member, "backup", "verify", self.new_key("copy"))
+        self.assert_fails(done, "key")
+        self.assertNotIn("backup enable", done.stderr)
+        self.assertIn("intact", self.ask_ok(
+            member, "backup", "verify", f"--key-file={self.root}/key").stdout)
+
     def test_an_early_point_gets_the_newest_settings(self):
         retired, key = self.new_key("retired"), self.new_key()
         member = self.production(retired, "--keep=1h")
