@@ -2,7 +2,7 @@
 # ./dev drill. Sourced by ./dev.
 
 drill() {
-  if [[ " $* " != *" --help "* ]]; then
+  if [[ " $* " != *" --help "* && " $* " != *" -h "* ]]; then
     bootstrap_with_references
     install_listed packages-fleet.txt
     [[ -n ${STELE_SKIP_BOOTSTRAP:-} ]] || tools/unpack_engine

@@ -24,7 +24,9 @@ def expect_state(keys, load, acknowledged):
 
 
 def expect_one_holder(journal):
-    holders = list(map(int, journal.read_text().split()))
+    lines = journal.read_text().splitlines()
+    assert lines and all(lines), "a holder had no revision, so it may have had no lock"
+    holders = list(map(int, lines))
     assert holders == sorted(holders), "a lock had two holders"
 
 

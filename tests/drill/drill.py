@@ -20,7 +20,7 @@ from site_under_test import Site
 from workload import Workload
 
 ALL_ACTIONS = ACTIONS | FLEET_ACTIONS
-SKIPPED = 77
+SKIPPED, INTERRUPTED = 77, 130
 ISOLATED = ["unshare", "--net", "--mount-proc", "--pid", "--kill-child"]
 FAILURES = (AssertionError, OSError, ValueError, RuntimeError, subprocess.SubprocessError)
 
@@ -124,7 +124,7 @@ def draw(options):
 
 def parse_options():
     def path(text):
-        return pathlib.Path(text).resolve(strict=True)
+        return pathlib.Path(text).resolve()
 
     parser = argparse.ArgumentParser(prog="./dev drill", description=__doc__,
                                      epilog="actions: " + ", ".join(ALL_ACTIONS))
@@ -136,13 +136,19 @@ def parse_options():
     add("--skip-known", action="store_true", help="leave out the known failures")
     add("--skip-fleet", action="store_true", help="leave out the actions that need containers")
     add("--keep-going", action="store_true", help="continue with a new cluster after a failure")
-    add("--server", type=path, required=True, help="the steled to test, with stele beside it")
-    add("--previous", type=path, help="the steled of the previous release, to upgrade from")
+    add("--server", type=path, default="build/release/bin/steled",
+        help="the steled to test, with stele beside it (this checkout's)")
+    add("--previous", type=path, help="the steled of the previous release, to upgrade from; "
+                                      "without it, the action upgrade only restarts the members")
     add("--clock-library", type=path, required=True, help=argparse.SUPPRESS)
-    try:
-        options = parser.parse_args()
-    except OSError as error:
-        parser.error(str(error))
+    options = parser.parse_args()
+    for file in filter(None, [options.server, options.previous, options.clock_library]):
+        if not file.is_file():
+            parser.error(f"there is no file {file}")
+    if options.count is not None and options.count < 1:
+        parser.error("--count must be at least 1")
+    if options.skip_fleet and FLEET_ACTIONS.keys() & set(options.actions or []):
+        parser.error("--actions names an action of the fleet, but --skip-fleet is given")
     if unknown := set(options.actions or []) - ALL_ACTIONS.keys():
         parser.error(f"there is no action {', '.join(unknown)}; --help lists them")
     return options
@@ -162,10 +168,14 @@ def main():
     print(f"seed {options.seed}")
     drill = Drill(options, tempfile.mkdtemp(prefix="stele-drill-"))
     deadline = time.monotonic() + 60 * options.minutes
-    for name in itertools.islice(options.actions or draw(options), options.count):
-        drill.perform(name)
-        if time.monotonic() > deadline or (drill.failures and not options.keep_going):
-            break
+    try:
+        for name in itertools.islice(options.actions or draw(options), options.count):
+            drill.perform(name)
+            if time.monotonic() > deadline or (drill.failures and not options.keep_going):
+                break
+    except KeyboardInterrupt:
+        print(f"interrupted; the logs stay in {drill.root}")
+        os._exit(INTERRUPTED)  # the end of the PID namespace ends all processes
     drill.close_site()
     print(f"{len(drill.history)} actions, {len(drill.failures)} failures")
     if not drill.failures:
