@@ -707,6 +707,33 @@ tests:
   - eval_time: 80m
     alertname: SteleBackupAtRisk
     exp_alerts: []
+- name: SteleBackupOff, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_backup_interval_seconds{instance="lost:2379",job="stele"}
+    values: 10x20
+  - series: stele_backup_interval_seconds{instance="restored:2379",job="stele"}
+    values: _x40 0x50
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleBackupOff
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        severity: critical
+      exp_annotations:
+        summary: 'stele: continuous backup was on, and is now off'
+- name: SteleBackupOff, without
+  interval: 1m
+  input_series:
+  - series: stele_backup_interval_seconds{instance="a:2379",job="stele"}
+    values: 10x90
+  - series: stele_backup_interval_seconds{instance="b:2379",job="stele-never-on"}
+    values: 0x90
+  alert_rule_test:
+  - eval_time: 80m
+    alertname: SteleBackupOff
+    exp_alerts: []
 - name: SteleFollowerHasProblem, with its cause
   interval: 1m
   input_series:

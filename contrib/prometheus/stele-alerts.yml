@@ -222,6 +222,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the backup has a problem; run stele backup status"
 
+      - alert: SteleBackupOff
+        expr: >-
+          max by (job) (stele_backup_interval_seconds) == 0
+          and max by (job) (max_over_time(stele_backup_interval_seconds[14d])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }}: continuous backup was on, and is now off"
+
       - alert: SteleFollowerHasProblem
         expr: stele_follow_problems > 0
         for: 2m
