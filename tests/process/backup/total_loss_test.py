@@ -152,7 +152,7 @@ class RunbookCase(TotalLossCase):
         text = re.sub(r"\\\n|runuser -u stele -- |-o stele ", "", text)
         for hosts, line in re.findall(r"(?m)^ +(all|host\d)\$ (.*)", text):
             for member in members if hosts == "all" else [members[int(hosts[-1]) - 1]]:
-                places = {"s3://bucket/prod": " ".join([storage.url, *restore_flags]),
+                places = {"s3://bucket/prod": shlex.join([storage.url, *restore_flags]),
                           r"--s3-endpoint \S+ --s3-credentials-file \S+": " ".join(storage.flags),
                           "/etc/stele/backup.key": self.key, "/var/lib/stele/token": member.token,
                           "/var/lib/stele/default": member.data_dir}
@@ -202,7 +202,7 @@ class KubernetesTest(RunbookCase):
         storage = Minio(self.root, option("--minio"))
         self.addCleanup(storage.close)
         members = self.cluster(3)
-        self.stele("backup", "enable", "s3://bucket/prod", *storage.flags, "--key-file", self.key)
+        self.stele("backup", "enable", storage.url, *storage.flags, "--key-file", self.key)
         files = self.issue("kubernetes", "kubernetes")
         api = ApiServer(self.root / "api", None, f"--etcd-cafile={files}/ca.crt",
                         f"--etcd-certfile={files}/client.crt", f"--etcd-keyfile={files}/client.key",
