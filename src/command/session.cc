@@ -19,6 +19,7 @@ namespace {
 
 const char* FormatName(Format format) {
   if (format == Format::kFields) return "fields";
+  if (format == Format::kJson) return "json";
   return format == Format::kTable ? "table" : "protobuf";
 }
 

@@ -145,8 +145,8 @@ def parse_options():
     for file in filter(None, [options.server, options.previous, options.clock_library]):
         if not file.is_file():
             parser.error(f"there is no file {file}")
-    if options.count is not None and options.count < 1:
-        parser.error("--count must be at least 1")
+    if options.minutes < 0 or (options.count is not None and options.count < 1):
+        parser.error("--count must be at least 1, and --minutes must not be negative")
     if options.skip_fleet and FLEET_ACTIONS.keys() & set(options.actions or []):
         parser.error("--actions names an action of the fleet, but --skip-fleet is given")
     if unknown := set(options.actions or []) - ALL_ACTIONS.keys():

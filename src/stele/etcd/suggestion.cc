@@ -20,7 +20,8 @@ constexpr std::size_t kMaxSuggestions = 3;
 
 // Words that other programs have for the same thing.
 constexpr auto kSynonyms = std::to_array<const char*>(
-    {"del delete remove rm", "put set", "list ls ps", "status show ps", "apply up deploy"});
+    {"del delete remove rm", "put set", "list ls ps", "status show ps", "apply up deploy",
+     "save backup", "keep-alive renew", "disarm clear"});
 
 bool AreSynonyms(const std::string& a, const std::string& b) {
   return std::ranges::any_of(kSynonyms, [&](const char* line) {
@@ -44,12 +45,11 @@ std::string SuggestCommand(const std::string& group, const std::string& word,
     return each.starts_with(word) || AreSynonyms(each, word);
   });
   if (!meant.empty()) return Question(meant);
-  if (const std::string nearest = server::NearestWord(word, known); !nearest.empty()) {
-    return Question({nearest});
-  }
   for (const Command& command : commands) {
     if (command.path.ends_with(" " + word)) meant.push_back("stele " + command.path);
   }
+  const std::string nearest = server::NearestWord(word, known);
+  if (meant.empty() && !nearest.empty()) meant = {nearest};
   return Question(meant);
 }
 

@@ -31,6 +31,7 @@ class WordsTest(unittest.TestCase):
                 "fleet volumes mvoe --help": "move", "fleet hosts acept": "accept",
                 "fleet vol move": "volumes", "help gte": "get", "help member lst": "list",
                 "backup restore": "stele snapshot restore", "get a --prefxi": "--prefix",
+                "snapshot backup": "save", "lease renew 1": "keep-alive",
                 "--endpoint 127.0.0.1:1 get a": "--endpoints"}.items():
             with self.subTest(line):
                 done = run(line)
