@@ -36,7 +36,8 @@ std::string LossProblem(const stelepb::BackupConfig& config, const stelepb::Arch
   if (ranges.empty()) return "";
   return absl::StrCat("the newest state can be restored, but not revisions ",
                       absl::StrJoin(ranges, ", "),
-                      "; check the storage, then run `stele backup enable URL --accept-loss`");
+                      "; check the storage, unless a leader failed just after members had joined. "
+                      "Then run `stele backup enable URL --accept-loss`");
 }
 
 }  // namespace stele::archive

@@ -213,6 +213,8 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenEmpty(storage::FileSystem*
   }
   if (status.ok()) status = data_dir->Lock();
   if (status.ok()) status = data_dir->CheckIsNew();
+  // CheckIsNew has found it empty.
+  if (status.ok() && fs->Exists(data_dir->member())) status = fs->RemoveTree(data_dir->member());
   if (status.ok() && fs->Exists(data_dir->restoring())) {
     status = fs->RemoveTree(data_dir->restoring());
   }
@@ -260,8 +262,11 @@ absl::Status DataDir::CheckIsNew() const {
   if (!names.ok()) return names.status();
   for (const std::string& name : *names) {
     if (name == "LOCK" || name == "restoring") continue;
+    // A member that has only waited for a token leaves these.
+    if (name == "fixtures" || (name == "member" && !is_member_apart_ && !HasEntries(fs_, member())))
+      continue;
     return absl::FailedPreconditionError(
-        fmt::format("is not empty (it holds {}): restore into a new one", name));
+        fmt::format("is not empty (it holds {}): move it away, or restore into a new one", name));
   }
   return absl::OkStatus();
 }

@@ -19,6 +19,8 @@
 namespace stele::server {
 namespace {
 
+constexpr char kSaltOfRestore[] = " restored from ";
+
 // Puts the files of a backup into a directory, each durable.
 class Unpacker final : public storage::BackupSink {
  public:
@@ -58,7 +60,7 @@ class Unpacker final : public storage::BackupSink {
 
 // What tells this cluster from that of the backup, and from those of other backups.
 std::string SaltOf(const std::string& hash, const storage::RevisionJump& jump) {
-  return absl::StrCat(" restored from ", absl::BytesToHexString(hash), " +", jump.by,
+  return absl::StrCat(kSaltOfRestore, absl::BytesToHexString(hash), " +", jump.by,
                       jump.compact ? " compacted" : "");
 }
 
@@ -123,6 +125,12 @@ absl::StatusOr<RestoredMember> Restore(
 }
 
 }  // namespace
+
+bool IsSaltOfRestore(const std::string& id_salt) { return id_salt.starts_with(kSaltOfRestore); }
+
+bool IsNewlyRestoredAlone(const stelepb::BootRecord& boot) {
+  return boot.newly_restored() && IsSaltOfRestore(boot.id_salt()) && boot.founders_size() == 1;
+}
 
 absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved) {

@@ -7,11 +7,18 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "proto/boot.pb.h"
 #include "src/member/disk.h"
 #include "src/member/founding.h"
 #include "src/storage/state_machine/refound.h"
 
 namespace stele::server {
+
+// Whether a cluster with this BootRecord.id_salt was restored from a backup.
+bool IsSaltOfRestore(const std::string& id_salt);
+
+// Whether the member was restored as the only one of its cluster, and has not served yet.
+bool IsNewlyRestoredAlone(const stelepb::BootRecord& boot);
 
 struct RestoreRequest {
   std::string backup;        // the file: ours, or a snapshot of etcd

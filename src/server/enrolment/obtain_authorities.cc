@@ -11,6 +11,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/prefix.h"
+#include "src/member/restore_backup.h"
 #include "src/pki/authorities.h"
 #include "src/pki/join_client.h"
 #include "src/pki/private_file.h"
@@ -60,11 +61,13 @@ class AuthoritySearch {
   }
 
  private:
-  // False for a cluster that --init may have made by accident on a wiped disk.
+  // False for a cluster that --init may have made by accident on a wiped disk, and for a restored
+  // one, which may also have been restored on the other hosts.
   bool BelongsWithOthers() const {
     const stelepb::BootRecord boot = BootRecordIn(options_.data_dir);
     return state_.belongs_with_others() || !state_.peer_urls().empty() || boot.members_size() > 1 ||
-           !boot.id_salt().empty() || pki::ReadPrivateFile(pki_ + kUsedTokenName).ok();
+           (!boot.id_salt().empty() && !is_restored_) ||
+           pki::ReadPrivateFile(pki_ + kUsedTokenName).ok();
   }
 
   void ReadToken() {
@@ -79,7 +82,8 @@ class AuthoritySearch {
 
   // Unavailable: the host waits, for that reason.
   absl::Status Attempt() {
-    if (IsTokenOwn()) return absl::OkStatus();
+    // Nobody has joined a restored member yet, so a host with the same CAs runs another cluster.
+    if (IsTokenOwn() && !is_restored_) return absl::OkStatus();
     const absl::StatusOr<bool> has_data = directory_.HasData();
     if (!has_data.ok()) return has_data.status();
     const std::string beside = DataBeside(options_.data_dir);
@@ -92,7 +96,7 @@ class AuthoritySearch {
                         .has_data_beside = !beside.empty()};
     Greetings greetings;
     if (!facts.has_token && (facts.has_init || facts.has_authorities)) {
-      greetings = GreetHosts(others_, state_.authorities());
+      greetings = GreetHosts(others_, is_restored_ ? stelepb::Authorities() : state_.authorities());
     }
     facts.others = greetings.others;
     switch (PlanStart(facts)) {
@@ -132,6 +136,11 @@ class AuthoritySearch {
           is_first_ ? "This host" : others_.front());
     }
     if (has_data && !is_first_) text += fmt::format(", but {} has data", options_.data_dir);
+    if (is_restored_) {
+      text +=
+          ". Restore a backup only on the first host of --join, move the data directory away on "
+          "the others, and take lost hosts out of the list";
+    }
     return absl::UnavailableError(text);
   }
 
@@ -248,6 +257,7 @@ class AuthoritySearch {
   UsedDirectory& directory_;
   stelepb::Enrolment& state_;
   const std::string pki_ = PkiDirectory(options_.data_dir);
+  const bool is_restored_ = IsNewlyRestoredAlone(BootRecordIn(options_.data_dir));
   std::vector<std::string> others_;  // the addresses of --join but this host's
   bool is_first_ = false;
   absl::StatusOr<pki::Token> token_ =

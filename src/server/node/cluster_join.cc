@@ -94,6 +94,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
 absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
   const SuccessorCheck successor(options_, storage_.advice().member_dir, identity_, network_);
   if (absl::Status known = successor.Recall(); !known.ok()) return known;
+  if (absl::Status only = bootstrapper_.CheckIsOnlyRestore(); !only.ok()) return only;
   const std::optional<BootstrapPlan> founding = PlanOfNewFounder();
   Admission admission = MakeAdmission(
       founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);

@@ -80,7 +80,8 @@ std::string Advice::Add() {
   return "Unless `stele member list` there shows its peer URL, remove any old entry with `stele "
          "member remove` and add it with `stele member add`. Start it with "
          "--initial-cluster-state existing and an --initial-cluster that names all members; if one "
-         "of them has moved, run `stele member update` for it first";
+         "of them has moved, run `stele member update` for it first. A cluster made with --init "
+         "needs only --join and a token from `stele member invite`";
 }
 
 std::string Advice::Restore() {

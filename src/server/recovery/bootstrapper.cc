@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/member/member_ids.h"
+#include "src/member/restore_backup.h"
 #include "src/server/recovery/advice.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
@@ -169,6 +170,26 @@ absl::Status Bootstrapper::CheckCluster(const PeerIdentity& identity, const stor
   if (!MayMean(options_, plan, view, identity.self)) {
     spdlog::warn("{}; the flags are ignored",
                  std::string(AnotherCluster(identity, plan).message()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Bootstrapper::CheckIsOnlyRestore() const {
+  if (!options_.initial_cluster_given || !IsNewlyRestoredAlone(boot_.record())) {
+    return absl::OkStatus();
+  }
+  stelepb::MemberListQuestion question;
+  question.set_serializable(true);
+  for (const InitialMember& other : options_.initial_members) {
+    if (other.name == options_.name) continue;
+    const auto list = FetchMembers(other.peer_urls, network_, kFirstListTimeout, question);
+    if (!list.ok() || list->members_size() != 1 || !IsSaltOfRestore(list->id_salt())) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "data directory {}: was restored as a cluster of one member, and so was '{}', which is "
+        "running. Restore all members again, each with its --name and "
+        "--initial-advertise-peer-urls and the whole --initial-cluster. Or move this directory "
+        "away, and add this member there with `stele member add`",
+        options_.data_dir, other.name));
   }
   return absl::OkStatus();
 }

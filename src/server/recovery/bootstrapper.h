@@ -46,6 +46,9 @@ class Bootstrapper {
   // With data, the --initial-* flags are ignored, as in etcd; this warns if they do not fit.
   absl::Status CheckCluster(const PeerIdentity& identity, const storage::ReadView& view,
                             const Advice& advice) const;
+  // Fails if this member and another of --initial-cluster were each restored as a cluster of one.
+  // REQUIRES: the peer port is open, so that of two that start at once, one finds the other.
+  absl::Status CheckIsOnlyRestore() const;
   absl::Status AnotherCluster(const PeerIdentity& identity, const BootstrapPlan& plan) const;
 
  private:

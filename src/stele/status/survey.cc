@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "src/command/session.h"
 #include "src/stele/status/protection_findings.h"
 #include "src/text/printable.h"
@@ -147,6 +148,26 @@ std::vector<MemberState> Surveyor::AskAll(const std::vector<std::string>& endpoi
   return members;
 }
 
+std::vector<std::string> Surveyor::Duplicates(
+    const std::vector<MemberState>& asked, const etcdserverpb::MemberListResponse& listed) const {
+  const auto urls_of = [](const etcdserverpb::MemberListResponse& list, std::uint64_t id) {
+    const auto found = std::ranges::find(list.members(), id, &etcdserverpb::Member::id);
+    return found == list.members().end() ? "" : absl::StrJoin(found->clienturls(), ",");
+  };
+  std::vector<std::string> endpoints;
+  for (const MemberState& member : asked) {
+    // One member may also answer twice, as through a load balancer.
+    if (!member.report || std::ranges::count(asked, member.id, &MemberState::id) < 2) continue;
+    const auto own = CallerOf(member).client->MemberList(/*linearizable=*/false, options_);
+    const bool is_same_cluster =
+        own.ok() && own->header().cluster_id() == listed.header().cluster_id();
+    if (is_same_cluster && urls_of(*own, member.id) != urls_of(listed, member.id)) {
+      endpoints.push_back(member.endpoint);
+    }
+  }
+  return endpoints;
+}
+
 Survey Surveyor::Run() {
   Survey survey;
   std::vector<MemberState> asked = AskAll(endpoints_);
@@ -167,6 +188,7 @@ Survey Surveyor::Run() {
     survey.refusal = RefusalOf(listed.status());
     return survey;
   }
+  survey.duplicates = Duplicates(asked, *listed);
   const auto answer_of = [&asked](std::uint64_t id) {
     return std::ranges::find(asked, id, &MemberState::id);
   };

@@ -52,6 +52,8 @@ struct Survey {
   std::optional<std::vector<std::string>> unadopted = std::nullopt;
   // The members have a quorum, but cannot read keys, because they follow another cluster.
   bool lacks_source = false;
+  // Given endpoints at which a separate process answers with the ID of a member.
+  std::vector<std::string> duplicates = {};
 };
 
 // Keeps its connections from one survey to the next. One thread at a time.
@@ -78,6 +80,10 @@ class Surveyor {
  private:
   // Asks all endpoints at once.
   std::vector<MemberState> AskAll(const std::vector<std::string>& endpoints);
+
+  // Of the `asked`, those that have a listed member's ID, but list themselves at other client URLs.
+  std::vector<std::string> Duplicates(const std::vector<MemberState>& asked,
+                                      const etcdserverpb::MemberListResponse& listed) const;
 
   const std::vector<std::string> endpoints_;
   const Connect connect_;

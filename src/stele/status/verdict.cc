@@ -58,6 +58,13 @@ class Findings {
 
   std::vector<Finding> Collect() {
     findings_ = ProtectionFindings(survey_);
+    for (const std::string& endpoint : survey_.duplicates) {
+      Problem(text::Printable(endpoint) +
+                  " is a separate store with this cluster's IDs, as after restoring a single "
+                  "member on several hosts",
+              "stop all stores but one, save their newer writes, and add their hosts to that one "
+              "with empty data directories");
+    }
     for (const etcdserverpb::AlarmMember& alarm : survey_.alarms) CheckAlarm(alarm);
     for (Finding& finding : SpareFindings(survey_)) findings_.push_back(std::move(finding));
     for (Finding& each : IssuedCertificateFindings(survey_)) findings_.push_back(std::move(each));

@@ -182,6 +182,38 @@ class RunbookTest(RunbookCase):
     def test_with_new_cas(self):
         self.check_the_runbook_and_a_reboot("--new-cas")
 
+    def test_a_restore_on_every_host_makes_one_cluster(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        first, second = members = self.cluster(2)
+        self.stele("put", "kept", "yes")
+        self.stele("backup", "enable", *archive)
+        self.configure_as_the_checklist_says(members)
+        (self.root / "env").touch()
+        for member in members:
+            member.wipe()
+        second.start().wait_for_log("Waiting for a token")
+        second.stop()  # a start that came too early does not hinder the restore
+        for member in members:
+            self.stele("snapshot", "restore", *archive, "--data-dir", member.data_dir,
+                       files=self.root)
+        for member in members:
+            member.start().wait_for_log("only on the first host")
+        self.assertFalse(first.is_ready() or second.is_ready())
+
+        second.end()
+        copy = second.data_dir.rename(self.root / "copy")
+        second.start()
+        first.ready()
+        second.wipe()
+        copy.rename(second.data_dir)
+        second.start().wait_for_log(f"{first.address} is a member of cluster")
+        self.invite().rename(second.token)
+        self.assertEqual(second.wait_for_exit(), 1)
+        self.assertIn("the token is still unused", second.log())
+        second.wipe()
+        self.assertIn("yes", self.stele("get", "kept", files=second.start().ready().root_files))
+        self.assertEqual(len(self.listed()), 2)
+
     def test_no_empty_cluster_starts_beside_data(self):
         first, second = members = [self.init(), self.member()]
         self.stele("put", "kept", "yes")

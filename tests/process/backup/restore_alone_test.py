@@ -1,0 +1,57 @@
+"""A backup is restored on each host without the flags that name the other members.
+
+usage: restore_alone_test.py --server STELED [TEST...]
+"""
+
+import os
+import sys
+import unittest
+
+from members import MembersTest, as_one_cluster
+
+
+class RestoreAloneTest(MembersTest):
+    def setUp(self):
+        super().setUp()
+        (origin,) = self.bootstrap(1)
+        origin.fill("kept", 1)
+        snapshot = self.root / "snapshot"
+        self.stele("snapshot", "save", snapshot, f"--endpoints={origin.address}")
+        origin.end()
+        self.members = self.prepare(3)
+        for member in self.members:
+            done = self.stele("snapshot", "restore", snapshot, f"--data-dir={member.data_dir}")
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_the_first_serves_and_can_grow(self):
+        first, second, _ = self.members
+        self.assertEqual(first.start().count("kept"), 1)
+        self.assertEqual(second.start().wait_for_exit(), 1)
+        self.assertIn(f"and so was '{first.name}'", second.log())
+        second.wipe()
+        (listed,) = first.call("cluster/member/list")["members"]
+        first.call("cluster/member/update", ID=listed["ID"], peerURLs=[first.peer_url])
+        self.assertEqual(self.add([first], second).count("kept"), 1)
+
+    def test_at_most_one_serves_if_they_start_at_once(self):
+        for member in self.members:
+            member.start()
+        for member in self.members:
+            member.wait_until("served or exited", lambda m=member: m.has_exited() or m.is_ready())
+        self.assertLessEqual(sum(not member.has_exited() for member in self.members), 1)
+
+    def test_the_status_tells_separate_stores_from_two_ways_to_one(self):
+        first, second, _ = self.members
+        for member in first, second:
+            as_one_cluster([member])
+            member.start().count("kept")
+        done = self.stele("status", f"--endpoints={first.address},{second.address}")
+        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertIn("is a separate store", done.stdout)
+        done = self.stele("status", f"--endpoints={first.address},http://{first.address}")
+        self.assertEqual(done.returncode, 0, done.stdout)
+
+
+if __name__ == "__main__":
+    MembersTest.server = os.path.abspath(sys.argv[2])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
