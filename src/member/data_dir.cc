@@ -213,8 +213,8 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenEmpty(storage::FileSystem*
   }
   if (status.ok()) status = data_dir->Lock();
   if (status.ok()) status = data_dir->CheckIsNew();
-  // CheckIsNew has found it empty.
-  if (status.ok() && fs->Exists(data_dir->member())) status = fs->RemoveTree(data_dir->member());
+  // CheckIsNew has found it empty, and Remove fails for any other directory.
+  if (status.ok() && fs->Exists(data_dir->member())) status = fs->Remove(data_dir->member());
   if (status.ok() && fs->Exists(data_dir->restoring())) {
     status = fs->RemoveTree(data_dir->restoring());
   }

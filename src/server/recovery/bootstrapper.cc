@@ -17,6 +17,13 @@ namespace {
 
 constexpr absl::Duration kFirstListTimeout = absl::Seconds(1);
 
+absl::StatusOr<stelepb::MemberList> FetchFirstList(const std::vector<std::string>& urls,
+                                                   PeerNetwork* network) {
+  stelepb::MemberListQuestion question;
+  question.set_serializable(true);  // nobody may lead yet
+  return FetchMembers(urls, network, kFirstListTimeout, question);
+}
+
 std::vector<std::string> UrlsOf(const stelepb::MemberRecord& member) {
   return {member.peer_urls().begin(), member.peer_urls().end()};
 }
@@ -79,10 +86,7 @@ std::vector<std::string> UrlsOfOthers(const std::vector<stelepb::MemberRecord>& 
 
 std::optional<stelepb::MemberList> ListOfOtherCluster(const std::string& url, PeerNetwork* network,
                                                       std::uint64_t cluster_id) {
-  stelepb::MemberListQuestion question;
-  question.set_serializable(true);  // nobody may lead yet
-  absl::StatusOr<stelepb::MemberList> list =
-      FetchMembers({url}, network, kFirstListTimeout, question);
+  absl::StatusOr<stelepb::MemberList> list = FetchFirstList({url}, network);
   if (!list.ok() || list->cluster_id() == cluster_id) return std::nullopt;
   return *std::move(list);
 }
@@ -178,11 +182,9 @@ absl::Status Bootstrapper::CheckIsOnlyRestore() const {
   if (!options_.initial_cluster_given || !IsNewlyRestoredAlone(boot_.record())) {
     return absl::OkStatus();
   }
-  stelepb::MemberListQuestion question;
-  question.set_serializable(true);
   for (const InitialMember& other : options_.initial_members) {
     if (other.name == options_.name) continue;
-    const auto list = FetchMembers(other.peer_urls, network_, kFirstListTimeout, question);
+    const auto list = FetchFirstList(other.peer_urls, network_);
     if (!list.ok() || list->members_size() != 1 || !IsSaltOfRestore(list->id_salt())) continue;
     return absl::FailedPreconditionError(fmt::format(
         "data directory {}: was restored as a cluster of one member, and so was '{}', which is "
