@@ -141,8 +141,13 @@ std::vector<std::string> RunCaches(Cluster& cluster, absl::Duration duration,
   std::vector<std::string> complaints = load.Stop();
   const std::int64_t last = CurrentRevision(cluster.client(0));
   for (const auto& cache : *caches) {
-    if (!cache->AwaitComparison(last, kPatience)) complaints.emplace_back("a cache is late");
+    const bool compared = cache->AwaitComparison(last, kPatience);
     cache->Stop();
+    if (!compared) {
+      complaints.push_back(absl::StrCat("no comparison at ", last, " or later: ", cache->Describe(),
+                                        ", and the store is at ",
+                                        CurrentRevision(cluster.client(0))));
+    }
     std::ranges::copy(cache->complaints(), std::back_inserter(complaints));
   }
   Print(*caches);
@@ -167,7 +172,16 @@ TEST(KubernetesPatternTest, CachesAreWhatTheStoreIs) {
   }
 }
 
-// Shows that the test above would notice.
+TEST(KubernetesPatternTest, ACacheOfAnIdleStoreIsCompared) {
+  Cluster cluster({.members = 1});
+  FillStore(cluster.client(0));
+  ListWatchCache cache("cache", cluster.address(0), {.prefix = "/registry/"});
+  EXPECT_TRUE(cache.AwaitComparison(CurrentRevision(cluster.client(0)), kPatience));
+  cache.Stop();
+  EXPECT_THAT(cache.complaints(), ::testing::IsEmpty());
+}
+
+// Shows that the first test would notice.
 TEST(KubernetesPatternTest, AMissedEventIsNoticed) {
   Cluster cluster({.members = 1});
   FillStore(cluster.client(0));

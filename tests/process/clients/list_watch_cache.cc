@@ -104,6 +104,11 @@ bool ListWatchCache::AwaitComparison(std::int64_t revision, absl::Duration timeo
   return false;
 }
 
+std::string ListWatchCache::Describe() const {
+  const absl::MutexLock lock(&mutex_);
+  return absl::StrCat(name_, " is at ", revision_, " and was last compared at ", compared_);
+}
+
 void ListWatchCache::Complain(const std::string& text) {
   if (complaints_.size() < kComplaints) complaints_.push_back(absl::StrCat(name_, ": ", text));
 }
@@ -207,7 +212,12 @@ std::optional<bool> ListWatchCache::Take(const etcdserverpb::WatchResponse& resp
     ++figures_.compacted;
     return true;
   }
-  if (response.created()) return std::nullopt;
+  if (response.created()) {
+    // A watch gets no progress notification until its start revision exists, which on an idle
+    // store is never. The cache is then already at the newest revision.
+    if (response.header().revision() <= revision_) Compare();
+    return std::nullopt;
+  }
   for (const mvccpb::Event& event : response.events()) Apply(event);
   if (response.events().empty()) {
     ++figures_.progress;

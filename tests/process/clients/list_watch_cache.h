@@ -55,6 +55,7 @@ class ListWatchCache {
   void Stop();
   // After Stop() only.
   const Figures& figures() const { return figures_; }
+  std::string Describe() const;
   // What must not be, in words.
   const std::vector<std::string>& complaints() const { return complaints_; }
 
