@@ -1,6 +1,7 @@
 """What some clients do to history must not reach others: watches that come back after a long time, and
 transactions that change nothing. usage: old_history_test.py --server STELED"""
 
+import collections
 import pathlib
 import sys
 import tempfile
@@ -26,8 +27,14 @@ class OldHistoryTest(unittest.TestCase):
     def change(self, keys):
         """Puts these keys, 50 in a transaction."""
         puts = [rpc.RequestOp(request_put=rpc.PutRequest(key=key, value=b"v")) for key in keys]
-        for call in [self.client.start("KV", "Txn", success=puts[i:i + 50])
-                     for i in range(0, len(puts), 50)]:
+        # With thousands of calls at once, the last would wait past the server's request timeout
+        # on a slow machine.
+        calls = collections.deque()
+        for i in range(0, len(puts), 50):
+            calls.append(self.client.start("KV", "Txn", success=puts[i:i + 50]))
+            if len(calls) == 50:
+                calls.popleft().result()
+        for call in calls:
             call.result()
 
     def watch(self, **create):
