@@ -180,8 +180,9 @@ def force_a_survivor_and_start_the_others(drill, site):
     drill.load.stop()
     survivor = drill.any_member("leader")
     lost = [each for each in site.members if each is not survivor]
-    for member in site.members:
+    for member in lost:
         member.end()
+    survivor.stop()  # a kill could lose writes that only the others had synced
     survivor.start("--force-new-cluster").ready()
     for member in lost:
         member.start()

@@ -70,6 +70,7 @@ TEST(ForceNewClusterTest, OneMemberGoesOnAlone) {
     ASSERT_TRUE(reply.ok()) << reply.status();
   }
   EXPECT_TRUE(WaitFor(kPatience, [&] { return CountOf(cluster, 0, true) == kWrites; }));
+  cluster.WaitUntilSynced(0);
   const std::uint64_t old_cluster = ClusterId(cluster, 0);
   cluster.KillAll();
   std::uint64_t new_cluster = 0;

@@ -69,6 +69,7 @@ class UpgradeTest(MembersTest):
         self.expect_times(members)
         print(f"{len(writers.acknowledged)} writes acknowledged, 0 lost; set aside: "
               f"{sum(len(member.set_aside()) for member in members)}")
+        members[-1].wait_until_synced()
         self.expect_protection(members, writers.acknowledged, self.server)
 
     def expect_times(self, members):

@@ -22,6 +22,7 @@ class HistoryConflictTest(MembersTest):
         self.old_revision = members[0].fill("old", 50)
         for member in late:
             self.assertEqual(member.count("old"), 50)
+            member.wait_until_synced()
         for member in late:
             member.process.send_signal(signal.SIGSTOP) if pause else member.end()
         for member in wiped:
@@ -113,7 +114,7 @@ class HistoryConflictTest(MembersTest):
     def test_a_member_of_the_new_history_restarts_beside_the_old_one(self):
         running, (late,) = self.lose_majority(3)
         for member in running:
-            member.end()
+            member.stop()  # after a kill it would report a lower revision until it has a leader
         late.start()
         running[0].start()
         for member in late, running[0]:
@@ -128,6 +129,7 @@ class HistoryConflictTest(MembersTest):
             members.append(self.add(members))
         *running, late = members
         self.old_revision = late.fill("old", 50)
+        late.wait_until_synced()
         late.end()
         for member in running:
             member.wipe()
@@ -152,6 +154,7 @@ class HistoryConflictTest(MembersTest):
             shutil.copytree(member.data_dir, f"{member.data_dir}.copy")
         start_all(members)
         self.old_revision = late.fill("old", 50)
+        late.wait_until_synced()
         late.end()
         for member in running:
             member.wipe()

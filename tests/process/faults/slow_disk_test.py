@@ -102,6 +102,24 @@ class SlowDiskTest(MembersTest):
             self.delay(slow, 0)
         self.assertEqual(term(members[0]), before)
 
+    def test_a_member_that_reports_no_unsynced_bytes_keeps_what_it_served(self):
+        slow = self.cluster(PATIENT)[1]
+        self.delay(slow, 1)
+        slow.fill("k", 5)
+        slow.wait_until_synced()
+        slow.end()
+        self.assertEqual(self.recover(slow.data_dir).count("k"), 5)
+
+    def test_a_member_that_is_stopped_keeps_what_it_served(self):
+        slow = self.cluster(PATIENT)[1]
+        self.delay(slow, HANG_S)
+        slow.fill("k", 5)
+        slow.process.send_signal(signal.SIGTERM)
+        slow.wait_for_log("shutting down")
+        self.delay(slow, 0.3)
+        slow.wait_for_exit()
+        self.assertEqual(self.recover(slow.data_dir).count("k"), 5)
+
     def kill_during_a_flush(self, binary):
         members = self.cluster([*PATIENT, "--snapshot-count=20"], binary)
         slow = members[1]

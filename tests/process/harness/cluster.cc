@@ -15,6 +15,7 @@
 #include <functional>
 #include <iostream>
 
+#include "src/curl/client.h"
 #include "src/raft/check.h"
 #include "tests/process/harness/ports.h"
 
@@ -188,6 +189,26 @@ void Cluster::WaitUntilServing(int i, const ServerProcess& server) {
 
 void Cluster::WaitUntilAllServe() {
   for (int i = 0; i < size(); ++i) WaitUntilServing(i);
+}
+
+void Cluster::WaitUntilSynced(int i) const {
+  if (!ServerIsStele()) return;
+  const auto http = curl::Client::Create();
+  ASSERT_TRUE(http.ok()) << http.status();
+  EXPECT_TRUE(WaitFor(kPatience,
+                      [&] {
+                        std::string page;
+                        const auto append = [&page](std::string_view data) {
+                          page += data;
+                          return true;
+                        };
+                        (*http)->Set(CURLOPT_NOPROXY, "*");
+                        (*http)->Perform({.url = absl::StrCat("http://", address(i), "/metrics"),
+                                          .stall = kPatience,
+                                          .on_data = append});
+                        return absl::StrContains(page, "\nstele_wal_unsynced_bytes 0\n");
+                      }))
+      << "member " << i << " does not sync its WAL";
 }
 
 int Cluster::Leader() {

@@ -57,6 +57,8 @@ class Cluster {
   // The same of another process in the member's place.
   void WaitUntilServing(int member, const ServerProcess& server);
   void WaitUntilAllServe();
+  // Waits until the member's own WAL has all that it served. A majority's syncs suffice to serve.
+  void WaitUntilSynced(int member) const;
   // The member that leads, once one says so and a linearizable read through it succeeds.
   int Leader();
 

@@ -171,7 +171,8 @@ class WaitingTest(MovingTest):
 
     def test_one_member_of_three_is_forced(self):
         members = self.etcd_cluster(3)
-        members[0].put(b"key")
+        for _ in range(2):  # etcd may answer before its own WAL has the last write
+            members[0].put(b"key")
         end_all(members)
         members[0].start_stele("--force-new-cluster").put(b"other")
         self.assertEqual(len(members[0].keys()), 2)

@@ -117,6 +117,7 @@ TEST_F(SteledStartupTest, WhatTheNewestOfOldCopiesHoldsSurvives) {
       ASSERT_TRUE(cluster.client(member).Put(put, kPatience).ok());
     }
     ASSERT_TRUE(WaitFor(kPatience, [&] { return count(member) == (member + 1) * kPuts; }));
+    cluster.WaitUntilSynced(member);
     cluster.Pause(member);
     std::filesystem::copy(cluster.data_dir(member), image(member),
                           std::filesystem::copy_options::recursive);

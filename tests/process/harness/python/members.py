@@ -84,6 +84,10 @@ class Member(MemberProcess):
     def metric(self, name):
         return scrape(self.address).value(name)
 
+    def wait_until_synced(self):
+        """A member serves what a majority has synced, so its own WAL may still lack that."""
+        self.wait_until("synced its WAL", lambda: self.metric("stele_wal_unsynced_bytes") == 0)
+
     def set_aside(self):
         return sorted(path for pattern in ("member/damaged*", "member/replaced*", "former*")
                       for path in self.data_dir.glob(pattern))
