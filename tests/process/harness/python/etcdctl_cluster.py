@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import time
 
+from gateway_client import GatewayClient
 from member_process import PATIENCE_S, READY, MemberProcess, dying_with_parent  # noqa: F401
 from reserved_ports import free_ports
 
@@ -52,9 +53,17 @@ class Cluster:
             if any(process.poll() is not None for process in self.processes):
                 return False
             if all(READY in self._log(i).read_bytes() for i in range(self.size)):
+                self._catch_up()
                 return True
             time.sleep(0.02)
         return False
+
+    def _catch_up(self):
+        """A member that is ready may not have applied the others' names and client URLs yet.
+        The health check is a linearizable read, after which it has."""
+        if self.size > 1 and self.scheme == "http":
+            for address in self.clients:
+                GatewayClient(address).request("GET", "/health")
 
     def _log(self, member):
         return self.directory / f"m{member}.log"
