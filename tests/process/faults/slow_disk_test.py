@@ -61,6 +61,7 @@ class SlowDiskTest(MembersTest):
         self.delay(member, HANG_S, thread)
         restarted.stop()
         restarted.start().ready()  # every member writes that to its boot record
+        member.wait_until("hung", lambda: slow_syncs.waiting_threads(self.root, member.process.pid))
 
     def fill_the_memtables(self, member, other):
         """The members need SMALL_MEMTABLES."""
@@ -210,6 +211,7 @@ class SlowDiskTest(MembersTest):
     def test_a_member_that_cannot_apply_fails_its_probes_without_a_read(self):
         _, stalled, third = self.cluster(PATIENT)
         self.hang_the_boot_record(stalled, third, thread="apply")
+        third.fill("later", 1)  # apply is blocked only if an entry waits for it
         began = time.monotonic()
         stalled.wait_for_log("cannot apply entries")
         print(f"not ready after {time.monotonic() - began:.1f} s")

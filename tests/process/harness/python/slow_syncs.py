@@ -16,6 +16,7 @@ import select
 import struct
 import sys
 import time
+from typing import NamedTuple
 
 SYSTEM_CALLS = {"x86_64": (317, 74, 75), "aarch64": (277, 82, 83)}  # seccomp, fsync, fdatasync
 PR_SET_NO_NEW_PRIVS = 38
@@ -29,6 +30,12 @@ CONTINUE = 1
 RECHECK_S = 0.05
 
 
+class Sync(NamedTuple):
+    began: float
+    id: bytes
+    thread: str
+
+
 def prefix(directory: str) -> list[str]:
     """The words that go before the program's command."""
     return [sys.executable, "-BS", __file__, str(directory)]
@@ -37,9 +44,19 @@ def prefix(directory: str) -> list[str]:
 def set_delay(directory: str, pid: int, seconds: float, thread: str = "") -> None:
     """Also applies to the syncs that are waiting, so 0 releases a hung disk. With `thread`, only
     the threads with one of its names, separated by spaces, are delayed."""
-    new = pathlib.Path(directory, f"{pid}.new")
-    new.write_text(f"{seconds} {thread}")
-    new.replace(new.with_suffix(""))
+    _replace(pathlib.Path(directory, str(pid)), f"{seconds} {thread}")
+
+
+def waiting_threads(directory: str, pid: int) -> list[str]:
+    """The names of the threads whose syncs are being delayed."""
+    path = pathlib.Path(directory, f"{pid}.waiting")
+    return path.read_text().split() if path.exists() else []
+
+
+def _replace(path: pathlib.Path, text: str) -> None:
+    new = path.with_name(f"{path.name}.new")
+    new.write_text(text)
+    new.replace(path)
 
 
 def _intercept_syncs() -> int:
@@ -57,24 +74,26 @@ def _intercept_syncs() -> int:
 
 
 def _delay_syncs(listener: int, program: int, delay_file: pathlib.Path) -> None:
-    waiting: list[tuple[float, bytes]] = []  # the start and the ID of each sync
+    waiting: list[Sync] = []
+    published: set[str] = set()
     timeout = None
     while program not in (ready := select.select([listener, program], [], [], timeout)[0]):
         seconds, *threads = delay_file.read_text().split() if delay_file.exists() else ["0"]
-        delay = float(seconds)
         if ready:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it was interrupted
                 notification = fcntl.ioctl(listener, RECEIVE, bytes(NOTIFICATION_BYTES))
                 name = pathlib.Path(f"/proc/{struct.unpack_from('I', notification, 8)[0]}/comm")
-                if threads and name.read_text().strip() not in threads:
-                    waiting.insert(0, (-delay, notification[:8]))
-                else:
-                    waiting.append((time.monotonic(), notification[:8]))
-        now = time.monotonic()
-        while waiting and waiting[0][0] + delay <= now:
-            with contextlib.suppress(FileNotFoundError):
-                fcntl.ioctl(listener, SEND, waiting.pop(0)[1] + struct.pack("qiI", 0, 0, CONTINUE))
-        timeout = min(waiting[0][0] + delay - now, RECHECK_S) if waiting else None
+                waiting.append(Sync(time.monotonic(), notification[:8], name.read_text().strip()))
+        due = time.monotonic() - float(seconds)
+        for sync in list(waiting):
+            if sync.began <= due or (threads and sync.thread not in threads):
+                waiting.remove(sync)
+                with contextlib.suppress(FileNotFoundError):
+                    fcntl.ioctl(listener, SEND, sync.id + struct.pack("qiI", 0, 0, CONTINUE))
+        if (names := {sync.thread for sync in waiting}) != published:
+            _replace(delay_file.with_suffix(".waiting"), " ".join(names))
+            published = names
+        timeout = min(waiting[0].began - due, RECHECK_S) if waiting else None
 
 
 def main() -> None:
