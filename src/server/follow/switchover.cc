@@ -26,8 +26,22 @@ constexpr absl::Duration kLevelTimeMax = absl::Seconds(30);
 // A compaction that has just been made takes a second to reach the other cluster.
 constexpr int kComparisonsMax = 4;
 constexpr absl::Duration kComparisonPause = absl::Milliseconds(700);
+constexpr int kUserCopiesMax = 3;
 
 absl::Status Obstacle(const std::string& text) { return absl::FailedPreconditionError(text); }
+
+absl::Status UsersChangedObstacle() {
+  return Obstacle("users or roles have just changed; try again");
+}
+
+// The periodic check may have begun a copy before the request, and commit it during this one.
+absl::Status CopyUsersForSwitch(const FollowMember& member) {
+  for (int i = 0; i < kUserCopiesMax; ++i) {
+    absl::Status status = RefreshUsers(member);
+    if (status != storage::FollowStateChangedError()) return status;
+  }
+  return UsersChangedObstacle();
+}
 
 absl::Status RequireNoOtherKeeper(const FollowMember& member, bool is_source_stele) {
   const std::int64_t mark = is_source_stele ? 0 : OtherKeeperOf(member);
@@ -137,7 +151,7 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
     status = AwaitUnusedSource(plan.request().ignores_clients()).status();
   }
   if (status.ok()) status = CopyRevocations(member_);
-  if (status.ok()) status = RefreshUsers(member_);
+  if (status.ok()) status = CopyUsersForSwitch(member_);
   if (status.ok() && plan.request().keeps_source() && !source->is_stele) {
     status =
         GrantAtSource(member_, {{KeeperMarkOf(member_), kKeeperMarkTtlSeconds}}, kSourceTimeout);
@@ -274,7 +288,7 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
   const absl::StatusOr<Reader::View> view = member_.AwaitRevision(revision, TimeLeft());
   if (!view.ok()) return Obstacle("the source's last revisions did not arrive in time");
   if (users->value_or(UsersVersionOf(**view)) != UsersVersionOf(**view)) {
-    return Obstacle("users or roles have just changed; try again");
+    return UsersChangedObstacle();
   }
   LeaseTtls leases;
   for (const stelepb::CopiedLease& each : frozen->leases()) leases[each.id()] = each.ttl_seconds();

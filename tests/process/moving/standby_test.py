@@ -1,7 +1,10 @@
 """A Stele follows another as a standby site. usage: standby_test.py --server STELED [TEST...]"""
 
+import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
+import slow_syncs
 from follow_case import FollowTest, start_steled, urls
 from moving_case import EVERYTHING, Programs, end_all, main, start_all, write_history
 from secure_members import SecureTest
@@ -36,6 +39,31 @@ class StandbyTest(FollowTest):
         clients.await_writes()
         self.expect_undisturbed(clients, second[0])
         self.expect_equal(second, first)
+
+    def test_a_promotion_succeeds_while_changed_users_are_being_copied(self):
+        source, standby = self.prepare(1)[0], self.prepare(1)[0]
+        start_steled(source).connect()
+        for number in range(5):  # a download is synced after 4 MiB
+            source.put(b"large/%d" % number, os.urandom(1 << 20))
+        standby.wrap = lambda command: [*slow_syncs.prefix(self.root), *command]
+        pid = start_steled(standby, f"--follow={urls([source])}").process.pid
+        self.await_status([standby], "equal", lambda now: "equal_revision" in now)
+
+        def await_download(thread):
+            standby.wait_until(f"downloaded on {thread}",
+                               lambda: thread in slow_syncs.waiting_threads(self.root, pid))
+
+        slow_syncs.set_delay(self.root, pid, 600, "follow-look follow-switch")
+        source.call("Auth", "RoleAdd", name="late")
+        await_download("follow-look")
+        with ThreadPoolExecutor() as pool:
+            promotion = pool.submit(self.at, [standby], "follow", "promote", "--ignore-clients")
+            await_download("follow-switch")
+            slow_syncs.set_delay(self.root, pid, 600, "follow-switch")
+            standby.wait_until("copied the role", lambda: standby.call("Auth", "RoleList").roles)
+            slow_syncs.set_delay(self.root, pid, 0)
+            promotion.result()
+        standby.put(b"promoted")
 
     def test_a_forced_promotion_names_the_loss_and_freezes_the_old_site(self):
         (old,), (new,) = self.sites(1)
