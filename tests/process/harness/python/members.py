@@ -104,6 +104,7 @@ def start_all(members):
         member.start()
     for member in members:
         member.count("nothing")
+        member.ready()  # it answers reads before it has finished a repair or a join
 
 
 class MembersTest(unittest.TestCase):

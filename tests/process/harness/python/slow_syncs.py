@@ -28,6 +28,7 @@ RECEIVE, SEND = 0xc0502100, 0xc0182101
 NOTIFICATION_BYTES = 80
 CONTINUE = 1
 RECHECK_S = 0.05
+REPORT_BYTES = 1024
 
 
 class Sync(NamedTuple):
@@ -44,19 +45,14 @@ def prefix(directory: str) -> list[str]:
 def set_delay(directory: str, pid: int, seconds: float, thread: str = "") -> None:
     """Also applies to the syncs that are waiting, so 0 releases a hung disk. With `thread`, only
     the threads with one of its names, separated by spaces, are delayed."""
-    _replace(pathlib.Path(directory, str(pid)), f"{seconds} {thread}")
+    new = pathlib.Path(directory, f"{pid}.new")
+    new.write_text(f"{seconds} {thread}")
+    new.replace(new.with_suffix(""))
 
 
 def waiting_threads(directory: str, pid: int) -> list[str]:
     """The names of the threads whose syncs are being delayed."""
-    path = pathlib.Path(directory, f"{pid}.waiting")
-    return path.read_text().split() if path.exists() else []
-
-
-def _replace(path: pathlib.Path, text: str) -> None:
-    new = path.with_name(f"{path.name}.new")
-    new.write_text(text)
-    new.replace(path)
+    return pathlib.Path(directory, f"{pid}.waiting").read_text().split()
 
 
 def _intercept_syncs() -> int:
@@ -73,12 +69,15 @@ def _intercept_syncs() -> int:
     return listener
 
 
-def _delay_syncs(listener: int, program: int, delay_file: pathlib.Path) -> None:
+def _delay_syncs(listener: int, program: int, delay_file: pathlib.Path, report: int) -> None:
     waiting: list[Sync] = []
     published: set[str] = set()
     timeout = None
     while program not in (ready := select.select([listener, program], [], [], timeout)[0]):
-        seconds, *threads = delay_file.read_text().split() if delay_file.exists() else ["0"]
+        try:
+            seconds, *threads = delay_file.read_text().split()
+        except FileNotFoundError:
+            seconds, threads = "0", []
         if ready:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it was interrupted
                 notification = fcntl.ioctl(listener, RECEIVE, bytes(NOTIFICATION_BYTES))
@@ -91,7 +90,7 @@ def _delay_syncs(listener: int, program: int, delay_file: pathlib.Path) -> None:
                 with contextlib.suppress(FileNotFoundError):
                     fcntl.ioctl(listener, SEND, sync.id + struct.pack("qiI", 0, 0, CONTINUE))
         if (names := {sync.thread for sync in waiting}) != published:
-            _replace(delay_file.with_suffix(".waiting"), " ".join(names))
+            os.pwrite(report, " ".join(names).ljust(REPORT_BYTES).encode(), 0)
             published = names
         timeout = min(waiting[0].began - due, RECHECK_S) if waiting else None
 
@@ -100,10 +99,12 @@ def main() -> None:
     directory, *command = sys.argv[1:]
     pid = os.getpid()
     listener, program = _intercept_syncs(), os.pidfd_open(pid)
+    # Created now and rewritten in place, because the child may outlive the test's directory.
+    report = os.open(f"{directory}/{pid}.waiting", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     if os.fork() != 0:
         os.execvp(command[0], command)
     os.setsid()  # the program still syncs after a SIGTERM to its process group
-    _delay_syncs(listener, program, pathlib.Path(directory, str(pid)))
+    _delay_syncs(listener, program, pathlib.Path(directory, str(pid)), report)
 
 
 if __name__ == "__main__":
