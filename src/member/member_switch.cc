@@ -70,6 +70,10 @@ absl::Status MemberSwitch::MoveOldDataAside() const {
   for (const char* name : kMemberDataNames) {
     if (absl::Status moved = MoveAside(name); !moved.ok()) return moved;
   }
+  // A crash during a write of the boot record leaves this file, which is never read.
+  if (const std::string draft = member_ + "/boot.new"; fs_->Exists(draft)) {
+    if (absl::Status removed = fs_->Remove(draft); !removed.ok()) return removed;
+  }
   return MoveDurably(fs_, staged_, placing_);
 }
 

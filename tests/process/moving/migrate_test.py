@@ -108,6 +108,7 @@ class UndoTest(MovingTest):
         stop_all(members[:1])
         members[0].start_stele().revision()
         end_all(members)
+        (members[1].data_dir / "member/boot.new").touch()  # as after a kill during a write
         for member in members:
             self.undo(member)
             self.undo(member)
