@@ -6,9 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "src/member/boot_record.h"
 #include "src/member/replay_log.h"
 #include "src/member/wal_dir.h"
+#include "src/storage/history/history.h"
 #include "src/storage/log_store.h"
 
 namespace stele::server {
@@ -32,6 +34,31 @@ bool IsCommittedAlone(const std::vector<raft::Entry>& tail, const storage::LogSt
 
 }  // namespace
 
+raft::Index KnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot) {
+  const raft::Index commit = log.hard_state().commit;
+  const raft::Index noted{boot.applied_index()};
+  // Release 0.1.0 records no history, and applies only what it has synced.
+  if (boot.history().index() != noted.value) return std::max(commit, noted);
+  raft::EntryId entry{std::min(noted, log.last_index()), {}};
+  while (entry.index > commit && log.TermAt(entry.index, &entry.term) == raft::LogReadStatus::kOk &&
+         !storage::Includes(boot.history(), entry)) {
+    entry.index = entry.index.Previous();
+  }
+  return std::max(commit, entry.index);
+}
+
+absl::Status ReplayKnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot,
+                                  storage::StateMachine* store) {
+  absl::Status status = ReplayLog(log, KnownCommitted(log, boot), store);
+  if (!status.ok() || store->applied_index().value >= boot.applied_index()) return status;
+  // Every release syncs a change of members before it records it.
+  const auto bytes = [](const stelepb::MemberRecord& member) { return member.SerializeAsString(); };
+  if (std::ranges::equal(store->View()->Members(), boot.members(), {}, bytes, bytes)) return status;
+  return absl::DataLossError(absl::StrCat("lacks a change of members between entries ",
+                                          store->applied_index().Next().value, " and ",
+                                          boot.applied_index()));
+}
+
 absl::Status ApplyCommittedLog(storage::FileSystem* fs, const DataDir& dir,
                                storage::StateMachine* store) {
   const auto read = ReadBootRecord(fs, dir.member());
@@ -46,8 +73,7 @@ absl::Status ApplyCommittedLog(storage::FileSystem* fs, const DataDir& dir,
   const auto opened = storage::LogStore::Open(fs, dir.wal(), options);
   if (!opened.ok()) return opened.status();
   const storage::LogStore& log = **opened;
-  absl::Status status =
-      ReplayLog(log, std::max(log.hard_state().commit, raft::Index{boot.applied_index()}), store);
+  absl::Status status = ReplayKnownCommitted(log, boot, store);
   if (!status.ok() || store->applied_index() >= log.last_index()) return status;
   std::vector<raft::Entry> tail;
   if (log.Entries(store->applied_index().Next(), log.last_index().Next(),

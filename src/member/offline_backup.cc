@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "src/member/boot_record.h"
+#include "src/member/committed_log.h"
 #include "src/member/current_store.h"
 #include "src/member/data_dir.h"
 #include "src/member/replay_log.h"
@@ -168,8 +169,7 @@ absl::StatusOr<OfflineBackup> OpenOfflineBackup(storage::FileSystem* fs, const s
     header.set_cluster_id((*log)->identity().cluster_id);
     header.set_member_id((*log)->identity().member_id);
     const std::uint64_t last = (*log)->last_index().value;
-    const std::uint64_t committed =
-        std::max((*log)->hard_state().commit.value, boot.applied_index());
+    const std::uint64_t committed = KnownCommitted(**log, boot).value;
     backup.unconfirmed_entries = last - std::min(last, committed);
   }
   header.set_applied_index(machine.applied_index().value);

@@ -216,7 +216,7 @@ void Peers::OnMembersChanged() {
   transport_->set_history_id(view->history_id());
   transport_->Follow(OthersOf(members, identity_.self), removed, std::move(own_urls));
   gate_.Expel(removed);
-  boot_.NoteMembers(*view);
+  boot_.NoteMembers(*view, *storage_.flush_fence());
   membership_->Follow(std::move(members));
   if (absl::c_linear_search(removed, identity_.self.value)) OnRemoved();
 }

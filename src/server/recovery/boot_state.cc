@@ -7,6 +7,8 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/member/boot_record.h"
+#include "src/raft/check.h"
+#include "src/server/runtime/mutation.h"
 
 namespace stele::server {
 
@@ -114,9 +116,10 @@ std::optional<VoteFloor> BootState::vote_floor() const {
   return VoteFloor{{floor.term()}, {{floor.last_index()}, {floor.last_term()}}};
 }
 
-void BootState::NoteMembers(const storage::ReadView& view) {
+void BootState::NoteMembers(const storage::ReadView& view, const storage::FlushFence& fence) {
   const Members members = view.Members();
   if (!lifecycle_.raft_runs() || !HasMember(members, self_)) return;
+  STELE_CHECK(view.applied_index().value <= fence.synced() || Planted(Mutation::kEarlyBootRecord));
   const std::lock_guard lock(boot_mutex_);
   if (lifecycle_.starts_over()) return;  // with what the record says by now
   SetMembers(members, view);
@@ -163,6 +166,11 @@ void BootState::Quarantine(absl::FunctionRef<absl::Status()> note_damage) {
   absl::Status status = quarantined_ ? absl::OkStatus() : note_damage();
   if (!status.ok()) lifecycle_.FailStop(status);
   quarantined_ = true;
+}
+
+absl::Status BootState::CancelRepair() {
+  boot_.clear_repair();
+  return Write();
 }
 
 absl::Status BootState::NoteCopy() {

@@ -19,6 +19,7 @@
 #include "src/server/peer/vote_floor.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/recovery/lifecycle.h"
+#include "src/storage/engine/flush_fence.h"
 #include "src/storage/file_system.h"
 #include "src/storage/log_store.h"
 #include "src/storage/state_machine/state_machine.h"
@@ -55,7 +56,8 @@ class BootState {
   // The same, and it takes part all the same. `known_epoch` is the last start that they remember.
   absl::Status NoteAdmissionAbove(const VoteFloor& floor, std::uint64_t known_epoch);
   // Keeps the way to the others up to date. On the apply thread, or before it runs.
-  void NoteMembers(const storage::ReadView& view);
+  // REQUIRES: the view has passed the fence.
+  void NoteMembers(const storage::ReadView& view, const storage::FlushFence& fence);
   // After a clean stop the log ends exactly there.
   void NoteStop(const storage::LogEnd& end);
 
@@ -73,6 +75,8 @@ class BootState {
   // Calls `note_damage` unless another thread has. From then on the member is about to start over,
   // and the record keeps what it says. Any thread.
   void Quarantine(absl::FunctionRef<absl::Status()> note_damage);
+  // The data is intact after all. REQUIRES: NeedsSuccessor().
+  absl::Status CancelRepair();
   absl::Status NoteCopy();
   absl::Status BecomeSuccessor(const JoinPlan& plan, const storage::LogEnd& end);
   // This member has caught up. kAborted if a quarantine has just begun.

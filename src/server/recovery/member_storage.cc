@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/member/committed_log.h"
 #include "src/member/new_member.h"
 #include "src/member/replay_log.h"
 #include "src/member/stored_history.h"
@@ -169,9 +170,7 @@ absl::Status MemberStorage::FoundStore() {
 // before anybody asks for them, or is asked: the vote of one who forgot could cost what it
 // acknowledged.
 absl::Status MemberStorage::ReplayKnown() {
-  const raft::Index known{
-      std::max(log_->hard_state().commit.value, boot_.record().applied_index())};
-  absl::Status status = ReplayLog(*log_, known, &store_->state_machine());
+  absl::Status status = ReplayKnownCommitted(*log_, boot_.record(), &store_->state_machine());
   return status.ok() ? status : Prefix(data_dir_.wal() + ": ", status);
 }
 

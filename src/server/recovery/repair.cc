@@ -9,6 +9,7 @@
 #include "src/server/maintenance/scrub.h"
 #include "src/server/recovery/advice.h"
 #include "src/server/recovery/bootstrapper.h"
+#include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/recovery/replace_self.h"
 #include "src/server/rpc/errors.h"
@@ -42,6 +43,11 @@ Repair::Repair(Surroundings around)
 
 absl::Status Repair::RecoverOrHeal(const std::function<bool()>& give_up) {
   absl::Status status = storage_.Recover();
+  if (absl::IsDataLoss(status) && MayBeIntact()) {
+    spdlog::warn("checking the data again, because Stele 0.4.0 took a power cut for corruption");
+    status = boot_.CancelRepair();
+    if (status.ok()) status = storage_.Recover();
+  }
   for (int again = 0; again < kRecoveriesMax && IsReadableSoon(status); ++again) {
     status = storage_.Recover();
   }
@@ -54,6 +60,25 @@ absl::Status Repair::RecoverOrHeal(const std::function<bool()>& give_up) {
   }
   status = Heal(status, give_up);
   return status.ok() ? storage_.Recover() : status;
+}
+
+// Whether the cause of the quarantine is a boot record that is ahead of the WAL, and the cluster
+// has not replaced this member yet. Recovery finds the cause again if it is real.
+bool Repair::MayBeIntact() const {
+  const stelepb::BootRecord& record = boot_.record();
+  const bool is_ahead =
+      record.history().index() == record.applied_index() &&
+      record.repair().cause().ends_with(fmt::format(", but had up to {}", record.applied_index()));
+  if (!boot_.NeedsSuccessor() || record.repair().is_copy() || !is_ahead ||
+      !storage_.data_dir().HasLog()) {
+    return false;
+  }
+  const auto lists_successor = [&](const std::string& url) {
+    const auto list = FetchMembers({url}, network_, absl::Seconds(2));
+    return list.ok() && std::ranges::count(list->members(), record.repair().successor_id(),
+                                           &stelepb::MemberRecord::id) > 0;
+  };
+  return std::ranges::none_of(UrlsOfOthers(boot_.members(), {record.member_id()}), lists_successor);
 }
 
 // A disk may fail to read for a moment, as when a storage network changes its path: what was

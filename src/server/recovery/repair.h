@@ -41,6 +41,7 @@ class Repair {
   void OnStoreFailure(const absl::Status& status);
 
  private:
+  bool MayBeIntact() const;
   bool IsReadableSoon(const absl::Status& damage);
   absl::Status NoteDamage(const absl::Status& damage);
   void GuessIdentity();

@@ -14,6 +14,7 @@
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
 #include "src/server/front/loop_mailbox.h"
+#include "src/server/replication/entry_effects.h"
 #include "src/server/runtime/brief_passes.h"
 
 namespace stele::server {
@@ -179,7 +180,8 @@ bool ApplyLoop::ApplyBatch() {
   storage::ApplyOutput output;
   const std::uint64_t kept_before = storage::UncompressedBytes(store_->state_machine().kept_data());
   times_.began = clock_->Now();
-  absl::Status status = store_->state_machine().ApplyPrefix(pending_, &output);
+  absl::Status status = store_->state_machine().ApplyPrefix(
+      std::span(pending_).first(BatchLength(pending_)), &output);
   if (output.spilled) ++spills_;
   if (status.ok() && output.spilled) status = store_->engine().StartFlush();
   if (!status.ok()) {

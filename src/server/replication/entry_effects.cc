@@ -1,5 +1,6 @@
 #include "src/server/replication/entry_effects.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "proto/command.pb.h"
 #include "src/archive/location.h"
 #include "src/pki/setting_names.h"
+#include "src/server/runtime/mutation.h"
 
 namespace stele::server {
 namespace {
@@ -72,6 +74,12 @@ bool AppliesUnsynced(const raft::Entry& entry) {
     default:
       return entry.data.empty();
   }
+}
+
+std::size_t BatchLength(std::span<const raft::Entry> entries) {
+  if (entries.empty() || Planted(Mutation::kEarlyBootRecord)) return entries.size();
+  const auto last = std::find_if_not(entries.begin(), entries.end() - 1, AppliesUnsynced);
+  return static_cast<std::size_t>(last - entries.begin()) + 1;
 }
 
 }  // namespace stele::server

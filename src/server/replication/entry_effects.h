@@ -1,9 +1,11 @@
 // What the pipeline needs to know of log entries before they are applied.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <span>
 
 #include "src/raft/raft_log.h"
 #include "src/raft/types.h"
@@ -13,6 +15,10 @@ namespace stele::server {
 // True for entries that change only the store, whose flushes wait for the WAL. Changes of members
 // and settings also reach the boot record and the `pki` directory, so they wait for the sync.
 bool AppliesUnsynced(const raft::Entry& entry);
+
+// How many of `entries` may share a batch. One that has waited for the sync ends its batch, so
+// that the state which it leaves in other files includes no later, unsynced entry.
+std::size_t BatchLength(std::span<const raft::Entry> entries);
 
 // The leases that the committed entries after `applied` revoke; nothing if the log lacks some.
 std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& log,

@@ -410,7 +410,10 @@ void RaftLoop::OnPersisted(raft::Ready ready) {
   node_->OnPersisted(ready.number);
   transport_->Send(std::move(ready.messages_after_persist));
   PublishFacts();
-  if (ready.snapshot) outputs_.apply({std::move(ready.snapshot), {}, clock_->Now()}, false);
+  if (!ready.snapshot) return;
+  // The core reports nothing as durable if it has taken a newer snapshot meanwhile.
+  fence_->OnSynced(ready.snapshot->last.index.value);
+  outputs_.apply({std::move(ready.snapshot), {}, clock_->Now()}, false);
 }
 
 void RaftLoop::PublishFacts() {

@@ -25,6 +25,8 @@ enum class Mutation : std::uint8_t {
   // Recovery. With both, members do not compare their histories.
   kRepairErases,    // a repair removes the data that it replaced, unchecked
   kSnapshotErases,  // a snapshot does
+  // Apply.
+  kEarlyBootRecord,  // the boot record names entries that the WAL has not synced
   // CA rotation.
   kRotationByMajority,  // a step does not wait for a minority of the members
   // Following.

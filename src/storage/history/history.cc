@@ -69,6 +69,15 @@ bool Advance(const raft::Entry& entry, History* history) {
   return true;
 }
 
+// A term has one leader, whose log never changes. Any entry of a term, up to the last one that the
+// history has of it, is therefore the history's own.
+bool Includes(const History& history, raft::EntryId entry) {
+  if (entry.term.value == history.term()) return entry.index.value <= history.index();
+  return std::ranges::any_of(history.terms(), [entry](const TermStart& next) {
+    return entry.term.value == next.previous_term() && entry.index.value < next.first_index();
+  });
+}
+
 bool Diverged(const History& one, const History& other) {
   if (one.id() != 0 && other.id() != 0 && one.id() != other.id()) return true;
   if (RulesOut(one, other.index(), other.term()) || RulesOut(other, one.index(), one.term())) {

@@ -20,6 +20,9 @@ inline constexpr int kHistoryTermsMax = 128;
 // Moves `history` to `entry`, which must follow its last entry. Returns whether its terms changed.
 bool Advance(const raft::Entry& entry, stelepb::History* history);
 
+// True only if it is certain that the history includes this entry, and so all before it.
+bool Includes(const stelepb::History& history, raft::EntryId entry);
+
 // True only if it is certain that neither is a prefix of the other.
 bool Diverged(const stelepb::History& one, const stelepb::History& other);
 

@@ -2,7 +2,7 @@
 stele_library(stele_sim_recovery_world
   SOURCES daemon.cc etcd_model.cc fiber.cc image_disk.cc ledger.cc machine.cc mishaps.cc process_log.cc
           recovery_history.cc runbook.cc sim_host.cc site.cc spare_history.cc switchboard.cc wire.cc
-          feature_history.cc rotation_model.cc sim_bucket.cc
+          feature_history.cc power_cut_history.cc rotation_model.cc sim_bucket.cc
           follow_clients.cc follow_history.cc sim_etcd.cc
   LIBS stele_engine_mem stele_node stele_sim_world)
 stele_unity_group(follow_clients.cc follow_history.cc sim_etcd.cc)
@@ -17,6 +17,8 @@ stele_sim_run(stele_sim_recovery.features stele_sim_recovery --features --seeds=
               TIMEOUT 1200 LONG)
 stele_sim_run(stele_sim_recovery.follow stele_sim_recovery --follow --seeds=2000 --threads=2
               TIMEOUT 1200 LONG)
+stele_sim_run(stele_sim_recovery.power_cuts stele_sim_recovery --power-cuts --seeds=5000 --threads=2
+              TIMEOUT 1200 LONG)
 stele_sim_run(stele_sim_recovery.planted_bugs stele_sim_recovery --mutants TIMEOUT 300 WEIGHT 2
               SHORT_ARGS --from-known-seeds)
 # It demands no speed, so it also runs under the address sanitizer.
@@ -29,4 +31,8 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
                  COMMAND stele_sim_recovery --features --seeds=25 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.follow_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --follow --seeds=20 TIMEOUT 600)
+  stele_add_test(stele_sim_recovery.power_cut_seeds LABELS sim WEIGHT 2
+                 COMMAND stele_sim_recovery --power-cuts --seeds=40 TIMEOUT 600)
+  stele_add_test(stele_sim_recovery.early_boot_record_seeds LABELS sim WEIGHT 2
+                 COMMAND stele_sim_recovery --early-boot-records --seeds=60 TIMEOUT 600)
 endif()

@@ -75,6 +75,7 @@ void Mishaps::DoOne() {
                          ? kKindsAfterImport[random_.Below(kKindsAfterImport.size())]
                          : kKinds[random_.Below(kKinds.size())];
   const Machines chosen = Choose();
+  if (kind.run != &Mishaps::Crash && kind.run != &Mishaps::Partition) site_.NoteDamage();
   ++tally_[absl::StrCat("action: ", kind.name)];
   site_.Trace("operator", absl::StrCat(kind.name, ": ", InitialClusterOf(chosen)));
   // A disaster often takes the other members down too, and they may be the last to return.

@@ -14,24 +14,10 @@ namespace {
 
 constexpr Micros kSetUpPatience = 20 * kSecond;
 
-std::vector<std::string> DrawMemberFlags(RandomStream* random) {
-  return {absl::StrCat("--snapshot-count=", random->Pick({5, 20, 100000})),
-          absl::StrCat("--snapshot-catchup-entries=", random->Pick({1, 5, 5000})),
-          "--disk-reserve-bytes=0", "--heartbeat-interval=200"};
-}
-
 void AwaitReady(Site* site, const Machine* machine) {
   if (!site->RunUntil([machine] { return machine->is_ready(); }, kSetUpPatience)) {
     throw Violation("set-up: a new member does not become ready");
   }
-}
-
-void FoundTogether(Site* site) {
-  for (Machine* machine : site->machines()) {
-    machine->flags().initial_cluster = InitialClusterOf(site->machines());
-    machine->Start();
-  }
-  for (const Machine* machine : site->machines()) AwaitReady(site, machine);
 }
 
 // Each machine crashes while it puts the imported data in place.
@@ -103,6 +89,7 @@ void PlayColdCopies(RandomStream* random, Site* site) {
     site->RunFor(kSecond);  // all members apply the announcement of that start
   }
   for (Machine* machine : site->machines()) machine->Kill(/*cut_power=*/true);
+  site->NoteDamage();
   for (Machine* machine : site->machines()) {
     machine->ReplaceDisk(*copies[static_cast<std::size_t>(machine->number() - 1)]);
   }
@@ -170,6 +157,20 @@ void Play(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally) {
 }
 
 }  // namespace
+
+std::vector<std::string> DrawMemberFlags(RandomStream* random) {
+  return {absl::StrCat("--snapshot-count=", random->Pick({5, 20, 100000})),
+          absl::StrCat("--snapshot-catchup-entries=", random->Pick({1, 5, 5000})),
+          "--disk-reserve-bytes=0", "--heartbeat-interval=200"};
+}
+
+void FoundTogether(Site* site) {
+  for (Machine* machine : site->machines()) {
+    machine->flags().initial_cluster = InitialClusterOf(site->machines());
+    machine->Start();
+  }
+  for (const Machine* machine : site->machines()) AwaitReady(site, machine);
+}
 
 HistoryResult ResultOf(Site* site, const std::function<void(Tally*)>& play) {
   HistoryResult result;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "tests/sim/event_queue.h"
 #include "tests/sim/recovery/mishaps.h"
@@ -17,6 +18,11 @@ struct HistoryResult {
   std::uint64_t events = 0;
   Tally tally;
 };
+
+std::vector<std::string> DrawMemberFlags(RandomStream* random);
+
+// Bootstraps one cluster of all machines, and waits until they are ready.
+void FoundTogether(Site* site);
 
 // Plays a history on the site, and catches its violation.
 HistoryResult ResultOf(Site* site, const std::function<void(Tally*)>& play);

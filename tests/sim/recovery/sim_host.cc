@@ -19,8 +19,8 @@ Micros MicrosOf(absl::Duration time) {
 
 class SimRunner final : public server::Runner {
  public:
-  SimRunner(Scheduler* scheduler, server::Pump* pump, RandomStream* random, Micros delay_max)
-      : scheduler_(*scheduler), pump_(*pump), random_(*random), delay_max_(delay_max) {}
+  SimRunner(Scheduler* scheduler, server::Pump* pump, RandomStream* random, const Micros* delay_max)
+      : scheduler_(*scheduler), pump_(*pump), random_(*random), delay_max_(*delay_max) {}
 
   void Start() override {
     runs_ = true;
@@ -52,7 +52,7 @@ class SimRunner final : public server::Runner {
   Scheduler& scheduler_;
   server::Pump& pump_;
   RandomStream& random_;
-  const Micros delay_max_;
+  const Micros& delay_max_;
   bool runs_ = false;
   Micros due_ = kNever;
   std::uint64_t task_ = 0;
@@ -131,9 +131,10 @@ void SimHost::Sleep(absl::Duration time) {
 }
 
 std::unique_ptr<server::Runner> SimHost::MakeRunner(server::Pump* pump, std::string name) {
-  const bool is_slow = name == "wal" && random_.Chance(0.25);
+  const bool is_wal = name == "wal";
+  if (is_wal) wal_delay_max_ = random_.Chance(0.25) ? kSlowWalDelayMax : kWakeDelayMax;
   return std::make_unique<SimRunner>(&scheduler_, pump, &random_,
-                                     is_slow ? kSlowWalDelayMax : kWakeDelayMax);
+                                     is_wal ? &wal_delay_max_ : &kWakeDelayMax);
 }
 
 void SimLoop::Start() {

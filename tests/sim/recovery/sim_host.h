@@ -24,6 +24,8 @@ class SimHost final : public server::Host {
 
   void UnwindThreads();
   void set_clock_offset(Micros offset) { clock_offset_ = offset; }
+  // From now on, a job of the WAL takes up to this long. REQUIRES: the member has started.
+  void set_wal_delay_max(Micros delay) { wal_delay_max_ = delay; }
 
   absl::Duration Now() const override { return absl::Microseconds(scheduler_.now()); }
   std::int64_t UnixMilliseconds() const override {
@@ -58,6 +60,7 @@ class SimHost final : public server::Host {
   Thread* current_ = nullptr;
   const std::shared_ptr<server::Wakeup> main_wakeup_ = SimHost::MakeWakeup();
   Micros clock_offset_ = 0;
+  Micros wal_delay_max_ = 0;
 };
 
 class SimLoop final : public server::TaskLoop {

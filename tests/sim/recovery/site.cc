@@ -33,7 +33,7 @@ std::string InitialClusterOf(const std::vector<Machine*>& machines) {
 Site::Site(std::uint64_t seed, int machines, const std::vector<std::string>& member_flags,
            bool prints)
     : prints_(prints), random_(seed, "site"), switchboard_(seed) {
-  const auto trace = [this](std::string_view who, std::string_view line) { Trace(who, line); };
+  const auto trace = [this](std::string_view who, std::string_view line) { OnLog(who, line); };
   for (int number = 1; number <= machines; ++number) {
     const MemberFlags flags{.name = absl::StrCat("m", number),
                             .peer_url = absl::StrCat("http://192.0.2.", number, ":2380"),
@@ -50,9 +50,19 @@ void Site::Trace(std::string_view who, std::string_view line) const {
                std::string(line));
 }
 
+// The logger would swallow an exception, so RunFor throws it.
+void Site::OnLog(std::string_view who, std::string_view line) {
+  Trace(who, line);
+  if (has_damage_ || !line.starts_with("quarantine: ") || !needless_quarantine_.empty()) return;
+  // A member that a spare has replaced returns by way of a quarantine.
+  if (line.ends_with(server::kReturnCause)) return NoteDamage();
+  needless_quarantine_ = absl::StrCat("intact: ", std::string(who), " logs ", std::string(line));
+}
+
 void Site::RunFor(Micros time) {
   const Micros end = now() + time;
   while (queue_.RunNext(end)) {
+    if (!needless_quarantine_.empty()) throw Violation(needless_quarantine_);
   }
 }
 

@@ -70,11 +70,15 @@ class Site {
   // otherwise it starts empty.
   void ImportEtcdAgain(Machine* machine);
 
+  // Until this is called, every disk is intact and a quarantine is a violation.
+  void NoteDamage() { has_damage_ = true; }
+
   Holdings CurrentHoldings();
   // The checks of Ledger, on all disks and all ready members.
   void Check();
 
  private:
+  void OnLog(std::string_view who, std::string_view line);
   void Write(Machine* machine, std::function<void(bool acknowledged)> done);
   void StageImport(Machine* machine, const server::ImportedMember& member);
   void WriteOften(std::uint64_t client);
@@ -92,6 +96,8 @@ class Site {
   std::uint64_t client_ = 0;
   std::uint64_t writes_ = 0;
   int restores_ = 0;
+  bool has_damage_ = false;
+  std::string needless_quarantine_;
   std::vector<std::unique_ptr<Machine>> owned_;
   std::vector<Machine*> machines_;
 };

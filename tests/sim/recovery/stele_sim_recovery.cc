@@ -21,6 +21,7 @@
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/feature_history.h"
 #include "tests/sim/recovery/follow_history.h"
+#include "tests/sim/recovery/power_cut_history.h"
 #include "tests/sim/recovery/process_log.h"
 #include "tests/sim/recovery/recovery_history.h"
 #include "tests/sim/recovery/spare_history.h"
@@ -102,6 +103,8 @@ int Main(int argc, char** argv) {
   bool spares = false;
   bool features = false;
   bool follows = false;
+  bool power_cuts = false;
+  bool early_records = false;
   bool mutants = false;
   bool from_known_seeds = false;
   CLI::App app("Simulates operator actions and recovery with the daemon's own code");
@@ -114,6 +117,8 @@ int Main(int argc, char** argv) {
   app.add_flag("--features", features,
                "Histories with backup, CA rotation, a quota and an upgrade");
   app.add_flag("--follow", follows, "Histories in which the cluster follows and replaces an etcd");
+  app.add_flag("--power-cuts", power_cuts, "Histories in which slow members lose power");
+  app.add_flag("--early-boot-records", early_records, "The same with release 0.4.0's boot records");
   app.add_flag("--mutants", mutants, "Search for the planted bugs");
   app.add_flag("--from-known-seeds", from_known_seeds, "--mutants: start where they were found");
   CLI11_PARSE(app, argc, argv);
@@ -125,6 +130,11 @@ int Main(int argc, char** argv) {
     RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
     if (features) run = RunFeatureHistory;
     if (follows) run = RunFollowHistory;
+    if (power_cuts) run = RunPowerCutHistory;
+    if (early_records) {
+      server::planted_mutation = server::Mutation::kEarlyBootRecord;
+      run = RunEarlyBootRecordHistory;
+    }
     return seed != 0 ? RunSeeds(run, seed, 1, 1, trace)
                      : RunSeeds(run, first, count, threads, trace);
   }
@@ -142,10 +152,16 @@ int Main(int argc, char** argv) {
   const bool by_read =
       FindMutant("a follower's read does not ask the source", server::Mutation::kReadsWithoutSource,
                  1, RunFollowHistory, "stale:");
+  const bool by_record =
+      FindMutant("a boot record is written before the sync", server::Mutation::kEarlyBootRecord, 1,
+                 RunPowerCutHistory, "ahead:");
   storage::planted_mutation = storage::Mutation::kRetentionForgetsChunks;
   const bool by_retention = FindMutant("retention removes needed chunks", server::Mutation::kNone,
                                        1, RunFeatureHistory, "unrestorable:");
-  return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_retention ? 0 : 1;
+  return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_record &&
+                 by_retention
+             ? 0
+             : 1;
 }
 
 }  // namespace
