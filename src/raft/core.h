@@ -124,6 +124,7 @@ class Core {
   bool IsPromotable() const;
   void StartCampaign(CampaignKind kind);
   void CountCampaignVotes();
+  void OnVoteGranted(NodeId voter);
   void BecomeFollower(Term term, NodeId leader);
   void BecomePreCandidate();
   void BecomeCandidate(CampaignKind kind);
@@ -189,6 +190,10 @@ class Core {
   // The connection to leader_, or to the last one there was, broke, and no leader was heard since.
   bool leader_is_lost_ = false;
   int hurried_campaigns_ = 0;  // begun since
+
+  // The votes for this node in term_, its own first. They stay valid after a timeout, while it asks
+  // for pre-votes. Empty once it has led or followed.
+  std::vector<NodeId> votes_;
 
   // Leader only.
   Index term_start_index_;                       // of its first entry in term_

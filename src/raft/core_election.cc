@@ -206,7 +206,24 @@ void Core::On(const Message& message, const RequestVote& request) {
   SendAt(message.term, message.from, VoteResponse{true, request.pre_vote});
 }
 
+// A voter whose sync takes longer than the election timeout is late in every term.
+void Core::OnVoteGranted(NodeId voter) {
+  if (std::ranges::count(votes_, voter) > 0) return;
+  votes_.push_back(voter);
+  if (role_ == Role::kPreCandidate) {
+    SetRole(Role::kCandidate, term_, kNoNode);
+    ResetElectionTimer();
+    Trace(BecameCandidate{term_, false});
+    CheckStep();
+  }
+  for (const NodeId each : votes_) {
+    if (each != config_.id) tracker_.RecordVote(each, true);
+  }
+  CountCampaignVotes();
+}
+
 void Core::On(const Message& message, const VoteResponse& response) {
+  if (response.granted && !response.pre_vote && !votes_.empty()) return OnVoteGranted(message.from);
   const Role expected_role = response.pre_vote ? Role::kPreCandidate : Role::kCandidate;
   const Term expected_term = response.pre_vote && response.granted ? term_.Next() : term_;
   if (role_ != expected_role || message.term != expected_term) {
@@ -228,6 +245,7 @@ void Core::SetRole(Role role, Term term, NodeId leader) {
   role_ = role;
   leader_ = leader;
   tracker_.ResetVotes();
+  if (role == Role::kFollower || role == Role::kLeader) votes_.clear();
   if (!is_new) return;
   // Who answers reads has changed; whoever asked must ask again.
   if (!Has(Mutation::kReadsSurviveLeadership)) RejectReads();
@@ -260,6 +278,7 @@ void Core::BecomeCandidate(CampaignKind kind) {
   STELE_CHECK(role_ != Role::kLeader);
   SetRole(Role::kCandidate, term_.Next(), kNoNode);
   vote_ = config_.id;
+  votes_ = {config_.id};
   ResetElectionTimer();
   Trace(BecameCandidate{term_, kind == CampaignKind::kTransfer});
 }

@@ -475,5 +475,45 @@ TEST_F(PaperTest, SenselessMessagesAreDropped) {
   EXPECT_EQ(raw().term(), Term{2});
 }
 
+class LateVoteTest : public PaperTest {
+ protected:
+  void TickUntil(Role role) {
+    for (int ticks = 0; ticks < 100 && raw().GetStatus().role != role; ++ticks) {
+      raw().Tick();
+      Settle();
+    }
+    ASSERT_EQ(raw().GetStatus().role, role);
+  }
+};
+
+TEST_F(LateVoteTest, VotesCountAfterTheElectionTimeout) {
+  voters_ = {kSelf, NodeId{2}, NodeId{3}, NodeId{4}, NodeId{5}};
+  Start();
+  TickUntil(Role::kPreCandidate);
+  Receive(2, 1, VoteResponse{true, true});
+  Receive(3, 1, VoteResponse{true, true});
+  Receive(2, 1, VoteResponse{true, false});
+  TickUntil(Role::kPreCandidate);
+  Receive(4, 2, VoteResponse{true, true});
+  Receive(2, 1, VoteResponse{true, false});
+  EXPECT_FALSE(raw().IsLeader());
+  Receive(3, 1, VoteResponse{true, false});
+  EXPECT_TRUE(raw().IsLeader());
+  EXPECT_EQ(raw().term(), Term{1});
+}
+
+TEST_F(LateVoteTest, NoNodeLeadsTwiceInOneTerm) {
+  for (const bool crashes : {false, true}) {
+    StartLeader();
+    if (crashes) {
+      node_->Crash();
+      node_->Restart();
+    }
+    TickUntil(Role::kPreCandidate);
+    Receive(3, 1, VoteResponse{true, false});
+    EXPECT_EQ(raw().GetStatus().role, Role::kPreCandidate);
+  }
+}
+
 }  // namespace
 }  // namespace stele::raft
