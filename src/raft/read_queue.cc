@@ -18,6 +18,13 @@ bool ReadQueue::Add(QueuedRead read) {
 void ReadQueue::StartBatch(std::uint64_t round, Index read_index) {
   STELE_CHECK_IMPLIES(HasBatches(), batches_.back().round < round);
   batches_.push_back({round, read_index, std::exchange(waiting_, {})});
+  // Without responses there is a new round at every heartbeat. A later round serves earlier reads.
+  constexpr std::size_t kBatchesMax = 1024;
+  if (batches_.size() <= kBatchesMax) return;
+  std::vector<QueuedRead> reads = std::move(batches_.front().reads);
+  batches_.pop_front();
+  reads.insert(reads.end(), batches_.front().reads.begin(), batches_.front().reads.end());
+  batches_.front().reads = std::move(reads);
 }
 
 std::vector<ReadBatch> ReadQueue::TakeFirst(std::size_t count) {

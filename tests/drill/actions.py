@@ -90,6 +90,21 @@ def kill_all_with_a_slow_disk(drill, site):
 
 
 @action
+def kill_a_slow_member_after_a_restart(drill, site):
+    slow = drill.any_member("leader", "follower")
+    other = next(member for member in site.members if member is not slow)
+    record = slow.data_dir / "member/boot"
+    before = record.read_bytes()
+    slow_syncs.set_delay(site.root, slow.process.pid, 2, thread="wal")
+    other.stop()
+    other.start()
+    slow.wait_until("recorded that start", lambda: record.read_bytes() != before)
+    slow.end()
+    slow.start().ready()
+    assert "quarantine" not in slow.log(), "an intact member has entered quarantine"
+
+
+@action
 def fill_a_disk(drill, _site):
     filler = drill.any_member().host.disk / "filler"
     subprocess.run(["cp", "--sparse=never", "/dev/zero", filler], capture_output=True, check=False)

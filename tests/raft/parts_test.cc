@@ -225,5 +225,14 @@ TEST(ReadQueueTest, AnAnswerServesItsRoundAndAllBefore) {
   EXPECT_FALSE(queue.HasWaiting());
 }
 
+TEST(ReadQueueTest, UnansweredRoundsAreBoundedAndLoseNoRead) {
+  ReadQueue queue(10);
+  ASSERT_TRUE(queue.Add({NodeId{1}, 7}));
+  for (std::uint64_t round = 1; round <= 5000; ++round) queue.StartBatch(round, Index{round});
+  const std::vector<ReadBatch> batches = queue.TakeAnswered(5000);
+  ASSERT_EQ(batches.size(), 1024U);
+  EXPECT_EQ(batches.front().reads.size(), 1U);
+}
+
 }  // namespace
 }  // namespace stele::raft

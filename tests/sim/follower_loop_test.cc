@@ -279,6 +279,28 @@ TEST_F(HungDiskTest, TakesABoundedAmountOfEntries) {
   EXPECT_TRUE(loop_->facts().wal_is_behind);
 }
 
+TEST_F(HungDiskTest, TakesABoundedAmountOfEntriesThatItCannotApply) {
+  stelepb::Command large = APut();
+  large.mutable_put()->set_value(std::string(8 * kMiB, 'x'));
+  for (std::uint64_t index = 2; index < 12; ++index) {
+    AppendCommitted(index, large);
+    RunOwnThread();
+  }
+  EXPECT_EQ(loop_->facts().last_index, 7U);
+  loop_->Post(AppliedInput{raft::Index{HandedOut()}});
+  AppendCommitted(8, large);
+  EXPECT_EQ(loop_->facts().last_index, 8U);
+}
+
+TEST_F(FollowerTest, RefusesAProposalThatHasReachedNoLeader) {
+  Put();
+  loop_->Post(RefuseParkedInput{});
+  PostFromLeader(raft::Heartbeat{});
+  loop_->RunOnce();
+  ExpectForgotten();
+  EXPECT_EQ(answer_.message(), "there is no connection available");
+}
+
 TEST_F(HungDiskTest, AStopSyncsAllThatWasApplied) {
   AppendCommitted(2, APut());
   AppendCommitted(3, APut());

@@ -14,6 +14,7 @@
 #include "src/server/rpc/headers.h"
 #include "src/server/rpc/parse_request.h"
 #include "src/storage/auth/auth_errors.h"
+#include "src/storage/follow/follow_rules.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {
@@ -242,6 +243,10 @@ class KeepAliveStream final : public CallHandler {
     }
 
     void Renew(std::int64_t id) {
+      // A renewal needs no disk, so it goes on in the other outages.
+      if (api_->facts->service().outage == Outage::kNoLeader) {
+        return End(id, 0, storage::NotServingError());
+      }
       // The revision is taken before renewing: what the client saw then, the lease outlived.
       const std::int64_t revision = api_->reader->Serializable()->current_revision();
       api_->clock->Ask(
@@ -310,6 +315,7 @@ void AddLeaseMethods(const LeaseLimits& limits, const ClientPorts& ports,
   keep_alive.on_stream = [api, facts, leader_bound = limits.leader_bound](
                              CallPtr call) -> std::unique_ptr<CallHandler> {
     if (leader_bound != nullptr) leader_bound->Add(call);
+    if (leader_bound != nullptr && facts->service().ends_leader_streams) leader_bound->End();
     if (absl::Status refused = MethodRows::CheckLeaderWish(*call, *facts); !refused.ok()) {
       call->Finish(refused);
     }

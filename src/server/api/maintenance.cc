@@ -121,6 +121,11 @@ void AddMaintenanceMethods(std::int64_t quota_bytes, const ClientPorts& ports, M
         const Reader::View view = reader->Serializable();
         FillHeader(*facts, view->current_revision(), response.mutable_header());
         FillStatus(facts->Status(), quota_bytes, &response);
+        // Without a leader, etcd's own error says so.
+        if (const ServiceState state = facts->service();
+            state.refuses_requests() && response.errors().empty()) {
+          response.add_errors(absl::StrCat("stele: ", OutageText(state.outage)));
+        }
         for (const pb::AlarmMember& alarm : view->Alarms()) response.add_errors(AlarmText(alarm));
         call->Reply(response.SerializeAsString());
       });

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/descriptor.h"
 #include "src/server/api/request_sampler.h"
+#include "src/server/api/service_gate.h"
 #include "src/server/audit/audited_call.h"
 #include "src/server/quota/quota_gate.h"
 #include "src/server/rpc/call.h"
@@ -103,6 +104,9 @@ class MethodRows final : public MethodTable {
       }
       if (audit) call = Audited(std::move(call), path, *request, audit);
       if (absl::Status refused = CheckLearner(*call, *request, *facts); !refused.ok()) {
+        return call->Finish(refused);
+      }
+      if (absl::Status refused = CheckInService(*request, facts->service()); !refused.ok()) {
         return call->Finish(refused);
       }
       if (guard == nullptr || guard->open()) {

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "src/raft/check.h"
+#include "src/server/rpc/errors.h"
 #include "src/server/rpc/queue_keys.h"
 #include "src/storage/state_machine/command_cost.h"
 
@@ -131,7 +132,7 @@ void QueueEntry::OnWaited(const absl::Status& status) {
 }
 
 void QueueEntry::Leave(const absl::Status& status) {
-  call_->Finish(status);
+  call_->Finish(ErrorAfterEffect(status));
   RemoveKey();
 }
 

@@ -129,6 +129,11 @@ void Board::SetOutcome(const std::string& task, const absl::Status& status) {
                                          ": ", status.message());
 }
 
+bool Board::IsFailing(const std::string& task) const {
+  const std::lock_guard lock(mutex_);
+  return failures_.contains(task);
+}
+
 void Board::Report(bool keeps_equal, stelepb::FollowReport* report) const {
   const std::lock_guard lock(mutex_);
   const absl::Duration now = clock_.Now();

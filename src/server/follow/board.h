@@ -63,6 +63,7 @@ class Board {
   void SetSourceClients(std::vector<std::string> signs);
   // An error counts as a problem once the task has failed for a few seconds.
   void SetOutcome(const std::string& task, const absl::Status& status);
+  bool IsFailing(const std::string& task) const;
 
   // The lag is reported only if `keeps_equal`.
   void Report(bool keeps_equal, stelepb::FollowReport* report) const;

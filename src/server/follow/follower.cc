@@ -83,12 +83,14 @@ Follower::Follower(const Surroundings& around)
       check_interval_(around.check_interval),
       has_root_password_(around.has_root_password),
       hand_over_(around.hand_over),
+      set_source_lost_(around.set_source_lost),
       waits_(around.replica.host, around.replica.reader),
       board_(around.replica.host),
       member_{around.replica,   around.source,        &waits_,      &board_,
               around.is_leader, around.is_disk_short, &is_stopping_},
       forwarder_({around.replica.host, around.replica.proposer, around.replica.reader,
-                  around.leases, around.source, &waits_, around.after, around.request_timeout}),
+                  around.leases, around.source, &waits_, around.after, around.request_timeout,
+                  around.replica.facts}),
       switchover_(&member_, &clients_, around.quota_bytes) {
   OnPlanChanged();
 }
@@ -156,6 +158,7 @@ void Follower::OnPlanChanged() {
   const Reader::View view = member_.View();
   const stelepb::FollowPlan& plan = view->follow().plan();
   forwarder_.OnPlan(plan);
+  ReportSourceLoss();
   const std::lock_guard lock(mutex_);
   if (std::exchange(plan_version_, view->follow().version()) == view->follow().version()) return;
   for (const auto& task : tasks_) task->Wake();
@@ -185,10 +188,20 @@ void Follower::StartTask(const char* name, const char* what, absl::Duration inte
       return absl::CancelledError();
     }
     board_.SetOutcome(what, status);
+    ReportSourceLoss();
     return status;
   };
   tasks_.push_back(std::make_unique<RepeatingTask>(
       member_.replica.host, std::string("follow: ") + what, interval, run, name));
+}
+
+void Follower::ReportSourceLoss() {
+  const std::lock_guard lock(mutex_);
+  const Reader::View view = member_.View();
+  const stelepb::FollowPlan& plan = view->follow().plan();
+  set_source_lost_(!storage::ServesAlone(plan) && !HoldsRequests(plan) &&
+                   (!storage::TakesCopies(plan) || plan.is_source_frozen_by_other() ||
+                    plan.is_source_silent() || board_.IsFailing(kReachTask)));
 }
 
 // It needs no thread, so that the source cannot delay it.

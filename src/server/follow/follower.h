@@ -35,6 +35,8 @@ class Follower {
     std::int64_t quota_bytes;
     HandOver hand_over;
     bool has_root_password;  // --initial-root-password-file
+    // Told whether changes have stopped arriving from the cluster that takes the writes.
+    std::function<void(bool)> set_source_lost;
   };
 
   explicit Follower(const Surroundings& around);
@@ -69,11 +71,13 @@ class Follower {
   absl::Status CheckUsers(std::uint64_t revision_in_metrics);
   absl::Status Compare();
   void Tick();
+  void ReportSourceLoss();
 
   const std::function<void(absl::Duration, std::function<void()>)> after_;
   const absl::Duration check_interval_;
   const bool has_root_password_;
   const HandOver hand_over_;
+  const std::function<void(bool)> set_source_lost_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_active_ = false;
   ViewWaits waits_;

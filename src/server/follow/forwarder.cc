@@ -121,7 +121,9 @@ class Forwarder::Errand : public std::enable_shared_from_this<Errand> {
     promotions_ = state.plan().promotions();
     revision_ = (*view)->current_revision();
     if (storage::ServesAlone(state.plan())) return RunHere(*view);
-    MayForward(state) ? RunAtSource(*view) : Fail(storage::NotServingError());
+    MayForward(state) && around_.facts->service().outage != Outage::kNoSource
+        ? RunAtSource(*view)
+        : Fail(storage::NotServingError());
   }
 
   const absl::Duration began_;
@@ -149,7 +151,7 @@ class Forwarder::Write final : public Errand {
  private:
   void Fail(const absl::Status& status) override {
     storage::CommandResult result;
-    result.status = status;
+    result.status = is_at_source_ ? ErrorAfterEffect(status) : status;
     done_(std::move(result));
   }
   void OnNotCopied() override { Fail(TimeoutError()); }

@@ -30,6 +30,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
     ViewWaits* waits;
     std::function<void(absl::Duration, std::function<void()>)> after;
     absl::Duration request_timeout;
+    const NodeFacts* facts;
   };
 
   explicit Forwarder(Surroundings around);

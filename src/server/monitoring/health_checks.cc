@@ -86,9 +86,8 @@ HttpResponse Conclude(const Round& round) {
 
 }  // namespace
 
-HealthChecks::HealthChecks(const NodeFacts* facts, Reader* reader,
-                           std::function<bool()> apply_is_blocked)
-    : facts_(facts), reader_(reader), apply_is_blocked_(std::move(apply_is_blocked)) {}
+HealthChecks::HealthChecks(const NodeFacts* facts, Reader* reader)
+    : facts_(facts), reader_(reader) {}
 
 bool HealthChecks::Serves(const std::string& path) {
   return path == "/health" || !ChecksAt(path).empty();
@@ -139,18 +138,18 @@ std::string HealthChecks::AlarmReason(const std::vector<std::string>& excluded) 
   return "";
 }
 
-std::string HealthChecks::DiskReason() const {
-  if (facts_->wal_is_behind()) return "stele: the disk of this member's WAL does not keep up";
-  return apply_is_blocked_() ? "stele: this member cannot apply entries until its disk responds"
-                             : "";
+std::string HealthChecks::NotReadyReason() const {
+  const Outage cause = facts_->service().not_ready;
+  if (cause == Outage::kNone || (cause == Outage::kNoLeader && !facts_->has_leader())) return "";
+  return absl::StrCat("stele: ", OutageText(cause));
 }
 
 void HealthChecks::Health(const HttpRequest& request, const HttpRespond& respond) {
   const std::string alarm = AlarmReason(ValuesOf(request.query, "exclude"));
   if (!alarm.empty()) return respond(Json(alarm));
   if (Contains(ValuesOf(request.query, "serializable"), "true")) return respond(Json(""));
-  const std::string disk = DiskReason();
-  if (!disk.empty()) return respond(Json("RANGE ERROR:" + disk));
+  const std::string cause = NotReadyReason();
+  if (!cause.empty()) return respond(Json("RANGE ERROR:" + cause));
   if (!facts_->has_leader()) return respond(Json("RAFT NO LEADER"));
   reader_->Linearizable([respond](const absl::StatusOr<Reader::View>& view) {
     respond(Json(view.ok() ? "" : "RANGE ERROR:" + std::string(view.status().message())));
@@ -164,8 +163,8 @@ void HealthChecks::RunCheck(std::string_view name, Verdict verdict) {
   }
   if (name == "non_learner") return verdict(facts_->is_learner() ? "this is a learner" : "");
   if (name == "linearizable_read") {
-    const std::string disk = DiskReason();
-    if (!disk.empty()) return verdict("range error: " + disk);
+    const std::string cause = NotReadyReason();
+    if (!cause.empty()) return verdict("range error: " + cause);
     // A member that has not yet found the others would never answer.
     if (!facts_->has_leader()) return verdict("range error: etcdserver: no leader");
     return reader_->Linearizable(

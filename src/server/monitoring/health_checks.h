@@ -19,7 +19,7 @@ namespace stele::server {
 class HealthChecks {
  public:
   // The pointers outlive this.
-  HealthChecks(const NodeFacts* facts, Reader* reader, std::function<bool()> apply_is_blocked);
+  HealthChecks(const NodeFacts* facts, Reader* reader);
 
   // Whether "/health", "/livez", "/readyz", or one of their checks ("/readyz/non_learner"), is at
   // this path.
@@ -35,13 +35,12 @@ class HealthChecks {
 
   void Health(const HttpRequest& request, const HttpRespond& respond);
   std::string AlarmReason(const std::vector<std::string>& excluded) const;
-  // Why this member's disk makes it unfit for clients; empty: it does not.
-  std::string DiskReason() const;
+  // Why this member is not ready; empty if it is, or if it only knows no leader.
+  std::string NotReadyReason() const;
   void RunCheck(std::string_view name, Verdict verdict);
 
   const NodeFacts* const facts_;
   Reader* const reader_;
-  const std::function<bool()> apply_is_blocked_;
   HealthMeters meters_;
 };
 

@@ -19,9 +19,8 @@ HttpResponse Json(int status, const nlohmann::ordered_json& body) {
 }  // namespace
 
 HttpEndpoints::HttpEndpoints(const NodeFacts* facts, Reader* reader,
-                             std::function<MetricValues()> metrics,
-                             std::function<bool()> apply_is_blocked)
-    : health_(facts, reader, std::move(apply_is_blocked)), metrics_(std::move(metrics)) {}
+                             std::function<MetricValues()> metrics)
+    : health_(facts, reader), metrics_(std::move(metrics)) {}
 
 void HttpEndpoints::Answer(const HttpRequest& request, bool shows_names, HttpRespond respond) {
   const bool known = HealthChecks::Serves(request.path) || request.path == "/version" ||

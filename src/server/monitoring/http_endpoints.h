@@ -13,9 +13,8 @@ namespace stele::server {
 
 class HttpEndpoints final : public HttpRoutes {
  public:
-  // Everything outlives the endpoints. The functions may be called by any thread.
-  HttpEndpoints(const NodeFacts* facts, Reader* reader, std::function<MetricValues()> metrics,
-                std::function<bool()> apply_is_blocked);
+  // Everything outlives the endpoints. `metrics` may be called by any thread.
+  HttpEndpoints(const NodeFacts* facts, Reader* reader, std::function<MetricValues()> metrics);
 
   void Handle(const HttpRequest& request, HttpRespond respond) override {
     Answer(request, /*shows_names=*/true, std::move(respond));

@@ -16,6 +16,7 @@ constexpr std::size_t kRecentPings = 2;
 // take several syncs in a row.
 constexpr absl::Duration kBlockedAfter = absl::Seconds(2);
 constexpr int kBlockedAfterSyncs = 20;
+constexpr absl::Duration kBlockedAfterMax = absl::Seconds(10);
 // Threads that run for less in a second have only woken up, for example to refresh statistics.
 constexpr absl::Duration kWorkMin = absl::Milliseconds(2);
 
@@ -82,8 +83,9 @@ void RecentTimings::AddStalls(const TimingTotals& before) {
     store_ran += RanSince(before.store_threads, totals_.store_threads, id);
   }
   const absl::Duration apply_ran = RanSince(before.threads, totals_.threads, totals_.apply_thread);
-  const bool is_stalled =
-      totals_.applied_index == before.applied_index && before.applied_index < before.commit_index;
+  const bool is_same_pass = before.apply_pass != 0 && before.apply_pass == totals_.apply_pass;
+  const bool is_stalled = totals_.applied_index == before.applied_index &&
+                          (before.applied_index < before.commit_index || is_same_pass);
   count(is_stalled, &apply_stall_);
   // Apply waits for the store's threads when the memtables are full.
   count(is_stalled && apply_ran + store_ran < kWorkMin, &apply_idle_);
@@ -117,7 +119,7 @@ Timings RecentTimings::Get() const {
   }
   Timings timings{absl::Seconds(LowerMedian(syncs)), LowerMedian(waits), LowerMedian(uses), {}};
   timings.apply_stall = apply_stall_;
-  timings.apply_is_blocked = apply_idle_ >= blocked_after;
+  timings.apply_is_blocked = apply_idle_ >= std::min(blocked_after, kBlockedAfterMax);
   timings.flush_stall = flush_stall_;
   for (const auto& [peer, pings] : pings_) {
     if (pings.size() < kRecentPings) continue;

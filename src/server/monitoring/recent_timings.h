@@ -27,6 +27,7 @@ struct TimingTotals {
   std::map<std::uint64_t, HistogramReading> round_trips;  // by connected peer
   std::uint64_t commit_index = 0;
   std::uint64_t applied_index = 0;
+  std::uint64_t apply_pass = 0;             // the number of the one that is running; 0 if none is
   int apply_thread = 0;                     // one of `threads`
   std::map<int, ThreadTime> store_threads;  // they flush and compact
   bool is_flushing = false;

@@ -42,9 +42,7 @@ ClientServices::ClientServices(const Surroundings& around)
           &around.replica->watch_hub().counters().write_delay_ms})) {
   quotas_->OnSettings(*around.replica->View());
   MakeWatchService(around);
-  http_ = std::make_unique<HttpEndpoints>(
-      around.replica, around.forwarder, around.metrics,
-      [replica = around.replica] { return replica->apply_is_blocked(); });
+  http_ = std::make_unique<HttpEndpoints>(around.replica, around.forwarder, around.metrics);
   if (around.common->options.metrics_hide_names) {
     without_names_ = std::make_unique<EndpointsWithoutNames>(http_.get());
   }
@@ -64,8 +62,12 @@ void ClientServices::MakeWatchService(const Surroundings& around) {
   }
   watch_service_ = std::make_unique<WatchService>(
       &around.replica->watch_hub(),
-      [replica = around.replica](const Call& call) {
-        return MethodRows::CheckLearnerStream(call, *replica);
+      [this, replica = around.replica, common = around.common](const Call& call) {
+        absl::Status refused = MethodRows::CheckLearnerStream(call, *replica);
+        if (replica->service().outage != Outage::kNone && call.Metadata("client-api-version")) {
+          refused.Update(watch_redirects_.Check(call.peer(), common->clock.Now()));
+        }
+        return refused;
       },
       around.security->gate_keeper(), std::move(note),
       [quotas = quotas_](const Call::CallerPtr& caller) { return quotas->AdmitWatch(caller); });
@@ -133,7 +135,7 @@ void ClientServices::MakeMethods(const Surroundings& around) {
       MakePorts(around),
       {.kv = {static_cast<int>(options.max_txn_ops),
               {options.max_delete_keys, around.common->memory_budget.large_response_bytes}},
-       .lease = {ttl_min, around.leadership->leader_bound_streams(), options.max_leases,
+       .lease = {ttl_min, around.leader_bound_streams, options.max_leases,
                  [keeper = &around.replica->lease_keeper()] { return keeper->lease_count(); }},
        .range_stream = {options.max_request_bytes},
        .snapshot = {options.backup_bandwidth, static_cast<int>(options.max_snapshots)},

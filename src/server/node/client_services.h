@@ -4,11 +4,11 @@
 #include <functional>
 #include <memory>
 
+#include "src/server/api/leader_bound_streams.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/gateway/json_gateway.h"
 #include "src/server/monitoring/http_endpoints.h"
 #include "src/server/node/common.h"
-#include "src/server/node/leadership.h"
 #include "src/server/node/maintenance.h"
 #include "src/server/node/replica.h"
 #include "src/server/node/security.h"
@@ -30,7 +30,7 @@ class ClientServices {
     Replica* replica;
     Security* security;
     MemberChanger* members;
-    Leadership* leadership;
+    LeaderBoundStreams* leader_bound_streams;
     Maintenance* maintenance;
     std::function<MetricValues()> metrics;
     ArchivePort* archive;
@@ -58,6 +58,7 @@ class ClientServices {
   void MakeGateway(const Surroundings& around);
 
   const std::shared_ptr<QuotaGate> quotas_;
+  WatchRedirects watch_redirects_;
   std::unique_ptr<WatchService> watch_service_;
   std::unique_ptr<HubWatchSource> internal_watches_;
   std::unique_ptr<HttpEndpoints> http_;

@@ -72,8 +72,9 @@ void ClusterMember::MakeParts() {
   peers_->MakeMembership();
   conflicts_ = std::make_unique<ConflictWatch>(ConflictWatch::Surroundings{
       common, around_.data_dir, &lifecycle_, &boot_, repair_.get(), replica_.get(), peers_.get()});
-  leadership_ =
-      std::make_unique<Leadership>(common, &threads_.peer_loop(), replica_.get(), transport);
+  leadership_ = std::make_unique<Leadership>(common, &threads_.peer_loop(), replica_.get());
+  service_ =
+      std::make_unique<ServiceMonitor>(common, &threads_.peer_loop(), replica_.get(), transport);
   maintenance_ = std::make_unique<Maintenance>(
       Maintenance::Surroundings{common, &lifecycle_, &storage_, repair_.get(), &threads_,
                                 replica_.get(), transport, leadership_.get()});
@@ -108,10 +109,11 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
   outputs.may_lead = [this](raft::NodeId member) { return replacer_->MayLead(member); };
   outputs.leader_known = [this](bool known) {
-    leadership_->OnLeaderKnown(known);
+    service_->OnLeaderChanged();
     if (known) replacer_->OnLeaderKnown();
     maintenance_->OnDiskLevel(storage_.disk_space()->level());
   };
+  outputs.probed = [this](std::uint64_t id, raft::Index commit) { service_->OnProbed(id, commit); };
   outputs.superseded = [this] {
     threads_.peer_loop().Post([this] { conflicts_->OnSuperseded(); });
   };
@@ -146,7 +148,7 @@ void ClusterMember::EverySecond() {
   // The Raft loop does so, too, but in a single member it waits for the disk.
   replica_->proposals().ExpireOverdue();
   replica_->reads().OnTick();
-  leadership_->LookForWayToLeader();
+  service_->EverySecond();
   conflicts_->WatchConflicts();
   replacer_->Tick();
   AdviseIfLeaderless();
@@ -154,7 +156,7 @@ void ClusterMember::EverySecond() {
 }
 
 void ClusterMember::AdviseIfLeaderless() {
-  leaderless_seconds_ = leadership_->reaches_leader() ? 0 : leaderless_seconds_ + 1;
+  leaderless_seconds_ = service_->ReachesLeader() ? 0 : leaderless_seconds_ + 1;
   if (leaderless_seconds_ % kAdviceEverySeconds != kAdviceAfterSeconds) return;
   // The advice looks at the data directory.
   threads_.files().Post([this] { spdlog::warn("{}", storage_.advice().NoQuorum()); });
@@ -173,10 +175,7 @@ absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
   maintenance_->TellAlarms();
   lifecycle_.OnRaftRuns();
   threads_.Start();
-  threads_.peer_loop().Post([this] {
-    leadership_->Start();
-    EverySecond();
-  });
+  threads_.peer_loop().Post([this] { EverySecond(); });
   maintenance_->Start();
   return absl::OkStatus();
 }
@@ -185,6 +184,7 @@ absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
   absl::Status status = join_->PublishAttributes(give_up);
   if (status.ok()) status = join_->AwaitVote(give_up);
   if (status.ok()) status = join_->AwaitApplyOutputs(give_up);
+  if (status.ok()) service_->Start();
   return status.ok() ? repair_->ConcludeRepair() : status;
 }
 

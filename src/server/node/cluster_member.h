@@ -21,6 +21,7 @@
 #include "src/server/node/peers.h"
 #include "src/server/node/replacer.h"
 #include "src/server/node/replica.h"
+#include "src/server/node/service_monitor.h"
 #include "src/server/node/threads.h"
 #include "src/server/recovery/repair.h"
 
@@ -68,7 +69,7 @@ class ClusterMember {
   Threads& threads() { return threads_; }
   Replica& replica() const { return *replica_; }
   Peers& peers() const { return *peers_; }
-  Leadership& leadership() const { return *leadership_; }
+  ServiceMonitor& service() const { return *service_; }
   Maintenance& maintenance() const { return *maintenance_; }
   const Replacer& replacer() const { return *replacer_; }
 
@@ -93,6 +94,7 @@ class ClusterMember {
   std::unique_ptr<Peers> peers_;
   std::unique_ptr<ConflictWatch> conflicts_;
   std::unique_ptr<Leadership> leadership_;
+  std::unique_ptr<ServiceMonitor> service_;
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<Replacer> replacer_;
   std::unique_ptr<ClusterJoin> join_;

@@ -35,7 +35,8 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
                          id);
             member->replica().raft_loop().Post(TransferInput{raft::NodeId{id}});
           },
-      .has_root_password = !common.options.initial_root_password_file.empty()};
+      .has_root_password = !common.options.initial_root_password_file.empty(),
+      .set_source_lost = [member](bool is_lost) { member->service().SetSourceLost(is_lost); }};
 }
 
 }  // namespace stele::server

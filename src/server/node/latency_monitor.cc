@@ -45,13 +45,8 @@ void LatencyMonitor::Tick() {
 }
 
 void LatencyMonitor::ReportStalls(const Timings& timings) {
-  Replica& replica = member_.replica();
-  if (replica.apply_is_blocked() != timings.apply_is_blocked) {
-    replica.set_apply_is_blocked(timings.apply_is_blocked);
-    timings.apply_is_blocked
-        ? spdlog::warn("this member cannot apply entries, and is not ready until its disk responds")
-        : spdlog::info("this member is no longer waiting for its disk to apply entries");
-  }
+  member_.service().SetApplyBlocked(timings.apply_is_blocked ? timings.apply_stall
+                                                             : absl::ZeroDuration());
   const bool flush_hangs = timings.flush_stall >= kFlushHangsAfter;
   if (std::exchange(flush_hangs_, flush_hangs) == flush_hangs) return;
   flush_hangs
@@ -70,6 +65,7 @@ TimingTotals LatencyMonitor::ReadTotals() const {
   totals.commit_index = replica.facts().commit_index;
   totals.applied_index = replica.apply_loop().applied_index();
   totals.threads = ReadThreadTimes(threads_);
+  totals.apply_pass = replica.apply_loop().running_pass();
   totals.apply_thread = replica.apply_loop().thread_id();
   totals.store_threads = ReadThreadTimes(store_threads_);
   totals.is_flushing = member_.storage().flush_fence()->is_flushing();

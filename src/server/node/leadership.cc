@@ -17,46 +17,8 @@ constexpr int kTransferAttempts = 8;
 
 }  // namespace
 
-Leadership::Leadership(const Common* common, TaskLoop* peer_loop, Replica* replica,
-                       PeerTransport* transport)
-    : options_(common->options),
-      host_(common->host),
-      peer_loop_(*peer_loop),
-      replica_(*replica),
-      transport_(*transport) {}
-
-// Streams that require a leader outlive an election: they end only when none was found for three
-// election timeouts.
-void Leadership::OnLeaderKnown(bool known) {
-  const std::lock_guard lock(leader_changes_mutex_);
-  const std::uint64_t change = ++leader_changes_;
-  if (known) return replica_.watch_hub().SetLeaderKnown(true);
-  peer_loop_.RunAfter(3 * ElectionTimeout(options_), [this, change] {
-    const std::lock_guard still(leader_changes_mutex_);
-    if (leader_changes_ != change) return;
-    replica_.watch_hub().SetLeaderKnown(false);
-    leader_bound_streams_.End();
-  });
-}
-
-// Who hears its leader, but cannot reach it, gets no more entries after a while: its watches would
-// stay open and silent.
-void Leadership::LookForWayToLeader() {
-  const raft::NodeId leader{replica_.facts().leader};
-  const PeerLink* link = transport_.Link(leader);
-  const bool is_cut_off = leader != raft::kNoNode && leader != replica_.identity().self &&
-                          (link == nullptr || !link->connected());
-  if (!is_cut_off) {
-    reached_leader_at_ = host_.Now();
-    if (std::exchange(cut_off_, false)) {
-      replica_.watch_hub().SetLeaderKnown(leader != raft::kNoNode);
-    }
-  } else if (host_.Now() - reached_leader_at_ >= 3 * ElectionTimeout(options_)) {
-    cut_off_ = true;
-    replica_.watch_hub().SetLeaderKnown(false);
-    leader_bound_streams_.End();
-  }
-}
+Leadership::Leadership(const Common* common, TaskLoop* peer_loop, Replica* replica)
+    : options_(common->options), host_(common->host), peer_loop_(*peer_loop), replica_(*replica) {}
 
 // Others may be admitted a moment later, and do not vote before.
 void Leadership::CampaignSoon(int times) {

@@ -51,8 +51,9 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
   services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
       &common_, &member_->threads(), &member_->replica(), &security_,
-      &member_->peers().membership(), &member_->leadership(), &member_->maintenance(),
-      [this] { return Metrics(); }, &backup_->reader(), &follower_->forwarder(), pki_ != nullptr});
+      &member_->peers().membership(), member_->service().leader_bound_streams(),
+      &member_->maintenance(), [this] { return Metrics(); }, &backup_->reader(),
+      &follower_->forwarder(), pki_ != nullptr});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
   const stelepb::BootRecord& boot = member_->boot().record();
   protection_ = std::make_unique<Protection>(

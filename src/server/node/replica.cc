@@ -78,6 +78,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
   options.tick_interval = TickInterval(options_);
   options.heartbeat_interval = absl::Milliseconds(options_.heartbeat_interval_ms);
   options.election_timeout = ElectionTimeout(options_);
+  options.apply_is_blocked = [this] { return apply_blocked_seconds_ > 0; };
   options.may_lead = outputs_.may_lead;
   options.retention.catch_up_entries = options_.snapshot_catchup_entries;
   // What may be under way when the next segment cannot be had: a pass of appends, and many votes.
@@ -103,7 +104,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
   outputs.role_changed = [this, was_follower = false](const RaftLoop::RoleChange& change) mutable {
     // Renewals need no disk, so a follower whose disk hangs keeps passing them to its last leader.
     const bool has_leader = change.leader != raft::kNoNode;
-    if (has_leader || !was_follower || !facts().wal_is_behind) {
+    if (has_leader || !was_follower || !facts().ignores_peers) {
       lease_keeper().OnRoleChange(change);
       was_follower = has_leader && change.role == raft::Role::kFollower;
     }
@@ -111,6 +112,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
     spdlog::info("{} in term {}, leader {:x}", RoleName(change.role), change.term.value,
                  change.leader.value);
   };
+  outputs.probed = outputs_.probed;
   outputs.superseded = outputs_.superseded;
   outputs.contradicted = outputs_.contradicted;
   outputs.fail_stop = outputs_.log_failed;

@@ -36,6 +36,7 @@ class Replica final : public NodeFacts {
     // In a pass of the Raft loop, which may run on an event loop's thread.
     LeaderPace::MayLead may_lead = [](raft::NodeId /*member*/) { return true; };
     std::function<void(bool known)> leader_known;
+    std::function<void(std::uint64_t id, raft::Index commit)> probed;
     std::function<void()> superseded;
     std::function<void(raft::Index committed)> contradicted;
     // Runs the apply loop on the calling thread, if its own sleeps.
@@ -68,9 +69,13 @@ class Replica final : public NodeFacts {
   std::shared_ptr<const storage::ReadView> View() const { return storage_.View(); }
   void set_is_learner(bool is_learner) { is_learner_ = is_learner; }
   void set_learners_are_spares(bool are_spares) { learners_are_spares_ = are_spares; }
-  // Timings::apply_is_blocked, as of a second ago.
-  bool apply_is_blocked() const { return apply_is_blocked_; }
-  void set_apply_is_blocked(bool is_blocked) { apply_is_blocked_ = is_blocked; }
+  // For how long apply has stalled if Timings::apply_is_blocked, as of a second ago; otherwise
+  // zero.
+  absl::Duration apply_blocked() const { return absl::Seconds(apply_blocked_seconds_.load()); }
+  void set_apply_blocked(absl::Duration time) {
+    apply_blocked_seconds_ = absl::ToInt64Seconds(time);
+  }
+  void set_service(ServiceState state) { service_ = state; }
 
   // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
   // taken this question: proof that both go round.
@@ -87,7 +92,7 @@ class Replica final : public NodeFacts {
   bool has_leader() const override { return facts().leader != 0; }
   bool is_learner() const override { return is_learner_; }
   bool serves_clients() const override { return !is_learner_ || learners_are_spares_; }
-  bool wal_is_behind() const override { return facts().wal_is_behind; }
+  ServiceState service() const override { return service_; }
   NodeStatus Status() const override;
   std::uint64_t store_bytes() const override { return apply_loop().store_bytes(); }
 
@@ -109,7 +114,8 @@ class Replica final : public NodeFacts {
   std::unique_ptr<RaftLoop> raft_loop_;
   std::atomic<bool> is_learner_ = false;
   std::atomic<bool> learners_are_spares_ = false;
-  std::atomic<bool> apply_is_blocked_ = false;
+  std::atomic<std::int64_t> apply_blocked_seconds_ = 0;
+  std::atomic<ServiceState> service_;
 };
 
 }  // namespace stele::server

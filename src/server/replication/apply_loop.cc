@@ -94,6 +94,7 @@ void ApplyLoop::ReleaseLogSoon() {
 bool ApplyLoop::RunOnce() {
   thread_local const int this_thread = gettid();
   thread_id_.store(this_thread, std::memory_order_relaxed);
+  running_pass_.store(++passes_, std::memory_order_relaxed);
   inputs_.TakeAll(&batch_);
   bool worked = !batch_.empty();
   for (Input& input : batch_) {
@@ -107,6 +108,7 @@ bool ApplyLoop::RunOnce() {
   if (counting_keys_ && clock_->Now() >= count_keys_at_) CountKeys();
   stats_are_old_ |= worked;
   RefreshStatsIfDue();
+  running_pass_.store(0, std::memory_order_relaxed);
   return worked;
 }
 

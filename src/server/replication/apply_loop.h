@@ -90,6 +90,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   std::uint64_t applied_index() const { return applied_index_.load(std::memory_order_relaxed); }
   // The kernel's ID of the thread that runs the loop, or ran it last. Any thread.
   int thread_id() const { return thread_id_.load(std::memory_order_relaxed); }
+  // The number of the pass that is running; 0 if none is. Any thread.
+  std::uint64_t running_pass() const { return running_pass_.load(std::memory_order_relaxed); }
   // As of a moment ago.
   storage::EngineStats engine_stats() const;
   storage::SpaceUse space_use() const;
@@ -171,6 +173,8 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   absl::Duration count_keys_at_;         // the next step is not before
   std::atomic<std::uint64_t> applied_index_;
   std::atomic<int> thread_id_ = 0;
+  std::uint64_t passes_ = 0;
+  std::atomic<std::uint64_t> running_pass_ = 0;
   std::uint64_t spills_ = 0;  // batches that wrote an entry in parts
   std::uint64_t released_index_ = 0;
   std::uint64_t flush_checked_at_ = 0;

@@ -9,7 +9,8 @@ namespace {
 constexpr int kHarmlessLag = 5;  // the followers commit without the leader meanwhile
 constexpr int kHungLag = 7;
 constexpr int kHungApply = 10;
-constexpr int kFastFor = 30;  // of a successor, so that leadership does not move back and forth
+constexpr int kBlockedApply = 3;  // it is known to wait for the disk, and not to be busy
+constexpr int kFastFor = 30;      // of a successor, so that leadership does not move back and forth
 constexpr int kRetryAfter = 3;
 
 }  // namespace
@@ -51,7 +52,8 @@ bool LeaderPace::NeedsStalledDisk(absl::Duration now, const raft::Status& status
 }
 
 LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& status,
-                                        bool has_backlog, const MayLead& may_lead) {
+                                        bool has_backlog, const MayLead& may_lead,
+                                        bool apply_is_blocked) {
   Record(now, status);
   const absl::Duration stall = std::min(now - applied_at_, LagOf(applied_, now));
   Verdict verdict{.successor = raft::kNoNode, .is_stalled = stall > timeout_};
@@ -60,8 +62,9 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
 
   const absl::Duration lag = LagOf(self->match_index, now);
   const bool holds_clients_up = lag > timeout_ && (verdict.is_stalled || has_backlog);
+  const absl::Duration stall_max = (apply_is_blocked ? kBlockedApply : kHungApply) * timeout_;
   const bool is_urgent = holds_clients_up || lag > kHungLag * timeout_ ||
-                         (stall > kHungApply * timeout_ && applied_ < status.hard_state.commit);
+                         (stall > stall_max && applied_ < status.hard_state.commit);
   if (!is_urgent && lag <= kHarmlessLag * timeout_) return verdict;
 
   const absl::Duration fast_since =

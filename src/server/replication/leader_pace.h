@@ -27,7 +27,7 @@ class LeaderPace {
   // Call it several times per election timeout. `has_backlog`: the unsynced entries approach the
   // bound at which the leader accepts no more.
   Verdict Observe(absl::Duration now, const raft::Status& status, bool has_backlog,
-                  const MayLead& may_lead);
+                  const MayLead& may_lead, bool apply_is_blocked = false);
   // Whether a majority of `voters` would need a member that responds, but whose disk is more than
   // an election timeout behind those of today's majority.
   bool NeedsStalledDisk(absl::Duration now, const raft::Status& status,

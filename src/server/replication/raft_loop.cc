@@ -1,6 +1,7 @@
 #include "src/server/replication/raft_loop.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -11,6 +12,7 @@
 #include "src/raft/raft_log.h"
 #include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/errors.h"
+#include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {
 namespace {
@@ -24,6 +26,12 @@ constexpr absl::Duration kLatePass = absl::Seconds(1);
 
 // Entries that are applied on the loop's own thread, if it has nobody else to serve.
 constexpr std::size_t kAppliedHereMax = 8;
+
+// The memory of an entry beside its data.
+constexpr std::uint64_t kBytesPerEntry = 256;
+
+// Tells the IDs of probes from those of read rounds.
+constexpr std::uint64_t kProbeBit = std::uint64_t{1} << 63U;
 
 // Inputs that a brief pass takes.
 constexpr std::size_t kBriefInputsMax = 32;
@@ -149,13 +157,22 @@ absl::Duration RaftLoop::IdleTime() {
 }
 
 bool RaftLoop::NeedsEveryTick() const {
-  return !parked_.empty() || wal_.is_busy() || facts_.wal_is_behind || proposals_->waiting() > 0 ||
-         reads_->waiting();
+  return !parked_.empty() || wal_.is_busy() || facts_.wal_is_behind || HasApplyBacklog() ||
+         facts_.ignores_peers || proposals_->waiting() > 0 || reads_->waiting();
 }
 
 bool RaftLoop::HasBacklog() const {
   const std::uint64_t unsynced = node_->log().unsynced_bytes();
-  return unsynced >= options_.unsynced_bytes_max || wal_.IsTight(unsynced) || IsWalHung();
+  return unsynced >= options_.unsynced_bytes_max || wal_.IsTight(unsynced) || IsWalHung() ||
+         HasApplyBacklog();
+}
+
+bool RaftLoop::HasApplyBacklog() const {
+  const raft::Index applied = node_->log().applied_index();
+  const raft::Index commit = node_->log().commit_index();
+  return applied < commit &&
+         log_->DataBytes(applied, commit) + (commit.value - applied.value) * kBytesPerEntry >=
+             options_.unapplied_bytes_max;
 }
 
 bool RaftLoop::IsFull() const {
@@ -169,20 +186,16 @@ bool RaftLoop::IsWalHung() const {
 
 void RaftLoop::WatchPace() {
   const bool is_hung = IsWalHung();
-  if (std::exchange(told_of_hang_, is_hung) != is_hung) {
-    is_hung ? spdlog::error(
-                  "a WAL write has not returned for {}; this member is out of service until it "
-                  "does. Check its disk",
-                  absl::FormatDuration(kHungAfterTimeouts * options_.election_timeout))
-            : spdlog::info("the WAL write has returned; this member is in service again");
-  }
+  const bool apply_is_blocked = options_.apply_is_blocked();
+  // A leader would send snapshots to a follower that responds and takes no entries.
+  facts_.ignores_peers = is_hung || (apply_is_blocked && HasApplyBacklog() && !node_->IsLeader());
   // Leaders send a follower at most half of the bound before it acknowledges.
   const bool has_backlog = node_->log().unsynced_bytes() >= options_.unsynced_bytes_max / 2;
   facts_.wal_is_behind = is_hung || (has_backlog && wal_.is_busy() &&
                                      ticked_ - wal_job_began_ > options_.election_timeout);
   if (!pace_ || !node_->IsLeader()) return;
   const LeaderPace::Verdict verdict =
-      pace_->Observe(ticked_, node_->GetStatus(), has_backlog, options_.may_lead);
+      pace_->Observe(ticked_, node_->GetStatus(), has_backlog, options_.may_lead, apply_is_blocked);
   facts_.leader_is_stalled = verdict.is_stalled;
   if (verdict.successor == raft::kNoNode) return;
   spdlog::warn("this member's disk does not keep up: transferring leadership to member {:x}",
@@ -213,7 +226,8 @@ void RaftLoop::Handle(ProposalInput input) {
 void RaftLoop::Handle(PeerInput input) {
   std::vector<raft::Message> returned;
   for (raft::Message& message : input.messages) {
-    const bool is_refused = BringsEntries(message) ? IsFull() || HasBacklog() : IsWalHung();
+    const bool is_refused =
+        BringsEntries(message) ? IsFull() || HasBacklog() : facts_.ignores_peers.load();
     if (!is_refused) {
       node_->Step(std::move(message));
     } else if (GoesToLeader(message) && message.to.value == log_->identity().member_id) {
@@ -252,8 +266,17 @@ void RaftLoop::Handle(ReleaseInput input) {
 }
 
 void RaftLoop::Handle(WalDoneInput /*input*/) {
+  if (IsWalHung()) facts_.ignores_peers = false;
   wal_.Finish();
   if (syncing_) OnPersisted(*std::exchange(syncing_, std::nullopt));
+}
+
+void RaftLoop::Handle(ProbeInput input) { std::ignore = node_->ReadIndex(kProbeBit + input.id); }
+
+void RaftLoop::Handle(RefuseParkedInput /*input*/) {
+  for (const ProposalInput& proposal : std::exchange(parked_, {})) {
+    proposals_->Refuse(proposal.request_id, storage::NotServingError());
+  }
 }
 
 void RaftLoop::Handle(TransferInput input) { node_->TransferLeader(input.target); }
@@ -376,7 +399,13 @@ void RaftLoop::Emit(raft::Ready* ready, bool may_apply_here) {
     const bool here = may_apply_here && ready->committed_entries.size() <= kAppliedHereMax;
     outputs_.apply({std::nullopt, std::move(ready->committed_entries), clock_->Now()}, here);
   }
-  for (const raft::ReadState& state : ready->read_states) reads_->OnReadState(state);
+  for (const raft::ReadState& state : ready->read_states) {
+    if (state.request_id < kProbeBit) {
+      reads_->OnReadState(state);
+    } else if (!state.rejected) {
+      outputs_.probed(state.request_id - kProbeBit, state.read_index);
+    }
+  }
   if (!ready->returned.empty()) ParkReturned(std::move(ready->returned));
 }
 

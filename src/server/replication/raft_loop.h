@@ -44,6 +44,8 @@ struct RaftFacts {
   std::atomic<std::uint64_t> leader_changes{0};
   // The WAL hangs, or has so much to sync that this member falls behind the others.
   std::atomic<bool> wal_is_behind{false};
+  // It takes no more entries until its disk responds, and so lets its peers treat it as failed.
+  std::atomic<bool> ignores_peers{false};
   // This member leads, but has not got its entries committed and applied for an election timeout.
   std::atomic<bool> leader_is_stalled{false};
 };
@@ -110,10 +112,16 @@ struct ArchiveHoldInput {
   raft::Index last;
   std::uint64_t bytes_max = 0;
 };
+// Asks the cluster for its commit index, as a read does. Outputs::probed gets the response, if any.
+struct ProbeInput {
+  std::uint64_t id = 0;  // below 2^63
+};
+// The member is out of service: the proposals that have not reached a leader are refused.
+struct RefuseParkedInput {};
 using RaftInput = std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
                                SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
                                ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
-                               ArchiveHoldInput, WalDoneInput>;
+                               ArchiveHoldInput, WalDoneInput, ProbeInput, RefuseParkedInput>;
 
 // What a pass hands on to apply: a snapshot to install before the entries, and the entries.
 struct ApplyWork {
@@ -140,6 +148,9 @@ class RaftLoop final : public Pump {
     std::function<bool()> disk_exhausted = {};
     // With so many bytes of entries unsynced, further ones wait.
     std::uint64_t unsynced_bytes_max = std::uint64_t{64} << 20U;
+    // The same for committed entries that wait for apply, because the log keeps them in memory.
+    std::uint64_t unapplied_bytes_max = std::uint64_t{48} << 20U;
+    std::function<bool()> apply_is_blocked = [] { return false; };
     LeaderPace::MayLead may_lead = [](raft::NodeId /*member*/) { return true; };
     raft::Mutation mutation = raft::Mutation::kNone;  // a planted bug, for tests
   };
@@ -153,6 +164,7 @@ class RaftLoop final : public Pump {
     // longer to wake up than to do it.
     std::function<void(ApplyWork, bool here)> apply;
     std::function<void(const RoleChange&)> role_changed;
+    std::function<void(std::uint64_t id, raft::Index commit)> probed;
     // See RawNode::is_superseded. With each message that comes from then on.
     std::function<void()> superseded;
     // See RawNode::is_contradicted. What is committed here must not be served any more. Does not
@@ -202,6 +214,8 @@ class RaftLoop final : public Pump {
   void Handle(ArchiveHoldInput input) { retention_.HoldForArchive(input.last, input.bytes_max); }
   void Handle(ReturnedInput input);
   void Handle(WalDoneInput input);
+  void Handle(ProbeInput input);
+  void Handle(RefuseParkedInput input);
 
   // These return whether there was any work.
   bool HandleInputs();
@@ -209,8 +223,9 @@ class RaftLoop final : public Pump {
   bool Advance(bool may_block);
   void ReportConflict();
 
-  // Whether new entries have to wait until the WAL has caught up.
+  // Whether new entries have to wait until the WAL or apply has caught up.
   bool HasBacklog() const;
+  bool HasApplyBacklog() const;
   bool IsFull() const;
   bool IsWalHung() const;
   // At each tick: publishes how the disk keeps up, and hands leadership over if it does not.
@@ -263,8 +278,7 @@ class RaftLoop final : public Pump {
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through
   // The sum of all ticks. Unlike the clock, it leaves out pauses of the whole process.
   absl::Duration ticked_;
-  absl::Duration wal_job_began_;  // by ticked_
-  bool told_of_hang_ = false;
+  absl::Duration wal_job_began_;    // by ticked_
   std::optional<LeaderPace> pace_;  // while leading
 };
 

@@ -122,7 +122,9 @@ void Reads::OnTick() {
     const auto drop_overdue = [&](std::vector<Read>* reads) {
       std::vector<Read> kept;
       for (Read& read : *reads) {
-        (now - read.since >= options_.request_timeout ? overdue : kept).push_back(std::move(read));
+        const bool is_overdue = now - read.since >= options_.request_timeout ||
+                                (read.since < expired_before_ && read.renewed_lease == 0);
+        (is_overdue ? overdue : kept).push_back(std::move(read));
       }
       reads->swap(kept);
     };
@@ -219,6 +221,11 @@ SlowRequest Reads::Describe(const Read& read, absl::Duration now) {
           {{"until its read index request started", read.asked - read.since},
            {"until the index was confirmed", read.confirmed - read.asked},
            {"until that was applied", now - read.confirmed}}};
+}
+
+void Reads::ExpireWaiting() {
+  const std::lock_guard lock(mutex_);
+  expired_before_ = clock_->Now();
 }
 
 void Reads::Shutdown() {

@@ -80,6 +80,8 @@ class Reads final : public Reader, public Pump {
   std::uint64_t failed() const { return failed_.value(); }
   std::uint64_t slow_rounds() const { return slow_rounds_.value(); }
 
+  // The reads that are waiting time out at the next tick, except for renewals. Any thread.
+  void ExpireWaiting();
   // Fails everything, now and from now on.
   void Shutdown();
 
@@ -123,6 +125,7 @@ class Reads final : public Reader, public Pump {
   raft::Index applied_index_;
   std::uint64_t next_round_id_ = 1;
   bool repeat_due_ = false;  // the next round starts even without new reads
+  absl::Duration expired_before_ = -absl::InfiniteDuration();
   bool stopped_ = false;
 };
 

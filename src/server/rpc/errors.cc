@@ -1,5 +1,7 @@
 #include "src/server/rpc/errors.h"
 
+#include "src/storage/follow/follow_rules.h"
+
 namespace stele::server {
 
 absl::Status TooManyOpsError() {
@@ -26,6 +28,10 @@ absl::Status TimeoutDueToConnectionLostError() {
 }
 absl::Status TimeoutOfTransferError() {
   return absl::UnavailableError("etcdserver: request timed out, leader transfer took too long");
+}
+
+absl::Status ErrorAfterEffect(const absl::Status& status) {
+  return status == storage::NotServingError() ? TimeoutError() : status;
 }
 
 absl::Status MemberBadUrlsError() {

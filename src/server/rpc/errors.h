@@ -29,6 +29,10 @@ absl::Status TooManyRequestsError();
 absl::Status TimeoutDueToConnectionLostError();
 absl::Status TimeoutOfTransferError();
 
+// For a request that fails after one of its steps has taken effect. Clients repeat a request that
+// gets NotServingError, so that becomes a timeout.
+absl::Status ErrorAfterEffect(const absl::Status& status);
+
 // Members.
 absl::Status MemberBadUrlsError();
 absl::Status MemberExistsError();

@@ -18,6 +18,7 @@
 #include "src/raft/raw_node.h"
 #include "src/server/metrics/limit_hits.h"
 #include "src/server/rpc/call.h"
+#include "src/server/rpc/service_state.h"
 #include "src/storage/backup/backup_source.h"
 #include "src/storage/state_machine/state_machine.h"
 
@@ -160,8 +161,7 @@ class NodeFacts {
   virtual bool is_learner() const { return false; }
   // A learner that is no spare serves little more than serializable reads.
   virtual bool serves_clients() const { return !is_learner(); }
-  // The WAL hangs, or has so much to sync that this member falls behind the others.
-  virtual bool wal_is_behind() const { return false; }
+  virtual ServiceState service() const { return {}; }
   virtual NodeStatus Status() const = 0;
   // The bytes in use of this member's store, a moment ago; cheap.
   virtual std::uint64_t store_bytes() const { return 0; }

@@ -300,6 +300,14 @@ class SlowDiskTest(MembersTest):
         leader.start().ready()
         self.assertEqual(leader.count("k"), 1)
 
+    def test_a_fast_and_a_slow_voter_elect_a_leader(self):
+        self.only_in_the_full_form()
+        leader, slow, fast = self.cluster()
+        self.delay(slow, 2.5)
+        leader.fill("k", 5)
+        leader.end()
+        self.assertEqual(fast.count("k"), 5)
+
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()

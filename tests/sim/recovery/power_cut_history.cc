@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/member/boot_record.h"
+#include "src/raft/check.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {
@@ -36,6 +37,10 @@ class PowerCutHistory {
   static server::ClusterMember& MemberOn(const Machine* machine) {
     if (!machine->is_ready()) throw Violation("intact: a member has stopped by itself");
     return machine->daemon()->member();
+  }
+
+  static bool IsInService(const Machine* machine) {
+    return MemberOn(machine).replica().service().outage == server::Outage::kNone;
   }
 
   void PlayRound() {
@@ -94,6 +99,10 @@ class PowerCutHistory {
     });
     site_.SetWriteInterval(200 * kMillisecond);
     site_.RunFor(random_.Between(2 * kSecond, 4 * kSecond));
+    if (random_.Chance(0.3)) {
+      site_.RunFor(6 * kSecond);
+      if (IsInService(leader)) throw Violation("service: a member that is cut off is in service");
+    }
     site_.switchboard().Partition({});
   }
 
@@ -132,13 +141,21 @@ class PowerCutHistory {
     const auto boot = server::ReadBootRecord(disk.get(), dir);
     const auto log = storage::LogStore::Open(disk.get(), dir + "/wal", {});
     if (!boot.ok() || !log.ok()) throw Violation("intact: a power cut has damaged a file");
-    const stelepb::History noted = boot->value_or(stelepb::BootRecord()).history();
+    stelepb::BootRecord record = boot->value_or(stelepb::BootRecord());
+    const stelepb::History& noted = record.history();
     raft::Term term;
     const raft::LogReadStatus read = (*log)->TermAt({noted.index()}, &term);
     const bool has_entry = read == raft::LogReadStatus::kOk;
     if (read == raft::LogReadStatus::kCompacted || (has_entry && term.value == noted.term()))
       return;
     ++tally_[has_entry ? "boot records that name a replaced entry" : "boot records beyond the WAL"];
+    if (allows_early_records_ && !has_entry && random_.Chance(0.3)) {
+      ++tally_["quarantines that release 0.4.0 has begun"];
+      record.mutable_repair()->set_successor_id(random_.Next());
+      record.mutable_repair()->set_cause(
+          absl::StrCat("wal: has no entry 3, but had up to ", noted.index()));
+      STELE_CHECK(server::WriteBootRecord(machine->disk()->files(), dir, record).ok());
+    }
     if (allows_early_records_) return;
     throw Violation(absl::StrCat("ahead: the boot record of ", machine->flags().name,
                                  " names entry ", noted.index(), ", which its WAL lacks"));
@@ -148,8 +165,9 @@ class PowerCutHistory {
     for (Machine* machine : machines) machine->Start();
     const auto all_serve = [&] {
       const std::vector<Machine*> serving = site_.Serving();
-      return std::ranges::all_of(
-          machines, [&](const Machine* each) { return std::ranges::count(serving, each) > 0; });
+      return std::ranges::all_of(machines, [&](const Machine* each) {
+        return std::ranges::count(serving, each) > 0 && IsInService(each);
+      });
     };
     for (const Micros end = site_.now() + 40 * kSecond; !all_serve();) {
       if (site_.now() > end) throw Violation("intact: a majority with intact disks does not serve");

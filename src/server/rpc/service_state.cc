@@ -1,0 +1,65 @@
+#include "src/server/rpc/service_state.h"
+
+#include <algorithm>
+
+namespace stele::server {
+namespace {
+
+// As in etcd.
+constexpr int kStreamsEndAfterTimeouts = 3;
+
+// The next four are in election timeouts, of at least a second each. An election with a split vote
+// takes up to four.
+constexpr int kOutageAfter = 5;
+// A hung WAL delays no client until the member ignores its peers, after ten. The requests in flight
+// must finish before that.
+constexpr int kWalOutageAfter = 9;
+// For an apply that is not blocked. A large delete delays all members alike.
+constexpr int kStoreLagMax = 30;
+constexpr int kLagToReturn = 2;
+
+Outage OutageOf(const ServiceState& before, const ServiceSigns& signs, absl::Duration unit) {
+  // A member returns only when it has caught up, so its limits are much lower.
+  const auto lasts = [&](absl::Duration time, int limit) {
+    return time >= (before.refuses_requests() ? kLagToReturn : limit) * unit;
+  };
+  const bool is_behind = lasts(signs.log_lag, kOutageAfter) || lasts(signs.store_lag, kStoreLagMax);
+  if (signs.wal_job >= (is_behind ? kOutageAfter : kWalOutageAfter) * unit) return Outage::kWal;
+  if (lasts(signs.apply_blocked, kOutageAfter)) return Outage::kApply;
+  if (lasts(signs.unconfirmed, kOutageAfter)) return Outage::kNoLeader;
+  if (is_behind) return Outage::kBehind;
+  return signs.no_source >= kOutageAfter * unit ? Outage::kNoSource : Outage::kNone;
+}
+
+}  // namespace
+
+const char* OutageText(Outage outage) {
+  switch (outage) {
+    case Outage::kWal:
+      return "the disk of this member's WAL does not keep up";
+    case Outage::kApply:
+      return "this member cannot apply entries until its disk responds";
+    case Outage::kNoLeader:
+      return "this member cannot reach a leader that has a quorum";
+    case Outage::kBehind:
+      return "this member has not caught up with the leader";
+    case Outage::kNoSource:
+      return "this member gets no changes from the cluster that takes the writes";
+    case Outage::kNone:
+      break;
+  }
+  return "";
+}
+
+ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs,
+                           absl::Duration election_timeout) {
+  const Outage outage = OutageOf(before, signs, std::max(election_timeout, absl::Seconds(1)));
+  ServiceState state{
+      outage, outage,
+      outage != Outage::kNone || signs.no_leader >= kStreamsEndAfterTimeouts * election_timeout};
+  if (signs.apply_blocked > absl::ZeroDuration()) state.not_ready = Outage::kApply;
+  if (signs.wal_is_behind) state.not_ready = Outage::kWal;
+  return state;
+}
+
+}  // namespace stele::server

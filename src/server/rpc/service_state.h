@@ -1,0 +1,45 @@
+// Whether a member can serve its clients, and why not (docs/slow_disks.md#out-of-service).
+#pragma once
+
+#include <cstdint>
+
+#include "absl/time/time.h"
+
+namespace stele::server {
+
+enum class Outage : std::uint8_t { kNone, kWal, kApply, kNoLeader, kBehind, kNoSource };
+
+// A clause for logs and probes, such as "this member cannot reach a leader".
+const char* OutageText(Outage outage);
+
+// Aligned so that an atomic holds it without a lock.
+struct alignas(4) ServiceState {
+  // Why the member is out of service.
+  Outage outage = Outage::kNone;
+  // These two hold in every outage, and may begin before it.
+  Outage not_ready = Outage::kNone;
+  bool ends_leader_streams = false;
+
+  // Without a source, only the requests that would be forwarded are refused.
+  bool refuses_requests() const { return outage != Outage::kNone && outage != Outage::kNoSource; }
+  friend bool operator==(const ServiceState&, const ServiceState&) = default;
+};
+
+// How long each sign of trouble has lasted; zero if it is absent.
+struct ServiceSigns {
+  absl::Duration wal_job = {};
+  bool wal_is_behind = false;
+  absl::Duration apply_blocked = {};
+  absl::Duration no_leader = {};  // none is known, or there is no connection to it
+  absl::Duration no_source = {};
+  // The member keeps asking for the cluster's commit index. It has had no response for this long,
+  absl::Duration unconfirmed = {};
+  // and its log and its store are this far behind the responses.
+  absl::Duration log_lag = {};
+  absl::Duration store_lag = {};
+};
+
+ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs,
+                           absl::Duration election_timeout);
+
+}  // namespace stele::server

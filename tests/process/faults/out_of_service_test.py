@@ -1,0 +1,230 @@
+"""One member of three cannot serve, and its clients go on at the others.
+usage: out_of_service_test.py [--short] --server STELED"""
+
+import argparse
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import time
+import unittest
+
+import psutil
+
+import slow_syncs
+from etcdctl_cluster import free_ports
+from gateway_client import b64
+from member_process import PATIENCE_S, MemberProcess
+from members import MembersTest, start_all
+from one_way_test import Relay, owns
+from shards import ShardLoader
+from slow_disk_test import HANG_S, is_ready
+from wire_client import WireClient, failure_of
+
+REFUSED = ("UNAVAILABLE", "there is no connection available")
+NO_LEADER = ("UNAVAILABLE", "etcdserver: no leader")
+COMMANDS = [("put", "counted", "v"), ("get", "counted"), ("lease", "grant", "60"),
+            ("del", "absent"), ("lock", "job", "true")]
+OPTIONS = None
+
+
+class OutOfServiceTest(MembersTest):
+    def cluster(self, leads, prepare=lambda member: None):
+        """The first member is the one to fail."""
+        members = self.prepare(3)
+        for member in members:
+            member.wrap = lambda command: [*slow_syncs.prefix(self.root), *command]
+            prepare(member)
+        start_all(members)
+        for member in members:
+            member.fill("start", 1)
+        self.members = sorted(members, key=lambda member: member.leads() != leads)
+        self.endpoints = "--endpoints=" + ",".join(member.address for member in self.members)
+        return self.members
+
+    def relay(self, *ports):
+        return self.enterContext(contextlib.closing(Relay(*ports)))
+
+    def wire(self, member):
+        return self.enterContext(contextlib.closing(WireClient(member.address)))
+
+    def background(self, name, *words, program=None):
+        process = MemberProcess(self.root / f"{name}.log")
+        self.addCleanup(process.end)
+        program = program or pathlib.Path(self.server).parent / "stele"
+        return process.launch([program, self.endpoints, *words])
+
+    def only_in_the_full_form(self):
+        if OPTIONS.short:
+            self.skipTest("only in the full form")
+
+    @contextlib.contextmanager
+    def hung(self, thread):
+        pid = self.members[0].process.pid
+        slow_syncs.set_delay(self.root, pid, HANG_S, thread)
+        yield
+        slow_syncs.set_delay(self.root, pid, 0)
+
+    @contextlib.contextmanager
+    def blocked_apply(self):
+        with self.hung("apply"):
+            # Every member writes that to its boot record.
+            self.members[1].call("cluster/member/add", isLearner=True,
+                                 peerURLs=[self.prepare(1)[0].peer_url])
+            yield
+
+    @contextlib.contextmanager
+    def cut(self, conditions):
+        for relay, is_cut in conditions.items():
+            relay.is_refused = is_cut
+            relay.cut(is_cut)
+        yield
+        for relay in conditions:
+            relay.is_refused = lambda _: False
+
+    @contextlib.contextmanager
+    def frozen(self):
+        self.members[0].process.send_signal(signal.SIGSTOP)
+        yield
+        self.members[0].process.send_signal(signal.SIGCONT)
+
+    def expect_commands(self, program):
+        healthy, rounds = self.members[1], 2 if OPTIONS.short else 20
+        healthy.call("kv/deleterange", key=b64("counted"))
+        for words in rounds * COMMANDS:
+            done = subprocess.run([program, self.endpoints, *words], capture_output=True,
+                                  timeout=PATIENCE_S, check=False)
+            self.assertEqual(done.returncode, 0, (words, done.stderr))
+        (counted,) = healthy.call("kv/range", key=b64("counted"))["kvs"]
+        self.assertEqual(int(counted["version"]), rounds, "a put was applied twice")
+
+    def expect_refusals(self, stream):
+        client = self.wire(self.members[0])
+        self.assertEqual(failure_of(lambda: next(stream)), NO_LEADER)
+        self.assertEqual(failure_of(lambda: client.put(b"refused/0")), REFUSED)
+        self.assertEqual(failure_of(lambda: client.range(b"start/0")), REFUSED)
+        self.assertTrue(client.range(b"start/0", serializable=True).kvs)
+        self.assertFalse(is_ready(self.members[0]))
+        self.assertEqual(self.members[0].client.request("GET", "/livez").status, 200)
+
+    def expect_clients_to_go_on(self, fault, cause):
+        """`cause` is what the member logs, or None if it does not run."""
+        failing, healthy, _ = self.members
+        template, rendered = self.root / "template", self.root / "rendered"
+        template.write_text("{{key 0}}")
+        healthy.fill("app", 1, "before")
+        lease = healthy.call("lease/grant", TTL=600)["ID"]
+        healthy.call("election/campaign", name=b64("boss"), lease=lease, value=b64("first"))
+        watch = self.background("watch", "watch", "app/0", "--rev=1").wait_for_log("before")
+        render = self.background("render", "render", "--prefix=app/", f"{template}:{rendered}")
+        elect = self.background("elect", "elect", "boss", "second")
+        render.wait_until("rendered", rendered.exists)
+        elect.wait_until("campaigned", lambda: healthy.count("boss") == 2)
+        client = self.wire(failing)
+        client.metadata = (("hasleader", "true"),)
+        stream = client.watch(key=b"quiet")
+        self.assertTrue(next(stream).created)
+
+        with fault:
+            began = time.monotonic()
+            healthy.wait_until("served", lambda: is_ready(healthy))
+            healthy.call("kv/txn", compare=[{"key": b64("app/0"), "version": 1}],
+                         success=[{"request_put": {"key": b64("app/0"), "value": b64("during")}}])
+            if cause:
+                failing.wait_for_log(f"out of service: {cause}")
+                print(f"out of service after {time.monotonic() - began:.1f} s")
+                self.expect_refusals(stream)
+                self.expect_commands("etcdctl")
+            self.expect_commands(pathlib.Path(self.server).parent / "stele")
+            others = [self.background(f"etcdctl-{i}", "watch", "app/0", "--rev=1",
+                                      program="etcdctl") for i in range(6 if cause else 0)]
+            healthy.fill("app", 1, "after")
+            healthy.call("lease/revoke", ID=lease)
+            for each in watch, *others:
+                lines = each.wait_for_log("\nafter\n").log().splitlines()
+                self.assertEqual([line for line in lines if line.isalpha() and line != "PUT"],
+                                 ["before", "during", "after"])
+            render.wait_until("rendered the change", lambda: rendered.read_text() == "after")
+            elect.wait_for_log("\nsecond\n")
+        failing.wait_until("became ready", lambda: is_ready(failing))
+        self.assertEqual(failing.count("refused"), 0)
+
+    def test_a_hung_wal(self):
+        self.only_in_the_full_form()
+        self.cluster(leads=True)
+        self.expect_clients_to_go_on(self.hung("wal"), "the disk of this member's WAL")
+
+    def test_a_leader_that_cannot_apply(self):
+        self.cluster(leads=True)
+        self.expect_clients_to_go_on(self.blocked_apply(), "this member cannot apply")
+
+    def test_an_idle_follower_that_cannot_apply(self):
+        failing = self.cluster(leads=False)[0]
+        with self.blocked_apply():
+            failing.wait_for_log("out of service: this member cannot apply")
+            self.expect_commands("etcdctl")
+
+    def test_a_member_that_is_cut_off(self):
+        relays = {}
+
+        def put_behind_a_relay(member):
+            (port,) = free_ports(1)
+            member.flags.append(f"--listen-peer-urls=http://127.0.0.1:{port}")
+            relays[member] = self.relay(port, member.peer_port)
+
+        failing = self.cluster(leads=False, prepare=put_behind_a_relay)[0]
+        conditions = dict.fromkeys(relays.values(), lambda each: owns(failing.process.pid, each))
+        conditions[relays[failing]] = lambda _: True
+        self.expect_clients_to_go_on(self.cut(conditions), "this member cannot reach a leader")
+
+    def test_a_member_that_has_lost_its_source(self):
+        (source,), relays = self.bootstrap(1), {}
+
+        def follow(member):
+            relays[member] = self.relay(source.client_port)
+            member.flags.append(f"--follow=http://127.0.0.1:{relays[member].port}")
+
+        failing = self.cluster(leads=False, prepare=follow)[0]
+        self.expect_clients_to_go_on(self.cut({relays[failing]: lambda _: True}),
+                                     "this member gets no changes")
+
+    def test_a_frozen_process(self):
+        self.only_in_the_full_form()
+        self.cluster(leads=True)
+        self.expect_clients_to_go_on(self.frozen(), None)
+
+    def expect_bounded_memory(self, fault):
+        failing, healthy, _ = self.members
+        client, process = self.wire(healthy), psutil.Process(failing.process.pid)
+        before = most = process.memory_info().rss
+        with fault:
+            for number in range(2048):
+                revision = client.put(b"large", os.urandom(1 << 20)).header.revision
+                most = max(most, process.memory_info().rss)
+                if number % 128 == 0:
+                    client.call("KV", "Compact", revision=revision)
+            failing.wait_for_log("out of service: this member cannot apply")
+        print(f"the member has grown by {(most - before) >> 20} MiB")
+        self.assertLess(most - before, 256 << 20)
+        failing.wait_until("became ready", lambda: is_ready(failing))
+        self.assertEqual(self.wire(failing).range(b"large").kvs[0].mod_revision, revision)
+
+    def test_memory_is_bounded_while_the_boot_record_hangs(self):
+        self.only_in_the_full_form()
+        self.cluster(leads=True)
+        self.expect_bounded_memory(self.blocked_apply())
+
+    def test_memory_is_bounded_while_a_flush_hangs(self):
+        self.only_in_the_full_form()
+        self.cluster(leads=False)
+        self.expect_bounded_memory(self.hung("rocksdb:high rocksdb:low files"))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--server", required=True)
+    parser.add_argument("--short", action="store_true")
+    OPTIONS, rest = parser.parse_known_args()
+    MembersTest.server = OPTIONS.server
+    unittest.main(argv=[parser.prog, *rest], verbosity=2, testLoader=ShardLoader())

@@ -1,0 +1,83 @@
+#include "src/server/api/service_gate.h"
+
+#include <gtest/gtest.h>
+
+#include "proto/rpc.pb.h"
+
+namespace stele::server {
+namespace {
+
+using absl::Seconds;
+
+Outage OutageAt(const ServiceSigns& signs, Outage before = Outage::kNone,
+                absl::Duration election_timeout = Seconds(1)) {
+  return DecideService({.outage = before}, signs, election_timeout).outage;
+}
+
+ServiceSigns LeaderlessFor(absl::Duration time) {
+  return {.no_leader = time, .unconfirmed = time, .log_lag = time, .store_lag = time};
+}
+
+TEST(ServiceStateTest, EachLastingCauseIsAnOutage) {
+  EXPECT_EQ(OutageAt({.wal_job = Seconds(9)}), Outage::kWal);
+  EXPECT_EQ(OutageAt({.apply_blocked = Seconds(5)}), Outage::kApply);
+  EXPECT_EQ(OutageAt(LeaderlessFor(Seconds(5))), Outage::kNoLeader);
+  EXPECT_EQ(OutageAt({.log_lag = Seconds(5)}), Outage::kBehind);
+  EXPECT_EQ(OutageAt({.store_lag = Seconds(30)}), Outage::kBehind);
+  EXPECT_EQ(DecideService({}, {.no_source = Seconds(5)}, Seconds(1)),
+            (ServiceState{Outage::kNoSource, Outage::kNoSource, true}));
+}
+
+TEST(ServiceStateTest, AnElectionASlowSyncAndALargeDeleteAreNone) {
+  EXPECT_EQ(OutageAt(LeaderlessFor(Seconds(4)), Outage::kNone, Seconds(0.1)), Outage::kNone);
+  EXPECT_EQ(OutageAt(LeaderlessFor(Seconds(20)), Outage::kNone, Seconds(5)), Outage::kNone);
+  EXPECT_EQ(DecideService({}, {.wal_job = Seconds(8), .store_lag = Seconds(20)}, Seconds(1)),
+            ServiceState());
+}
+
+TEST(ServiceStateTest, ProbesAndStreamsFailBeforeRequestsDo) {
+  EXPECT_EQ(DecideService({}, LeaderlessFor(Seconds(3)), Seconds(1)),
+            ServiceState{.ends_leader_streams = true});
+  EXPECT_EQ(DecideService({}, {.apply_blocked = Seconds(2)}, Seconds(1)),
+            ServiceState{.not_ready = Outage::kApply});
+}
+
+TEST(ServiceStateTest, ADiskIsNamedBeforeTheLeaderThatItHasCost) {
+  ServiceSigns signs = LeaderlessFor(Seconds(5));
+  signs.apply_blocked = Seconds(5);
+  EXPECT_EQ(OutageAt(signs), Outage::kApply);
+  signs.wal_job = Seconds(5);
+  EXPECT_EQ(OutageAt(signs), Outage::kWal);
+}
+
+TEST(ServiceStateTest, AMemberReturnsWhenItHasCaughtUp) {
+  EXPECT_EQ(OutageAt({.store_lag = Seconds(3)}, Outage::kApply), Outage::kBehind);
+  EXPECT_EQ(OutageAt({.store_lag = Seconds(1)}, Outage::kBehind), Outage::kNone);
+}
+
+TEST(ServiceGateTest, RefusesWhatNeedsTheClusterOrTheDisk) {
+  const auto serves = [](const google::protobuf::Message& request, Outage outage) {
+    return CheckInService(request, {.outage = outage}).ok();
+  };
+  etcdserverpb::TxnRequest txn;
+  txn.add_success()->mutable_request_range()->set_serializable(true);
+  EXPECT_TRUE(serves(txn, Outage::kWal));
+  txn.add_failure()->mutable_request_put();
+  EXPECT_FALSE(serves(txn, Outage::kWal));
+  EXPECT_FALSE(serves(etcdserverpb::RangeRequest(), Outage::kBehind));
+  EXPECT_TRUE(serves(etcdserverpb::SnapshotRequest(), Outage::kNoLeader));
+  EXPECT_FALSE(serves(etcdserverpb::SnapshotRequest(), Outage::kApply));
+  EXPECT_TRUE(serves(etcdserverpb::AuthenticateRequest(), Outage::kNoSource));
+}
+
+TEST(ServiceGateTest, AdmitsAWatchThatHasNoOtherEndpoint) {
+  WatchRedirects redirects;
+  EXPECT_FALSE(redirects.Check("a:1", Seconds(10)).ok());
+  EXPECT_FALSE(redirects.Check("a:1", Seconds(10.4)).ok());
+  EXPECT_TRUE(redirects.Check("a:1", Seconds(10.6)).ok());
+  EXPECT_FALSE(redirects.Check("b:1", Seconds(10.6)).ok());
+  EXPECT_FALSE(redirects.Check("a:1", Seconds(12)).ok());
+}
+
+}  // namespace
+}  // namespace stele::server
