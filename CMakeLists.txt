@@ -13,6 +13,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 
 option(STELE_SLOW_CHECKS "Check invariants whose cost grows with the data" OFF)
+option(STELE_FLEET "stele-agent, and the commands fleet and reboot-lock" ON)
 option(STELE_FUZZ "Only the fuzzers, for libFuzzer: the preset fuzz" OFF)
 option(STELE_PROGRAMS_ONLY "No tests, benchmarks or examples; the presets turn this off" ON)
 set(STELE_SANITIZE "" CACHE STRING "Sanitizers for our code: address,undefined or thread")
@@ -81,7 +82,7 @@ add_subdirectory(tests)
 add_subdirectory(bench)
 
 # All that debian/ puts into packages.
-if(NOT STELE_WITHOUT_GRPC)
+if(STELE_FLEET AND NOT STELE_WITHOUT_GRPC)
   add_custom_target(stele_package ALL DEPENDS steled stele stele-agent stele-bench stele-conformance
                     stele_manual)
 endif()

@@ -1,7 +1,7 @@
 add_subdirectory(load)
 add_subdirectory(micro EXCLUDE_FROM_ALL)
 add_subdirectory(paths)
-if(NOT STELE_WITHOUT_GRPC)
+if(STELE_FLEET AND NOT STELE_WITHOUT_GRPC)
   add_subdirectory(fleet)
 endif()
 

@@ -10,7 +10,13 @@ add_subdirectory(server)
 add_subdirectory(client)
 add_subdirectory(command)
 add_subdirectory(http)
-add_subdirectory(fleet)
+add_subdirectory(system)
+add_subdirectory(checks)
+add_subdirectory(records)
+add_subdirectory(discovery)
+if(STELE_FLEET)
+  add_subdirectory(fleet)
+endif()
 add_subdirectory(stele)
 
 stele_share_headers(
@@ -18,4 +24,4 @@ stele_share_headers(
   stele_audit stele_api stele_replication stele_watch stele_lease stele_membership stele_maintenance
   stele_peer stele_monitoring stele_flags stele_recovery stele_enrolment stele_node steled
   stele_archive stele_server_backup stele_quota
-  stele_command stele_cli stele_offline stele_fleet_client stele_history_plans stele_extensions stele)
+  stele_command stele_cli stele_offline stele_records stele_history_plans stele_extensions stele)

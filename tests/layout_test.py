@@ -22,6 +22,7 @@ def folder_order():
 
 # What the order alone does not express: the first line that fits a file lists all it may include.
 COMMANDS = ("src/command/", "src/client/", "src/pki/", "src/text/", "src/base/")
+SHARED_WITH_FLEET = ("src/system/", "src/checks/", "src/records/", "src/discovery/")
 ALLOWED = {
     "src/text/": ("src/text/",),
     "src/pki/": ("src/pki/", "src/text/", "src/base/"),
@@ -29,7 +30,8 @@ ALLOWED = {
     "src/command/": COMMANDS,
     "src/http/": ("src/http/", "src/base/"),
     "src/curl/": ("src/curl/",),
-    "src/fleet/": ("src/fleet/", "src/curl/", "src/http/", *COMMANDS),
+    **{folder: (*SHARED_WITH_FLEET, "src/curl/", *COMMANDS) for folder in SHARED_WITH_FLEET},
+    "src/fleet/": ("src/fleet/", "src/curl/", "src/http/", *SHARED_WITH_FLEET, *COMMANDS),
     "src/stele/values/": ("src/stele/values/", "src/text/"),
     "src/stele/history/": ("src/stele/", *COMMANDS),
     "src/stele/status/": ("src/stele/", *COMMANDS),
@@ -37,7 +39,8 @@ ALLOWED = {
                            *COMMANDS),
     "src/stele/backup/": ("src/stele/", "src/archive/", "src/storage/", *COMMANDS),
     "src/stele/etcd/": ("src/stele/", *COMMANDS),
-    "src/stele/": ("src/stele/", "src/fleet/", "src/http/", *COMMANDS),
+    "src/stele/fleet/": ("src/stele/", "src/fleet/", "src/http/", *SHARED_WITH_FLEET, *COMMANDS),
+    "src/stele/": ("src/stele/", "src/http/", *SHARED_WITH_FLEET, *COMMANDS),
 }
 
 
@@ -85,7 +88,9 @@ class LayoutTest(unittest.TestCase):
                                ("src/raft/core.cc", "src/storage/log_store.h"),
                                ("src/client/client.cc", "src/server/rpc/call.h"),
                                ("src/fleet/model/job.cc", "src/storage/log_store.h"),
-                               ("src/fleet/model/job.cc", "src/fleet/store/store.h"),
+                               ("src/fleet/model/job.cc", "src/fleet/store/fleet_state.h"),
+                               ("src/stele/delivery/feed.cc", "src/fleet/model/job.h"),
+                               ("src/stele/console/api.cc", "src/stele/fleet/commands.h"),
                                ("src/http/server.cc", "src/client/client.h"),
                                ("src/client/client.cc", "src/storage/log_store.h"),
                                ("src/stele/offline/snapshot_file.cc", "src/server/rpc/call.h"),

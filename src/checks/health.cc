@@ -1,4 +1,4 @@
-#include "src/fleet/agent/health.h"
+#include "src/checks/health.h"
 
 #include <algorithm>
 
@@ -12,19 +12,18 @@ constexpr absl::Duration kMaxStartInterval = absl::Seconds(2);
 
 }  // namespace
 
-Health::Health(const ContainerSpec& spec, Uptime started_at, bool has_data)
-    : is_explicit_(!spec.health.command.empty() || !spec.health.http_path.empty()),
+Health::Health(const HealthRules& rules, Uptime started_at, bool has_data)
+    : is_explicit_(rules.is_explicit),
       is_spared_(has_data),
-      interval_(is_explicit_ ? spec.health.interval : kPortInterval),
-      retries_(is_explicit_ ? spec.health.retries : kPortRetries),
+      interval_(is_explicit_ ? rules.interval : kPortInterval),
+      retries_(is_explicit_ ? rules.retries : kPortRetries),
       start_interval_(kFirstCheckPause),
-      start_deadline_(started_at + (is_explicit_ ? spec.health.start_period + retries_ * interval_
-                                                 : spec.ready_timeout)),
+      start_deadline_(started_at + (is_explicit_ ? rules.start_period + retries_ * interval_
+                                                 : rules.ready_timeout)),
       check_at_(started_at),
       ready_since_(started_at) {
-  if (has_data) start_deadline_ = std::max(start_deadline_, started_at + spec.ready_timeout);
-  const bool has_port = std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0;
-  if (spec.health.disabled || !(is_explicit_ || has_port)) {
+  if (has_data) start_deadline_ = std::max(start_deadline_, started_at + rules.ready_timeout);
+  if (!rules.has_check) {
     check_at_ = kNever;
     verdict_ = Verdict::kReady;
   }

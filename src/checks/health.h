@@ -5,9 +5,18 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/fleet/agent/machine.h"
+#include "src/system/uptime.h"
 
 namespace stele::fleet {
+
+struct HealthRules {
+  bool has_check = true;
+  bool is_explicit = true;  // false if only a port is tried
+  absl::Duration interval = {};
+  int64_t retries = 0;
+  absl::Duration start_period = {};   // of an explicit check
+  absl::Duration ready_timeout = {};  // without an explicit check, or with data
+};
 
 class Health {
  public:
@@ -21,7 +30,7 @@ class Health {
 
   // A container with data may be setting it up or recovering it, so it is never kFailing before it
   // has been ready.
-  Health(const ContainerSpec& spec, Uptime started_at, bool has_data = false);
+  Health(const HealthRules& rules, Uptime started_at, bool has_data = false);
 
   // kNever while a check is under way, and for a container that needs none.
   Uptime check_at() const { return check_at_; }

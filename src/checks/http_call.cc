@@ -1,4 +1,4 @@
-#include "src/fleet/engine/http_call.h"
+#include "src/checks/http_call.h"
 
 #include <curl/curl.h>
 

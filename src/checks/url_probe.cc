@@ -1,7 +1,7 @@
-#include "src/fleet/engine/url_probe.h"
+#include "src/checks/url_probe.h"
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/engine/http_call.h"
+#include "src/checks/http_call.h"
 
 namespace stele::fleet {
 

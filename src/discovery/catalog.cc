@@ -1,13 +1,15 @@
-#include "src/fleet/discovery/catalog.h"
+#include "src/discovery/catalog.h"
 
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/model/json_record.h"
-#include "src/fleet/model/service.h"
-#include "src/fleet/model/text.h"
+#include "src/discovery/service.h"
+#include "src/text/json_fields.h"
 
 namespace stele::fleet {
+
+using text::Json;
+using text::JsonText;
 
 Catalog::Catalog(std::string domain)  // NOLINT(performance-unnecessary-value-param)
     : domain_(NameOfPath(PathOfName(domain))) {}

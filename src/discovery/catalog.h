@@ -11,9 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "src/fleet/discovery/service_record.h"
-#include "src/fleet/model/job.h"
-#include "src/fleet/store/store.h"
+#include "src/discovery/service_record.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

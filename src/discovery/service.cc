@@ -1,4 +1,4 @@
-#include "src/fleet/model/service.h"
+#include "src/discovery/service.h"
 
 #include <nlohmann/json.hpp>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "src/fleet/discovery/service_record.h"
+#include "src/discovery/service_record.h"
 
 #include <arpa/inet.h>
 
@@ -10,11 +10,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "src/fleet/model/json_record.h"
-#include "src/fleet/model/text.h"
-#include "src/fleet/model/validation.h"
+#include "src/text/json_fields.h"
 
 namespace stele::fleet {
+
+using text::FromJson;
+using text::Json;
+
 namespace {
 
 constexpr size_t kMaxDnsLabel = 63;

@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/fleet/model/job.h"
-#include "src/fleet/model/service.h"
+#include "src/discovery/notation.h"
+#include "src/discovery/service.h"
 
 namespace stele::fleet {
 

@@ -1,4 +1,4 @@
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 #include <chrono>
 #include <condition_variable>

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::client {
 class Client;

@@ -1,4 +1,4 @@
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 #include <iterator>
 

@@ -6,28 +6,82 @@
 #include "src/stele/cluster/commands.h"
 #include "src/stele/console/commands.h"
 #include "src/stele/delivery/commands.h"
-#include "src/stele/fleet/commands.h"
-#include "src/stele/fleet/status_section.h"
 #include "src/stele/follow/commands.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/quota/commands.h"
+#include "src/stele/service/commands.h"
 #include "src/stele/status/commands.h"
 
+#ifdef STELE_FLEET
+#include "src/stele/fleet/commands.h"
+#include "src/stele/fleet/console_calls.h"
+#include "src/stele/fleet/status_section.h"
+#endif
+
 namespace stele::cli {
+namespace {
+
+// All that the fleet adds to the program.
+struct FleetParts {
+  std::vector<Command> (*commands)();
+  std::vector<Command> (*reboot_lock_commands)();
+  status::ReadFleet read_status;
+  console::MakeCalls console_calls;
+};
+
+#ifdef STELE_FLEET
+constexpr FleetParts kFleet = {fleet::Commands, fleet::RebootLockCommands, fleet::ReadStatusSection,
+                               console::FleetCalls};
+#else
+std::vector<Command> NoCommands() { return {}; }
+
+std::optional<status::FleetSection> NoSection(client::Client& /*client*/) { return std::nullopt; }
+
+console::AddedCalls RefusedCalls(const Session& /*session*/, const client::Caller& /*caller*/) {
+  console::AddedCalls calls;
+  for (const char* name : {"fleet", "fleet-lists", "fleet-events", "fleet-logs"}) {
+    calls[name] = [](console::Fields& /*fields*/) {
+      return absl::InvalidArgumentError("this stele was built without the fleet");
+    };
+  }
+  return calls;
+}
+
+constexpr FleetParts kFleet = {NoCommands, NoCommands, NoSection, RefusedCalls};
+#endif
+
+}  // namespace
 
 std::vector<Command> ExtensionCommands() {
   std::vector<Command> commands;
   auto* const file_commands = +[] { return history::FileCommands(delivery::AwaitRollouts); };
-  auto* const status_commands = +[] { return status::StatusCommands(fleet::ReadStatusSection); };
-  for (auto* group :
-       {history::HistoryCommands,  history::UndoCommands,   file_commands,
-        history::EditCommands,     delivery::ExecCommands,  delivery::RenderCommands,
-        delivery::RolloutCommands, status_commands,         status::TopCommands,
-        status::ListCommands,      console::Commands,       fleet::Commands,
-        backup::Commands,          quota::Commands,         cluster::InviteCommands,
-        cluster::CertCommands,     cluster::RenewCommands,  cluster::RevokeCommands,
-        cluster::RotateCommands,   cluster::PolicyCommands, cluster::ClusterAuthCommands,
-        cluster::FinalizeCommands, follow::Commands}) {
+  auto* const status_commands = +[] { return status::StatusCommands(kFleet.read_status); };
+  auto* const console_commands = +[] { return console::Commands(kFleet.console_calls); };
+  for (auto* group : {history::HistoryCommands,
+                      history::UndoCommands,
+                      file_commands,
+                      history::EditCommands,
+                      delivery::ExecCommands,
+                      delivery::RenderCommands,
+                      delivery::RolloutCommands,
+                      status_commands,
+                      status::TopCommands,
+                      status::ListCommands,
+                      console_commands,
+                      kFleet.commands,
+                      fleet::ServiceCommands,
+                      kFleet.reboot_lock_commands,
+                      backup::Commands,
+                      quota::Commands,
+                      cluster::InviteCommands,
+                      cluster::CertCommands,
+                      cluster::RenewCommands,
+                      cluster::RevokeCommands,
+                      cluster::RotateCommands,
+                      cluster::PolicyCommands,
+                      cluster::ClusterAuthCommands,
+                      cluster::FinalizeCommands,
+                      follow::Commands}) {
     for (Command& command : group()) commands.push_back(std::move(command));
   }
   return commands;

@@ -1,4 +1,4 @@
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 #include <fcntl.h>
 

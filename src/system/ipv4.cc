@@ -1,4 +1,4 @@
-#include "src/fleet/system/ipv4.h"
+#include "src/system/ipv4.h"
 
 #include <arpa/inet.h>
 

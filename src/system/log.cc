@@ -1,4 +1,4 @@
-#include "src/fleet/system/log.h"
+#include "src/system/log.h"
 
 #include <cstdio>
 

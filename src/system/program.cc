@@ -1,4 +1,4 @@
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -20,7 +20,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/spawn.h"
 #include "src/client/boot_time.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

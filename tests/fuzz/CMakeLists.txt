@@ -6,9 +6,12 @@ if(NOT STELE_WITHOUT_GRPC)
   list(APPEND targets cli watch)
   list(APPEND libraries stele_cli)
   # These link none of the server's code.
-  set(parser_targets compose dns env_file fleet_record join key_file template time_text value_view)
-  set(parser_libraries stele_fleet_compose stele_fleet_dns stele_fleet_update stele_history_commands
-      stele_delivery stele_pki)
+  set(parser_targets join key_file template time_text value_view)
+  set(parser_libraries stele_history_commands stele_delivery stele_pki)
+  if(STELE_FLEET)
+    list(APPEND parser_targets compose dns env_file fleet_record)
+    list(APPEND parser_libraries stele_fleet_compose stele_fleet_dns stele_fleet_update)
+  endif()
 endif()
 
 if(NOT STELE_FUZZ)

@@ -35,8 +35,10 @@ stele_manual_file(stele.1 COMPONENT client DESTINATION man/man1 COMMAND stele_pa
 
 add_executable(help_page help_page.cc)
 target_link_libraries(help_page PRIVATE stele_manual_page)
-stele_manual_file(stele-agent.1 COMPONENT agent DESTINATION man/man1
-  COMMAND stele-agent --help | $<TARGET_FILE:help_page> stele-agent "runs the containers of a fleet")
+if(STELE_FLEET)
+  stele_manual_file(stele-agent.1 COMPONENT agent DESTINATION man/man1
+    COMMAND stele-agent --help | $<TARGET_FILE:help_page> stele-agent "runs the containers of a fleet")
+endif()
 if(NOT STELE_PROGRAMS_ONLY)
   stele_manual_file(stele-bench.1 COMPONENT client DESTINATION man/man1
     COMMAND stele-bench --help | $<TARGET_FILE:help_page> stele-bench "loads a server of the etcd v3 API")

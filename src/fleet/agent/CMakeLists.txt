@@ -1,5 +1,5 @@
 stele_library(stele_fleet_agent
-  SOURCES agent.cc engine.cc health.cc instance_runner.cc instance_steps.cc presence.cc
+  SOURCES agent.cc engine.cc instance_runner.cc instance_steps.cc presence.cc
           reporter.cc scheduler_loop.cc supervisor.cc volume_keeper.cc continuity.cc guarded_feed.cc
-  LIBS stele_fleet_scheduler)
+  LIBS stele_checks stele_fleet_scheduler)
 stele_optimize(1 stele_fleet_agent)

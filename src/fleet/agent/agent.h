@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "src/discovery/service.h"
 #include "src/fleet/agent/engine.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/agent/presence.h"
@@ -14,8 +15,7 @@
 #include "src/fleet/agent/scheduler_loop.h"
 #include "src/fleet/agent/supervisor.h"
 #include "src/fleet/agent/volume_keeper.h"
-#include "src/fleet/model/service.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "src/fleet/model/host.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -5,9 +5,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/discovery/service.h"
+#include "src/fleet/agent/health_rules.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
-#include "src/fleet/model/service.h"
 
 namespace stele::fleet::instance {
 namespace {
@@ -178,7 +179,8 @@ class Decider {
     status.has_run = true;
     status.cannot_start = false;
     if (!life_.health) {
-      life_.health.emplace(CheckedSpec(assignment_->container, *life_.container), tick_.uptime,
+      life_.health.emplace(HealthRulesOf(CheckedSpec(assignment_->container, *life_.container)),
+                           tick_.uptime,
                            !assignment_->container.disposable && !LabelsFor(*assignment_).empty());
     }
     Health& health = *life_.health;

@@ -17,8 +17,8 @@
 #include <optional>
 #include <string>
 
+#include "src/checks/health.h"
 #include "src/fleet/agent/engine.h"
-#include "src/fleet/agent/health.h"
 #include "src/fleet/agent/machine.h"
 
 namespace stele::fleet::instance {

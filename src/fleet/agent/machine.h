@@ -8,12 +8,9 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/fleet/model/host.h"
+#include "src/system/uptime.h"
 
 namespace stele::fleet {
-
-// A point in time on CLOCK_BOOTTIME, which nobody can set.
-using Uptime = absl::Duration;
-inline constexpr Uptime kNever = absl::InfiniteDuration();
 
 // The present during one step of the agent, and when the next step is due.
 struct Tick {

@@ -6,7 +6,7 @@
 
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

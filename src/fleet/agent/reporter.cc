@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/discovery/service.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
-#include "src/fleet/model/service.h"
 
 namespace stele::fleet {
 namespace {

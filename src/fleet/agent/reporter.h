@@ -7,7 +7,7 @@
 #include <string>
 
 #include "src/fleet/agent/machine.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -13,11 +13,11 @@
 #include "src/base/prefix.h"
 #include "src/command/interrupt.h"
 #include "src/command/join_calls.h"
-#include "src/fleet/system/log.h"
 #include "src/pki/address.h"
 #include "src/pki/authorities.h"
 #include "src/pki/key_pair.h"
 #include "src/pki/private_file.h"
+#include "src/system/log.h"
 #include "src/text/time_text.h"
 
 namespace stele::fleet {

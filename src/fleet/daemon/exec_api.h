@@ -7,8 +7,8 @@
 #include <string>
 
 #include "src/fleet/engine/exec_session.h"
-#include "src/fleet/store/client_calls.h"
 #include "src/http/server.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

@@ -12,8 +12,8 @@
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/log.h"
+#include "src/system/files.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

@@ -10,7 +10,7 @@
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/fleet/system/log.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

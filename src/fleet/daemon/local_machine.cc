@@ -15,8 +15,8 @@
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/log.h"
+#include "src/system/files.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

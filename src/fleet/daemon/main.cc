@@ -30,10 +30,10 @@
 #include "src/fleet/network/keeper.h"
 #include "src/fleet/network/removal.h"
 #include "src/fleet/runtime/client_store.h"
-#include "src/fleet/system/log.h"
 #include "src/fleet/tls/orderer.h"
 #include "src/fleet/transfer/chores.h"
 #include "src/fleet/update/updater.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

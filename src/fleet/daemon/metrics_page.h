@@ -5,7 +5,7 @@
 #include <string>
 
 #include "src/fleet/agent/machine.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

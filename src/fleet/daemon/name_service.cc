@@ -10,8 +10,8 @@
 #include "src/fleet/discovery/dns_standby.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/mirror.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/log.h"
+#include "src/system/files.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/fleet/model/network.h"
-#include "src/fleet/system/ipv4.h"
+#include "src/system/ipv4.h"
 
 namespace stele::fleet {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "src/fleet/discovery/catalog.h"
+#include "src/discovery/catalog.h"
 
 namespace stele::fleet::dns {
 

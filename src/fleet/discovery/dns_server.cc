@@ -17,7 +17,7 @@
 #include "src/fleet/discovery/dns_socket.h"
 #include "src/fleet/discovery/local_networks.h"
 #include "src/fleet/discovery/reply_budget.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace dns {

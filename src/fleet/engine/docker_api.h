@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "src/checks/http_call.h"
 #include "src/fleet/engine/docker_json.h"
-#include "src/fleet/engine/http_call.h"
 
 namespace stele::fleet {
 

@@ -15,7 +15,7 @@
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

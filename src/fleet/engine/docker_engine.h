@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
+#include "src/checks/http_call.h"
 #include "src/fleet/agent/engine.h"
 #include "src/fleet/engine/docker_api.h"
 #include "src/fleet/engine/docker_json.h"
-#include "src/fleet/engine/http_call.h"
 #include "src/fleet/engine/image_store.h"
 #include "src/fleet/engine/instance_files.h"
 #include "src/fleet/engine/volume_disk.h"

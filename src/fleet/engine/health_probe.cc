@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/engine/url_probe.h"
+#include "src/checks/url_probe.h"
 #include "src/fleet/model/text.h"
 
 namespace stele::fleet {

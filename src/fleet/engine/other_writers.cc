@@ -7,7 +7,7 @@
 #include "absl/strings/strip.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
-#include "src/fleet/system/log.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

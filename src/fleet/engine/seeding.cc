@@ -11,8 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/log.h"
+#include "src/system/files.h"
+#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

@@ -16,7 +16,7 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -11,8 +11,8 @@
 #include <ctime>
 
 #include "src/base/descriptor.h"
-#include "src/fleet/fence/deadline.h"
 #include "src/fleet/fence/protocol.h"
+#include "src/system/deadline.h"
 
 namespace {
 

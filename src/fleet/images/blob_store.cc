@@ -13,7 +13,7 @@
 #include "src/base/openssl_types.h"
 #include "src/command/go_text.h"
 #include "src/fleet/images/gzip_file.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 
 namespace stele::fleet {
 

@@ -7,7 +7,7 @@
 #include "src/client/boot_time.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 namespace {

@@ -10,7 +10,7 @@
 #include "src/fleet/engine/registry_auth.h"
 #include "src/fleet/images/gzip_file.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -10,7 +10,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

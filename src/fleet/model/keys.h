@@ -3,9 +3,10 @@
 
 #include <string>
 
+#include "src/records/fleet_root.h"
+
 namespace stele::fleet {
 
-inline constexpr char kRoot[] = "/stele/fleet/";
 inline constexpr char kJobsPrefix[] = "/stele/fleet/jobs/";
 inline constexpr char kHostsPrefix[] = "/stele/fleet/hosts/";
 inline constexpr char kStatusPrefix[] = "/stele/fleet/status/";

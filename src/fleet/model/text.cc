@@ -11,7 +11,6 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "src/text/time_text.h"
 
 namespace stele::fleet {
 namespace {
@@ -85,12 +84,6 @@ absl::StatusOr<int64_t> ParseCpus(const std::string& text) {
 
 std::string CpusText(int64_t millis) { return absl::StrCat(static_cast<double>(millis) / 1000); }
 
-absl::StatusOr<absl::Duration> ParseTimeSpan(const std::string& text) {
-  absl::StatusOr<absl::Duration> span = text::ParseDuration(text);
-  if (!span.ok() || *span <= 100 * 365 * absl::Hours(24)) return span;
-  return NotA(text, "usable: a duration is at most 100 years");
-}
-
 absl::StatusOr<std::vector<Port>> ParsePorts(const std::string& text) {
   constexpr int64_t kMaxRange = 1000;
   const Words halves = absl::StrSplit(Trimmed(text), absl::MaxSplits('/', 1));
@@ -151,11 +144,6 @@ absl::StatusOr<Constraint> ParseConstraint(const std::string& text) {
   if (name.empty()) return NotA(text, "a constraint such as zone==a or node.hostname!=h1");
   const std::string value(absl::StripPrefix(absl::string_view(text).substr(equals + 1), "="));
   return Constraint{AttributeNamed(name), Trimmed(value), negated};
-}
-
-std::string HostAndPort(const std::string& host, int64_t port) {
-  const bool is_ipv6 = host.find(':') != std::string::npos;
-  return absl::StrCat(is_ipv6 ? "[" : "", host, is_ipv6 ? "]:" : ":", port);
 }
 
 }  // namespace stele::fleet

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/discovery/notation.h"
 #include "src/fleet/model/job.h"
 #include "src/text/printable.h"
 
@@ -24,9 +25,6 @@ std::string MemoryText(int64_t bytes);
 absl::StatusOr<int64_t> ParseCpus(const std::string& text);
 std::string CpusText(int64_t millis);
 
-// text::ParseDuration, up to 100 years.
-absl::StatusOr<absl::Duration> ParseTimeSpan(const std::string& text);
-
 // `8000`, `8080:8000`, `127.0.0.1:8080:8000/udp`, `[::1]::8000`, `9000-9002:8000-8002`.
 absl::StatusOr<std::vector<Port>> ParsePorts(const std::string& text);
 
@@ -37,9 +35,6 @@ absl::StatusOr<Mount> ParseMount(const std::string& text);
 absl::StatusOr<Constraint> ParseConstraint(const std::string& text);
 // The left side of a constraint, as an attribute (see Constraint).
 std::string AttributeNamed(const std::string& name);
-
-// `10.0.0.1:80`, `[fd00::1]:80`.
-std::string HostAndPort(const std::string& host, int64_t port);
 
 // The lexically normal form of the path.
 std::string WithoutTrailingSlash(const std::string& path);

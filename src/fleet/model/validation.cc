@@ -1,7 +1,5 @@
 #include "src/fleet/model/validation.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -57,19 +55,6 @@ class Rules {
   absl::Status status_;
   size_t bytes_ = 0;
 };
-
-bool IsName(const std::string& name, std::string_view punctuation, size_t max_size) {
-  const auto allowed = [punctuation](unsigned char c) {
-    return absl::ascii_isalnum(c) || punctuation.find(static_cast<char>(c)) != std::string::npos;
-  };
-  return !name.empty() && name.size() <= max_size &&
-         absl::ascii_isalnum(static_cast<unsigned char>(name[0])) &&
-         std::ranges::all_of(name, allowed);
-}
-
-bool IsLowerCaseLabel(const std::string& name, size_t max_size) {
-  return IsName(name, "-_", max_size) && name == absl::AsciiStrToLower(name);
-}
 
 // podman reads `dir:/path` and its like from the host's files.
 bool IsImageReference(const std::string& image) {
@@ -356,24 +341,11 @@ void CheckName(const std::string& name, const JobSpec& spec, Rules& rules) {
 
 }  // namespace
 
-absl::Status ValidateJobName(const std::string& name) {
-  if (IsLowerCaseLabel(name, kMaxJobName)) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("name ", Quoted(name), " must have 1 to ", kMaxJobName,
-                   " lower-case letters, digits, `-` or `_`, and start with a letter or digit"));
-}
-
 absl::Status ValidateHostName(const std::string& name) {
   if (IsName(name, "._-", kMaxName)) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("host name ", Quoted(name), " must have 1 to ", kMaxName,
                    " letters, digits, `.`, `-` or `_`, and start with a letter or digit"));
-}
-
-bool IsIpAddress(const std::string& text) {
-  in6_addr parsed = {};
-  return text.find('\0') == std::string::npos && (inet_pton(AF_INET, text.c_str(), &parsed) == 1 ||
-                                                  inet_pton(AF_INET6, text.c_str(), &parsed) == 1);
 }
 
 absl::Status Validate(const ContainerSpec& spec) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "src/discovery/notation.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/job.h"
 #include "src/fleet/model/network.h"
@@ -12,21 +13,15 @@
 namespace stele::fleet {
 
 inline constexpr int64_t kMaxCount = 100'000;
-// Leaves room for the slot and the suffix of an instance ID in one DNS label.
-inline constexpr size_t kMaxJobName = 40;
 // Of the files that are sent with one job. Two versions of it must fit into a request.
 inline constexpr size_t kMaxFileBytes = 256 << 10;
 
-// For jobs and services: lower-case letters, digits, `-` and `_`.
-absl::Status ValidateJobName(const std::string& name);
 // Letters, digits, `.`, `-` and `_`.
 absl::Status ValidateHostName(const std::string& name);
 // Without a digest.
 absl::Status ValidateImageName(const std::string& name);
 // It may start with `*.`.
 absl::Status ValidateDomainName(const std::string& name);
-
-bool IsIpAddress(const std::string& text);
 
 absl::Status Validate(const ContainerSpec& spec);
 absl::Status Validate(const JobSpec& spec);

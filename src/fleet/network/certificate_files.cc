@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "src/fleet/network/plan.h"
-#include "src/fleet/system/files.h"
 #include "src/fleet/tls/pem.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::network {
 

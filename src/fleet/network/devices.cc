@@ -3,7 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/tool.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

@@ -15,7 +15,7 @@
 #include "src/fleet/network/overlap.h"
 #include "src/fleet/network/ruleset.h"
 #include "src/fleet/network/tool.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "src/fleet/model/network.h"
-#include "src/fleet/system/ipv4.h"
+#include "src/system/ipv4.h"
 
 namespace stele::fleet::network {
 

@@ -5,7 +5,7 @@
 #include "src/client/boot_time.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "src/discovery/catalog.h"
 #include "src/fleet/agent/machine.h"
-#include "src/fleet/discovery/catalog.h"
 #include "src/fleet/network/view.h"
 
 namespace stele::fleet::network {

@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "src/fleet/network/proxy_config.h"
 #include "src/fleet/network/tool.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

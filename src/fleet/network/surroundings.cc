@@ -7,7 +7,7 @@
 #include "src/client/endpoints.h"
 #include "src/fleet/discovery/dns_server.h"
 #include "src/fleet/network/overlap.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

@@ -43,12 +43,6 @@ bool IsLoopbackHost(const std::string& host) {
          (IsIpAddress(address) && address.starts_with("127."));
 }
 
-std::string OwnHostName() {
-  std::array<char, NI_MAXHOST> name = {};
-  gethostname(name.data(), name.size() - 1);
-  return name.data();
-}
-
 Words OwnAddresses() {
   Words addresses = {OwnHostName()};
   ifaddrs* first = nullptr;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "src/fleet/model/job.h"
+#include "src/system/host_name.h"
 
 namespace stele::fleet::reboot {
 
@@ -12,8 +13,6 @@ std::string CanonicalAddress(const std::string& text);
 
 // Loopback names and addresses identify no host.
 bool IsLoopbackHost(const std::string& host);
-
-std::string OwnHostName();
 
 // This host's name, and its addresses except loopback and link-local ones.
 Words OwnAddresses();

@@ -4,7 +4,7 @@
 #include "absl/time/clock.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/window.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet::reboot {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "src/fleet/runtime/threads.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/store/store.h"
+#include "src/records/client_calls.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

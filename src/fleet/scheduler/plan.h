@@ -12,7 +12,7 @@
 
 #include "absl/time/time.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -12,8 +12,8 @@
 #include "src/fleet/model/image.h"
 #include "src/fleet/model/job.h"
 #include "src/fleet/model/network.h"
-#include "src/fleet/store/store.h"
 #include "src/fleet/store/tls_records.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

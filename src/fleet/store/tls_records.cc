@@ -6,7 +6,7 @@
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/fleet/system/ipv4.h"
+#include "src/system/ipv4.h"
 
 namespace stele::fleet {
 

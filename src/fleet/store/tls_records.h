@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "src/fleet/model/network.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 
 namespace stele::fleet {
 

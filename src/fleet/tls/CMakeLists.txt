@@ -4,5 +4,5 @@ stele_library(stele_fleet_pem SOURCES pem.cc LIBS stele_fleet_store stele_base s
 # The agent's side.
 stele_library(stele_fleet_orderer
   SOURCES lego.cc order_attempt.cc orderer.cc
-  LIBS stele_fleet_renewal stele_fleet_pem stele_fleet_client)
+  LIBS stele_fleet_renewal stele_fleet_pem stele_fleet_store)
 stele_optimize(0 stele_fleet_renewal stele_fleet_pem stele_fleet_orderer)

@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/program.h"
+#include "src/system/files.h"
+#include "src/system/program.h"
 
 namespace stele::fleet::tls {
 

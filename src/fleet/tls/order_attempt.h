@@ -6,8 +6,8 @@
 #include <string>
 
 #include "src/fleet/model/secret_key.h"
-#include "src/fleet/store/client_calls.h"
 #include "src/fleet/store/tls_records.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet::tls {
 

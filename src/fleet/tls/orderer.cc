@@ -4,7 +4,7 @@
 
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 
 namespace stele::fleet::tls {
 namespace {

@@ -23,11 +23,11 @@
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/system/files.h"
 #include "src/fleet/transfer/known_repository.h"
 #include "src/fleet/transfer/restic.h"
 #include "src/fleet/transfer/tree_stream.h"
+#include "src/records/client_calls.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

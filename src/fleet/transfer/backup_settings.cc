@@ -10,8 +10,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "src/fleet/model/secret_key.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/program.h"
+#include "src/system/files.h"
+#include "src/system/program.h"
 
 namespace stele::fleet {
 namespace {

@@ -8,8 +8,8 @@
 #include "absl/strings/strip.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/system/files.h"
+#include "src/records/client_calls.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

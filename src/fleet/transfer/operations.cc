@@ -14,8 +14,6 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/system/files.h"
 #include "src/fleet/transfer/agent_client.h"
 #include "src/fleet/transfer/backup_run.h"
 #include "src/fleet/transfer/known_repository.h"
@@ -23,6 +21,8 @@
 #include "src/fleet/transfer/tar.h"
 #include "src/fleet/transfer/tree_receiver.h"
 #include "src/fleet/transfer/tree_sender.h"
+#include "src/records/client_calls.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -7,7 +7,7 @@
 #include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

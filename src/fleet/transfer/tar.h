@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "absl/status/statusor.h"
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 
 namespace stele::fleet {
 

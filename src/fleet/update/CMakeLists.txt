@@ -3,5 +3,5 @@ stele_library(stele_fleet_update SOURCES records.cc rollout.cc steps.cc version.
               LIBS stele_fleet_reboot)
 stele_library(stele_fleet_updater
   SOURCES coordinator.cc download.cc progress_file.cc rauc.cc settings.cc updater.cc
-  LIBS stele_fleet_update stele_fleet_system stele_command stele_curl)
+  LIBS stele_fleet_update stele_system stele_command stele_curl)
 stele_optimize(0 stele_fleet_update stele_fleet_updater)

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <system_error>
 
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet::update {
 

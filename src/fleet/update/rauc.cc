@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "src/fleet/model/json_record.h"
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 
 namespace stele::fleet::update {
 namespace {

@@ -6,10 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/system/program.h"
 #include "src/fleet/update/download.h"
 #include "src/fleet/update/progress_file.h"
+#include "src/records/client_calls.h"
+#include "src/system/program.h"
 
 namespace stele::fleet::update {
 namespace {

@@ -2,8 +2,8 @@
 stele_library(stele_console
   SOURCES access_calls.cc
           api.cc cluster_calls.cc commands.cc guard.cc history_calls.cc key_calls.cc plans.cc
-          fleet_calls.cc web_server.cc wire.cc
-  LIBS stele_fleet_cli stele_status stele_http)
+          web_server.cc wire.cc
+  LIBS stele_status stele_http)
 stele_optimize(0 stele_console)
 
 # The assets are a translation unit of their own, so that changing one compiles nothing else.

@@ -11,14 +11,14 @@
 namespace stele::console {
 
 Api::Api(const cli::Session& session, const client::Caller& caller, bool allows_writes,
-         std::shared_ptr<const values::Schema> schema)
+         std::shared_ptr<const values::Schema> schema, AddedCalls added)
     : session_(session),
       caller_(caller),
       allows_writes_(allows_writes),
       schema_(std::move(schema)),
       members_(status::SurveyorOf(session)),
       plans_(caller, allows_writes),
-      logs_(session, caller) {}
+      added_(std::move(added)) {}
 
 Answer Api::Call(const std::string& name, const Json& request) {
   Fields fields(request, schema_);
@@ -31,16 +31,8 @@ Answer Api::Call(const std::string& name, const Json& request) {
 
 Answer Api::Route(const std::string& name, Fields& fields) {
   const std::map<std::string, Answer (*)(const client::Caller&, Fields&)> reads = {
-      {"revision", ReadRevision},
-      {"folder", ReadFolder},
-      {"search", SearchKeys},
-      {"key", ReadKey},
-      {"history", ReadHistory},
-      {"leases", ReadLeases},
-      {"locks", ReadLocks},
-      {"fleet", ReadFleet},
-      {"fleet-lists", ReadFleetLists},
-      {"fleet-events", ReadFleetEvents}};
+      {"revision", ReadRevision}, {"folder", ReadFolder}, {"search", SearchKeys}, {"key", ReadKey},
+      {"history", ReadHistory},   {"leases", ReadLeases}, {"locks", ReadLocks}};
   if (const auto read = reads.find(name); read != reads.end()) return read->second(caller_, fields);
   if (name == "session") {
     return Json{{"allows_writes", allows_writes_},
@@ -51,7 +43,7 @@ Answer Api::Route(const std::string& name, Fields& fields) {
   if (name == "lookup") return LookUpKey(caller_, fields);
   if (name == "overview") return members_.Overview();
   if (name == "watchers") return members_.Watchers();
-  if (name == "fleet-logs") return logs_.Read(fields);
+  if (const auto call = added_.find(name); call != added_.end()) return call->second(fields);
   if (name == "preview-revert") return plans_.PreviewRevert(fields);
   if (name == "preview-edit") return plans_.PreviewEdit(fields);
   if (name != "commit") return absl::NotFoundError("there is no such call; reload the page");

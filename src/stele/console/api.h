@@ -5,8 +5,8 @@
 #include <string>
 
 #include "src/command/session.h"
+#include "src/stele/console/added_calls.h"
 #include "src/stele/console/cluster_calls.h"
-#include "src/stele/console/fleet_calls.h"
 #include "src/stele/console/plans.h"
 #include "src/stele/console/wire.h"
 
@@ -17,7 +17,7 @@ class Api {
  public:
   // The session must outlive it.
   Api(const cli::Session& session, const client::Caller& caller, bool allows_writes,
-      std::shared_ptr<const values::Schema> schema);
+      std::shared_ptr<const values::Schema> schema, AddedCalls added);
 
   // The messages of errors are meant for the user.
   Answer Call(const std::string& name, const Json& request);
@@ -31,7 +31,7 @@ class Api {
   const std::shared_ptr<const values::Schema> schema_;
   Members members_;
   Plans plans_;
-  FleetLogs logs_;
+  const AddedCalls added_;
 };
 
 }  // namespace stele::console

@@ -13,6 +13,8 @@ namespace {
 
 class ConsoleCommand {
  public:
+  explicit ConsoleCommand(MakeCalls make_calls) : make_calls_(make_calls) {}
+
   void Register(cli::FlagSet& flags) {
     flags.Add("listen", &listen_, "Loopback address to serve on; port 0 takes a free port");
     flags.Add("allow-writes", &allows_writes_, "Let the console edit, delete and revert keys");
@@ -32,7 +34,7 @@ class ConsoleCommand {
     if (!token.ok()) return token.status();
     const auto schema = history::LoadSchema(descriptors_);
     if (!schema.ok()) return schema.status();
-    Api api(session, caller, allows_writes_, *schema);
+    Api api(session, caller, allows_writes_, *schema, make_calls_(session, caller));
     return Serve(*address, *token, api, [&](const std::string& url) {
       cli::Session::Write(absl::StrCat(
           "Open ", url, "#token=", *token, "\n",
@@ -43,6 +45,7 @@ class ConsoleCommand {
   }
 
  private:
+  const MakeCalls make_calls_;
   std::string listen_ = "127.0.0.1:2390";
   std::string descriptors_;
   bool allows_writes_ = false;
@@ -50,10 +53,12 @@ class ConsoleCommand {
 
 }  // namespace
 
-std::vector<cli::Command> Commands() {
+std::vector<cli::Command> Commands(MakeCalls make_calls) {
   return {{"console", "", "Serves a web console on this machine, and prints its URL",
            "The console reaches the cluster with this command's endpoints and credentials.\n",
-           history::Prepare<ConsoleCommand>}};
+           [make_calls](cli::FlagSet& flags) {
+             return cli::PrepareGiven(std::make_shared<ConsoleCommand>(make_calls), flags);
+           }}};
 }
 
 }  // namespace stele::console

@@ -10,7 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/fleet/model/text.h"
+#include "src/text/printable.h"
 
 namespace stele::console {
 
@@ -19,7 +19,7 @@ absl::StatusOr<ListenAddress> ParseListenAddress(const std::string& text) {
   ListenAddress address = {text.substr(0, colon)};
   if (colon == std::string::npos || !absl::SimpleAtoi(text.substr(colon + 1), &address.port) ||
       address.port < 0 || address.port > 65535) {
-    return absl::InvalidArgumentError(absl::StrCat("--listen ", fleet::Quoted(text),
+    return absl::InvalidArgumentError(absl::StrCat("--listen ", text::Quoted(text),
                                                    " must be HOST:PORT, such as 127.0.0.1:2390"));
   }
   if (address.host == "localhost") address.host = "127.0.0.1";
@@ -28,7 +28,7 @@ absl::StatusOr<ListenAddress> ParseListenAddress(const std::string& text) {
                                 ntohl(ip.s_addr) >> 24U == IN_LOOPBACKNET;
   if (is_ipv4_loopback || address.host == "[::1]") return address;
   return absl::InvalidArgumentError(
-      absl::StrCat("--listen ", fleet::Quoted(text),
+      absl::StrCat("--listen ", text::Quoted(text),
                    " is not a loopback address; use 127.0.0.1, [::1] or localhost, and reach the "
                    "console from another machine through `ssh -L`"));
 }

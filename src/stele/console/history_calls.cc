@@ -8,8 +8,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "src/command/archive_reads.h"
-#include "src/fleet/model/text.h"
 #include "src/stele/history/paired_secrets.h"
+#include "src/text/printable.h"
 
 namespace stele::console {
 namespace {
@@ -65,7 +65,7 @@ Json ChangeJson(const client::Caller& caller, const stelepb::Change& change,
   json["cause"] = absl::AsciiStrToLower(stelepb::Change::Cause_Name(change.cause()));
   json["revision"] = change.kv().mod_revision();
   json["time_ms"] = change.time_ms();
-  json["user"] = fleet::Printable(change.user());
+  json["user"] = text::Printable(change.user());
   json["message"] = Encoded(change.message());
   json["has_before"] = change.has_prev_kv() || change.type() == stelepb::Change::CREATE;
   return json;
@@ -97,7 +97,7 @@ Answer ReadHistory(const client::Caller& caller, Fields& fields) {
               {"next_page", Encoded(history->next_page())},
               {"compact_revision", history->compact_revision()},
               {"has_archive", history->has_archive()},
-              {"archive_note", fleet::Printable(history->archive_note())},
+              {"archive_note", text::Printable(history->archive_note())},
               {"is_partial", is_partial}};
 }
 

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/command/exit_status.h"
-#include "src/fleet/model/json_record.h"
 #include "src/http/server.h"
 #include "src/stele/console/assets.h"
+#include "src/text/json_fields.h"
 
 namespace stele::console {
 namespace {
@@ -48,7 +48,7 @@ int HttpCodeOf(absl::StatusCode code) {
 
 void Reply(httplib::Response& response, int code, const Json& body) {
   response.status = code;
-  response.set_content(fleet::JsonText(body), "application/json; charset=utf-8");
+  response.set_content(text::JsonText(body), "application/json; charset=utf-8");
 }
 
 void ReplyError(httplib::Response& response, int code, absl::string_view message) {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/resumption.h"
-#include "src/fleet/discovery/catalog.h"
-#include "src/fleet/model/service.h"
+#include "src/discovery/catalog.h"
+#include "src/discovery/service.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/history/command_parts.h"
 #include "src/text/printable.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/command/runner.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 #include "src/stele/delivery/snapshot.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/wakeups.h"

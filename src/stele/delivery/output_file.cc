@@ -14,7 +14,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
 #include "src/base/sha256.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {

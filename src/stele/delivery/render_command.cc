@@ -14,7 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/client/boot_time.h"
-#include "src/fleet/model/service.h"
+#include "src/discovery/service.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/renderer.h"
 #include "src/stele/delivery/replica.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "src/fleet/discovery/service_record.h"
-#include "src/fleet/store/store.h"
+#include "src/discovery/service_record.h"
+#include "src/records/store.h"
 #include "src/text/words.h"
 
 namespace stele::client {

@@ -7,6 +7,7 @@
 
 namespace stele::fleet {
 
+// All that begin with `fleet`.
 std::vector<cli::Command> Commands();
 
 std::vector<cli::Command> JobCommands();           // fleet run, scale, restart, rollback, stop
@@ -24,7 +25,6 @@ std::vector<cli::Command> PsCommands();            // fleet ps
 std::vector<cli::Command> LogsCommands();          // fleet logs
 std::vector<cli::Command> HostCommands();          // fleet hosts, drain, undrain
 std::vector<cli::Command> UpdateCommands();        // fleet update ...
-std::vector<cli::Command> ServiceCommands();       // service ...
 std::vector<cli::Command> RebootLockCommands();    // reboot-lock ...
 
 }  // namespace stele::fleet

@@ -1,16 +1,17 @@
-#include "src/stele/console/fleet_calls.h"
+#include "src/stele/fleet/console_calls.h"
 
 #include <functional>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
-#include "src/fleet/discovery/service_record.h"
+#include "src/discovery/service.h"
+#include "src/discovery/service_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
-#include "src/fleet/model/service.h"
 #include "src/fleet/transfer/agent_client.h"
 #include "src/stele/fleet/listing_json.h"
+#include "src/stele/service/commands.h"
 
 namespace stele::console {
 namespace {
@@ -97,6 +98,14 @@ Answer FleetLogs::Read(Fields& fields) {
   if (!ticket.ok()) return ticket.status();
   answer.update(fleet::LogsJson(session_, (*ticket)->secret, state, job));
   return answer;
+}
+
+AddedCalls FleetCalls(const cli::Session& session, const client::Caller& caller) {
+  return {{"fleet", std::bind_front(ReadFleet, caller)},
+          {"fleet-lists", std::bind_front(ReadFleetLists, caller)},
+          {"fleet-events", std::bind_front(ReadFleetEvents, caller)},
+          {"fleet-logs",
+           std::bind_front(&FleetLogs::Read, std::make_shared<FleetLogs>(session, caller))}};
 }
 
 }  // namespace stele::console

@@ -6,13 +6,16 @@
 #include <string>
 
 #include "src/command/session.h"
-#include "src/stele/console/wire.h"
+#include "src/stele/console/added_calls.h"
 
 namespace stele::fleet {
 struct Ticket;
 }
 
 namespace stele::console {
+
+// All calls below, under the names that the page uses.
+AddedCalls FleetCalls(const cli::Session& session, const client::Caller& caller);
 
 // Jobs, hosts, rollouts, and the services in "domain".
 Answer ReadFleet(const client::Caller& caller, Fields& fields);

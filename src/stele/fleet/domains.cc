@@ -10,7 +10,7 @@
 #include "src/command/listing.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/listing_json.h"
 #include "src/stele/fleet/reachability.h"

@@ -16,7 +16,7 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 namespace {

@@ -17,7 +17,7 @@
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/network/view.h"
 #include "src/fleet/scheduler/succession.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/volume_transfer.h"
 

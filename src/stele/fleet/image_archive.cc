@@ -6,7 +6,7 @@
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 #include "src/text/text_file.h"
 
 namespace stele::fleet {

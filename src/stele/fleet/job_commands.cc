@@ -7,7 +7,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/job_images.h"
 #include "src/stele/fleet/job_report.h"

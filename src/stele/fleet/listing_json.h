@@ -8,8 +8,8 @@
 #include "src/command/session.h"
 #include "src/command/stele_calls.h"
 #include "src/fleet/model/json_record.h"
-#include "src/fleet/store/client_calls.h"
 #include "src/fleet/store/fleet_state.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 
@@ -25,8 +25,6 @@ absl::StatusOr<Json> EventsJson(const client::Caller& caller, absl::Time since,
 // `secret` is that of a log ticket.
 Json LogsJson(const cli::Session& session, const std::string& secret, const FleetState& state,
               const std::string& job);
-// Leaves out malformed records.
-absl::StatusOr<Json> ServicesJson(client::Client& client, const std::string& domain);
 // For each group that has a rollout: what `fleet update status` prints, and its "headline".
 absl::StatusOr<Json> RolloutsJson(client::Client& client);
 

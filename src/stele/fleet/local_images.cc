@@ -17,8 +17,8 @@
 #include "src/command/exit_status.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/fleet/system/files.h"
-#include "src/fleet/system/program.h"
+#include "src/system/files.h"
+#include "src/system/program.h"
 
 namespace stele::fleet {
 namespace {

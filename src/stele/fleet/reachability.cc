@@ -11,7 +11,7 @@
 #include "src/command/exit_status.h"
 #include "src/fleet/health/network_findings.h"
 #include "src/fleet/model/keys.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 #include "src/stele/fleet/status_section.h"
 
 namespace stele::fleet {

@@ -8,7 +8,7 @@
 #include "src/fleet/health/assessment.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/store/client_calls.h"
+#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

@@ -13,11 +13,11 @@
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 #include "src/fleet/scheduler/succession.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/system/ipv4.h"
 #include "src/fleet/tls/pem.h"
+#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/domains.h"
+#include "src/system/ipv4.h"
 #include "src/text/text_file.h"
 
 namespace stele::fleet {

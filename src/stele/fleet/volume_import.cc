@@ -14,9 +14,9 @@
 #include "src/command/progress.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
-#include "src/fleet/system/files.h"
 #include "src/fleet/transfer/tar.h"
 #include "src/stele/fleet/volume_transfer.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -24,9 +24,9 @@
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/scheduler/succession.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/fleet/system/files.h"
+#include "src/records/client_calls.h"
 #include "src/stele/fleet/job_report.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

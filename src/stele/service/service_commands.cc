@@ -10,18 +10,19 @@
 #include "src/command/exit_status.h"
 #include "src/command/interrupt.h"
 #include "src/command/listing.h"
-#include "src/fleet/discovery/catalog.h"
-#include "src/fleet/model/service.h"
-#include "src/fleet/model/text.h"
-#include "src/fleet/model/validation.h"
-#include "src/fleet/store/client_calls.h"
-#include "src/stele/fleet/commands.h"
-#include "src/stele/fleet/listing_json.h"
+#include "src/discovery/catalog.h"
+#include "src/discovery/service.h"
+#include "src/records/client_calls.h"
+#include "src/stele/service/commands.h"
 #include "src/stele/supervisor/leased_key.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/supervisor.h"
 
 namespace stele::fleet {
+
+using text::Json;
+using text::JsonText;
+
 namespace {
 
 using supervisor::PrintNotice;

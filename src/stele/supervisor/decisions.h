@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "src/fleet/fence/deadline.h"
+#include "src/system/deadline.h"
 #include "src/text/words.h"
 
 namespace stele::supervisor {

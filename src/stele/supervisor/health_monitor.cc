@@ -8,10 +8,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/checks/health.h"
+#include "src/checks/url_probe.h"
 #include "src/client/boot_time.h"
-#include "src/fleet/agent/health.h"
-#include "src/fleet/engine/url_probe.h"
-#include "src/fleet/system/program.h"
+#include "src/system/program.h"
 #include "src/text/printable.h"
 
 namespace stele::supervisor {
@@ -98,12 +98,10 @@ HealthMonitor::~HealthMonitor() {
 
 void HealthMonitor::Start(const text::Words& variables) {
   const std::lock_guard lock(mutex_);
-  fleet::ContainerSpec spec;
-  spec.health = {.command = {check_},
-                 .interval = timing_.interval,
-                 .start_period = timing_.start_period,
-                 .retries = timing_.retries};
-  series_ = std::make_shared<Series>(Series{{spec, client::BootTime()}, variables});
+  const fleet::HealthRules rules = {.interval = timing_.interval,
+                                    .retries = timing_.retries,
+                                    .start_period = timing_.start_period};
+  series_ = std::make_shared<Series>(Series{{rules, client::BootTime()}, variables});
   condition_ = {};
   changed_.notify_all();
 }

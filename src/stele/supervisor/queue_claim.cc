@@ -4,8 +4,8 @@
 
 #include "src/client/queue_place.h"
 #include "src/client/txn_builder.h"
-#include "src/fleet/reboot/host_addresses.h"
 #include "src/stele/status/queues.h"
+#include "src/system/host_name.h"
 
 namespace stele::supervisor {
 namespace {
@@ -106,6 +106,6 @@ void QueueClaim::Release() {
   wakeups_.Notify();
 }
 
-std::string HostName() { return fleet::reboot::OwnHostName(); }
+std::string HostName() { return fleet::OwnHostName(); }
 
 }  // namespace stele::supervisor

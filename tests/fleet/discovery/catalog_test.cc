@@ -1,4 +1,4 @@
-#include "src/fleet/discovery/catalog.h"
+#include "src/discovery/catalog.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/engine/container_network.h"
-#include "src/fleet/system/files.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

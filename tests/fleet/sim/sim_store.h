@@ -6,7 +6,7 @@
 #include <string>
 
 #include "src/fleet/store/fleet_state.h"
-#include "src/fleet/store/store.h"
+#include "src/records/store.h"
 #include "tests/fleet/sim/timeline.h"
 
 namespace stele::fleet::sim {

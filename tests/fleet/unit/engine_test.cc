@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "src/fleet/agent/health.h"
+#include "src/fleet/agent/health_rules.h"
 #include "src/fleet/engine/container_options.h"
 #include "src/fleet/engine/docker_json.h"
 #include "src/fleet/engine/image_store.h"
@@ -151,7 +151,7 @@ TEST(FleetEngine, APullErrorIsFoundInEitherField) {
 }
 
 TEST(FleetHealth, OnlyFailuresInARowCountAndNotThoseOfTheEngine) {
-  Health health({.image = "a", .health = {.command = {"check"}, .retries = 2}}, {});
+  Health health(HealthRulesOf({.image = "a", .health = {.command = {"check"}, .retries = 2}}), {});
   const auto after = [&](const absl::Status& result, int seconds) {
     health.EndCheck(result, absl::Seconds(seconds));
     return health.verdict();

@@ -15,10 +15,10 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/fleet/system/files.h"
 #include "src/fleet/transfer/backup_catalog.h"
 #include "src/fleet/transfer/tree_receiver.h"
 #include "src/fleet/transfer/tree_sender.h"
+#include "src/system/files.h"
 #include "tests/paths.h"
 
 namespace stele::fleet {

@@ -1,0 +1,22 @@
+// How a container's specification is checked. Pure.
+#pragma once
+
+#include <algorithm>
+
+#include "src/checks/health.h"
+#include "src/fleet/model/job.h"
+
+namespace stele::fleet {
+
+inline HealthRules HealthRulesOf(const ContainerSpec& spec) {
+  const bool is_explicit = !spec.health.command.empty() || !spec.health.http_path.empty();
+  const bool has_port = std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0;
+  return {.has_check = !spec.health.disabled && (is_explicit || has_port),
+          .is_explicit = is_explicit,
+          .interval = spec.health.interval,
+          .retries = spec.health.retries,
+          .start_period = spec.health.start_period,
+          .ready_timeout = spec.ready_timeout};
+}
+
+}  // namespace stele::fleet
