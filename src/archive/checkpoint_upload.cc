@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/version.h"
 
 namespace stele::archive {
 namespace {
@@ -35,7 +36,7 @@ absl::Status CheckpointUpload::ListFiles() {
   known_ = std::move(still_known);
   *manifest.mutable_digest() = ToProto(local_.digest);
   manifest.mutable_members()->Assign(local_.members.begin(), local_.members.end());
-  manifest.set_stele_version(STELE_VERSION);
+  manifest.set_stele_version(ReleaseVersion());
   manifest_ = std::move(manifest);
   return absl::OkStatus();
 }

@@ -4,3 +4,6 @@ stele_library(stele_base
           certificate_chain.cc dns_srv.cc file_replacement.cc pem_text.cc spawn.cc tls_alert.cc
   LIBS absl::status absl::statusor absl::strings absl::time fmt::fmt Threads::Threads OpenSSL::SSL
        absl::cleanup resolv)
+
+stele_library(stele_version SOURCES version.cc)
+target_compile_definitions(stele_version PRIVATE STELE_VERSION="${PROJECT_VERSION}")

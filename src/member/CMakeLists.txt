@@ -6,4 +6,4 @@ stele_library(stele_member
           listed_urls.cc member_ids.cc new_member.cc offline_backup.cc replay_log.cc restore_backup.cc set_aside.cc
           stored_history.cc wal_dir.cc
   LIBS stele_base stele_backup stele_engine_rocks stele_etcd_data stele_file_system stele_log
-       stele_proto stele_store OpenSSL::Crypto)
+       stele_proto stele_store stele_version OpenSSL::Crypto)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/base/version.h"
 #include "src/member/boot_record.h"
 #include "src/member/current_store.h"
 #include "src/member/data_dir.h"
@@ -175,7 +176,7 @@ absl::StatusOr<OfflineBackup> OpenOfflineBackup(storage::FileSystem* fs, const s
   header.set_applied_index(machine.applied_index().value);
   header.set_applied_term(machine.applied_term().value);
   header.set_revision(machine.View()->current_revision());
-  header.set_stele_version(STELE_VERSION);
+  header.set_stele_version(ReleaseVersion());
   const std::string checkpoint = work_dir + "/checkpoint";
   if (absl::Status made = (*store)->engine().Checkpoint(checkpoint); !made.ok()) return made;
   auto source = storage::BackupSource::Open(fs, checkpoint, std::move(header));

@@ -12,4 +12,4 @@ stele_library(stele_text_files
   SOURCES env_file.cc report.cc substitution.cc text_file.cc yaml_input.cc yaml_pitfalls.cc
           yaml_tree.cc
   LIBS stele_text yaml-cpp)
-stele_optimize(0 stele_text_files)
+stele_optimize(1 stele_text_files)

@@ -1,5 +1,5 @@
 # Manual pages, completions and a sample configuration, made of the tables that --help is made of.
-stele_library(stele_manual_page SOURCES page.cc LIBS absl::strings fmt::fmt)
+stele_library(stele_manual_page SOURCES page.cc LIBS stele_version absl::strings fmt::fmt)
 
 set(STELE_MANUAL_DIR ${CMAKE_BINARY_DIR}/manual)
 file(MAKE_DIRECTORY ${STELE_MANUAL_DIR})

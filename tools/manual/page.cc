@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "fmt/format.h"
+#include "src/base/version.h"
 
 namespace stele::manual {
 namespace {
@@ -49,7 +50,7 @@ std::string Escaped(std::string_view text) {
 // Without hyphenation and justified lines, which tear flags apart.
 Page::Page(std::string_view program, int section, std::string_view what) {
   text_ = fmt::format(".TH {} {} \"\" \"Stele {}\" Stele\n.nh\n.ad l\n",
-                      absl::AsciiStrToUpper(Escaped(program)), section, STELE_VERSION);
+                      absl::AsciiStrToUpper(Escaped(program)), section, ReleaseVersion());
   Section("NAME");
   text_ += fmt::format("{} \\- {}\n", Escaped(program), Escaped(what));
 }

@@ -5,7 +5,7 @@ add_executable(stele-agent
 target_link_libraries(stele-agent PRIVATE stele_command stele_fleet_dns stele_fleet_engine
                       stele_fleet_network_keeper stele_fleet_runtime stele_fleet_updater stele_http
                       stele_fleet_health stele_fleet_transfer stele_join_calls
-                      stele_fleet_images stele_fleet_orderer)
+                      stele_fleet_images stele_fleet_orderer stele_version)
 add_dependencies(stele-agent stele-fence)
 stele_unity(stele-agent)
 stele_optimize(1 stele-agent)

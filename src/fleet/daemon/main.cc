@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/version.h"
 #include "src/client/boot_time.h"
 #include "src/command/interrupt.h"
 #include "src/command/session.h"
@@ -157,7 +158,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   HttpApi api(site, catalog, images);
   if (absl::Status listening = StartHttp(flags, settings, api); !listening.ok()) return listening;
 
-  LogInfo(absl::StrCat("stele-agent ", STELE_VERSION, " on ", host.name, " (", host.address,
+  LogInfo(absl::StrCat("stele-agent ", ReleaseVersion(), " on ", host.name, " (", host.address,
                        "), with the engine at ", settings.engine_socket));
 
   Workers store_calls(16);
@@ -239,7 +240,7 @@ int Main(const Words& words) {
   }
   if (help || version) {
     cli::Session::Write(help ? kUsage + cli::FlagLines(flags)
-                             : "stele-agent version: " STELE_VERSION "\n");
+                             : absl::StrCat("stele-agent version: ", ReleaseVersion(), "\n"));
     return EXIT_SUCCESS;
   }
   absl::Status status = cli::GlobalFlags::ReadEnvironment(from_environment, flags);

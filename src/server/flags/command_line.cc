@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "fmt/format.h"
 #include "src/base/api_version.h"
+#include "src/base/version.h"
 #include "src/server/flags/adjusted_values.h"
 #include "src/server/flags/command_words.h"
 #include "src/server/flags/config_file.h"
@@ -16,7 +17,7 @@ namespace stele::server {
 namespace {
 
 std::string VersionText(const NameBehavior& behavior) {
-  const std::string own = fmt::format("steled Version: {}\n", STELE_VERSION);
+  const std::string own = fmt::format("steled Version: {}\n", ReleaseVersion());
   const std::string etcd = fmt::format("etcd Version: {}\n", kApiVersion);
   return fmt::format("{}Compiler: GCC {}\nOS/Arch: linux/{}\n",
                      behavior.reports_etcd_version ? etcd + own : own + etcd, __VERSION__,

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "nlohmann/json.hpp"
+#include "src/base/version.h"
 #include "src/server/api/maintenance.h"
 
 namespace stele::server {
@@ -44,7 +45,7 @@ void HttpEndpoints::Answer(const HttpRequest& request, bool shows_names, HttpRes
     return respond(Json(200, {{"etcdserver", kApiVersion},
                               {"etcdcluster", kClusterVersion},
                               {"storage", kStorageVersion},
-                              {"stele", STELE_VERSION}}));
+                              {"stele", ReleaseVersion()}}));
   }
   HttpResponse response;
   response.content_type = "text/plain; version=0.0.4; charset=utf-8";

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "src/base/version.h"
+
 namespace stele::server {
 namespace {
 
@@ -27,7 +29,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   const auto unix_ms = [](absl::Time time) {
     return time == absl::InfiniteFuture() ? 0 : absl::ToUnixMillis(time);
   };
-  report->set_version(STELE_VERSION);
+  report->set_version(ReleaseVersion());
   report->set_upgrade(values.is_finalized ? stelepb::ReportResponse::FINALIZED
                                           : stelepb::ReportResponse::REVERSIBLE);
   report->set_leader(values.node.leader_id);

@@ -1,6 +1,7 @@
 #include "src/server/monitoring/metrics_text.h"
 
 #include "fmt/format.h"
+#include "src/base/version.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/metrics/etcd_features.h"
 #include "src/server/monitoring/backup_metrics.h"
@@ -296,7 +297,7 @@ void AddAlarms(const MetricValues& values, Families* families) {
 void AddOwn(const MetricValues& values, Families* families) {
   families->Gauge("stele_upgrade_finalized", "0 from an upgrade until `stele cluster finalize`.",
                   values.is_finalized ? 1 : 0);
-  families->Gauge("stele_build_info", "This build.", 1, {{"version", STELE_VERSION}});
+  families->Gauge("stele_build_info", "This build.", 1, {{"version", ReleaseVersion()}});
   families->Gauge("stele_client_connections", "Open client connections.",
                   values.client_connections);
   families->Gauge("stele_large_answer_bytes",

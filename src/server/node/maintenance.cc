@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/version.h"
 #include "src/server/maintenance/held_tables.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/backup/backup_source.h"
@@ -191,7 +192,7 @@ void Maintenance::MakeBackup(BackupDone done) {
           header.set_applied_index(copy->last.index.value);
           header.set_applied_term(copy->last.term.value);
           header.set_revision(copy->view->current_revision());
-          header.set_stele_version(STELE_VERSION);
+          header.set_stele_version(ReleaseVersion());
           (*shared)(storage::BackupSource::Open(storage_.file_system(), dir, std::move(header)));
         });
       });

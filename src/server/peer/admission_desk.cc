@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/version.h"
 #include "src/member/identity.h"
 
 namespace stele::server {
@@ -23,8 +24,8 @@ absl::Status AdmissionDesk::CheckRelease(const stelepb::AdmissionQuestion& quest
   if (question.apply_rule() >= around_.view()->finalized_rule()) return absl::OkStatus();
   const std::string cause = fmt::format(
       "member {:x} is refused: its release is older than the one that this cluster is finalized "
-      "for. Upgrade it to Stele " STELE_VERSION,
-      question.member_id());
+      "for. Upgrade it to Stele {}",
+      question.member_id(), ReleaseVersion());
   const std::lock_guard lock(mutex_);
   const std::uint64_t start = question.start_id();
   if (std::exchange(refused_starts_[question.member_id()], start) != start) {

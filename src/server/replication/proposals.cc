@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/finalization.h"
+#include "src/base/version.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/proposal_type.h"
 #include "src/storage/state_machine/command_cost.h"
@@ -39,7 +40,7 @@ storage::CommandResult Failure(std::uint64_t request_id, const absl::Status& sta
 absl::Status CheckRuleOfSetting(const std::string& name, storage::ApplyRule rule) {
   if (name == kFinalizeSetting && rule < storage::kNewestApplyRule) {
     return absl::FailedPreconditionError(
-        "stele: not every member has been started with Stele " STELE_VERSION
+        "stele: not every member has been started with Stele " + std::string(ReleaseVersion()) +
         "; upgrade or remove the others first. `stele status` shows their versions");
   }
   if (rule < storage::ApplyRule::kSettings) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/api_version.h"
+#include "src/base/version.h"
 #include "src/stele/etcd/completion.h"
 
 namespace stele::cli {
@@ -14,7 +15,7 @@ absl::Status PrintVersion(Session& session, const std::vector<std::string>& /*ar
   const std::string first =
       session.behavior().reports_etcd_version
           ? absl::StrCat(session.program_name(), " version: ", server::kApiVersion)
-          : absl::StrCat("stele version: ", STELE_VERSION);
+          : absl::StrCat("stele version: ", ReleaseVersion());
   Session::Write(absl::StrCat(first, "\nAPI version: ", server::kApiMinorVersion, "\n"));
   return absl::OkStatus();
 }

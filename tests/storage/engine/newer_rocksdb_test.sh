@@ -18,7 +18,7 @@ mapfile -t files < <(grep -rlE --include='*.cc' \
 code=0
 for file in "${files[@]}"; do
   echo "$file"
-  "$1" -std=c++20 -fsyntax-only -Wall -Wextra -Werror -DSTELE_VERSION='"0"' -I. \
+  "$1" -std=c++20 -fsyntax-only -Wall -Wextra -Werror -I. \
     -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL \
     -isystem "$HEADERS" -isystem "$2/gen" "$file" || code=1
 done

@@ -1,0 +1,7 @@
+#include "src/base/version.h"
+
+namespace stele {
+
+const char* ReleaseVersion() { return STELE_VERSION; }
+
+}  // namespace stele
