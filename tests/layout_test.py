@@ -21,10 +21,11 @@ def folder_order():
 
 
 # What the order alone does not express: the first line that fits a file lists all it may include.
-COMMANDS = ("src/command/", "src/client/", "src/pki/", "src/text/", "src/base/")
+COMMANDS = ("src/command/", "src/client/", "src/pki/", "src/status/", "src/text/", "src/base/")
 SHARED_WITH_FLEET = ("src/system/", "src/checks/", "src/records/", "src/discovery/")
 ALLOWED = {
     "src/text/": ("src/text/",),
+    "src/status/": ("src/status/", "src/text/", "src/base/"),
     "src/pki/": ("src/pki/", "src/text/", "src/base/"),
     "src/client/": ("src/client/", "src/base/"),
     "src/command/": COMMANDS,

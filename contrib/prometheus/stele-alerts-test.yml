@@ -184,10 +184,10 @@ tests:
 - name: SteleSlowDisk, with its cause
   interval: 1m
   input_series:
-  - series: stele_wal_sync_recent_seconds{instance="a:2379",job="stele"}
-    values: 0.3x20
+  - series: stele_finding{instance="a:2379",job="stele",kind="slow-disk"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 10m
+  - eval_time: 40m
     alertname: SteleSlowDisk
     exp_alerts:
     - exp_labels:
@@ -195,23 +195,25 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: 'a:2379: its disk is slow; a WAL sync takes 300ms'
+        summary: "a:2379: its disk is slow"
 - name: SteleSlowDisk, without
   interval: 1m
   input_series:
-  - series: stele_wal_sync_recent_seconds{instance="a:2379",job="stele"}
-    values: 0.002x20
+  - series: stele_finding{instance="a:2379",job="stele",kind="slow-disk"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 10m
+  - eval_time: 40m
     alertname: SteleSlowDisk
     exp_alerts: []
 - name: SteleDiskHangs, with its cause
   interval: 1m
   input_series:
-  - series: stele_wal_sync_pending_seconds{instance="a:2379",job="stele"}
-    values: 40x20
+  - series: stele_finding{instance="a:2379",job="stele",kind="disk-hung"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 10m
+  - eval_time: 40m
     alertname: SteleDiskHangs
     exp_alerts:
     - exp_labels:
@@ -219,23 +221,25 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: its disk hangs; a WAL sync has not returned for 40s'
+        summary: "a:2379: its disk hangs"
 - name: SteleDiskHangs, without
   interval: 1m
   input_series:
-  - series: stele_wal_sync_pending_seconds{instance="a:2379",job="stele"}
-    values: 0.3x20
+  - series: stele_finding{instance="a:2379",job="stele",kind="disk-hung"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 10m
+  - eval_time: 40m
     alertname: SteleDiskHangs
     exp_alerts: []
 - name: SteleCpuOverloaded, with its cause
   interval: 1m
   input_series:
-  - series: stele_thread_cpu_wait_ratio{instance="a:2379",job="stele"}
-    values: 0.7x20
+  - series: stele_finding{instance="a:2379",job="stele",kind="slow-cpu"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 10m
+  - eval_time: 40m
     alertname: SteleCpuOverloaded
     exp_alerts:
     - exp_labels:
@@ -243,14 +247,16 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: 'a:2379: its CPU is overloaded'
+        summary: "a:2379: its CPU is overloaded"
 - name: SteleCpuOverloaded, without
   interval: 1m
   input_series:
-  - series: stele_thread_cpu_wait_ratio{instance="a:2379",job="stele"}
-    values: 0.1x20
+  - series: stele_finding{instance="a:2379",job="stele",kind="slow-cpu"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 10m
+  - eval_time: 40m
     alertname: SteleCpuOverloaded
     exp_alerts: []
 - name: SteleSlowNetwork, with its cause
@@ -336,10 +342,10 @@ tests:
 - name: SteleApplyLags, with its cause
   interval: 1m
   input_series:
-  - series: stele_apply_lag_entries{instance="a:2379",job="stele"}
-    values: 6000x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="behind"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleApplyLags
     exp_alerts:
     - exp_labels:
@@ -347,25 +353,25 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: 6000 entries are committed and not applied'
+        summary: "a:2379 does not keep up with the committed entries"
 - name: SteleApplyLags, without
   interval: 1m
   input_series:
-  - series: stele_apply_lag_entries{instance="a:2379",job="stele"}
-    values: 10x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="behind"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleApplyLags
     exp_alerts: []
 - name: SteleQuotaNearlyReached, with its cause
   interval: 1m
   input_series:
-  - series: etcd_mvcc_db_total_size_in_use_in_bytes{instance="a:2379",job="stele"}
-    values: 95x90
-  - series: etcd_server_quota_backend_bytes{instance="a:2379",job="stele"}
-    values: 100x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="store-quota"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleQuotaNearlyReached
     exp_alerts:
     - exp_labels:
@@ -373,16 +379,16 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: the store has 95% of its quota'
+        summary: "a:2379: the store has nearly reached its quota"
 - name: SteleQuotaNearlyReached, without
   interval: 1m
   input_series:
-  - series: etcd_mvcc_db_total_size_in_use_in_bytes{instance="a:2379",job="stele"}
-    values: 95x90
-  - series: etcd_server_quota_backend_bytes{instance="a:2379",job="stele"}
-    values: -1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="store-quota"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleQuotaNearlyReached
     exp_alerts: []
 - name: SteleQuotaReachedSoon, with its cause
@@ -440,10 +446,10 @@ tests:
 - name: SteleDiskShort, with its cause
   interval: 1m
   input_series:
-  - series: stele_disk_space_level{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="disk-full"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleDiskShort
     exp_alerts:
     - exp_labels:
@@ -451,117 +457,126 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: its disk is nearly full'
+        summary: "a:2379: its disk is nearly full"
 - name: SteleDiskShort, without
   interval: 1m
   input_series:
-  - series: stele_disk_space_level{instance="a:2379",job="stele"}
-    values: '0x90'
+  - series: stele_finding{instance="a:2379",job="stele",kind="disk-full"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleDiskShort
     exp_alerts: []
 - name: SteleCertificateEnds, with its cause
   interval: 1m
   input_series:
-  - series: stele_certificate_expiry_timestamp_seconds{instance="a:2379",job="stele",port="peer"}
-    values: 91200x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="certificate-expiry"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleCertificateEnds
     exp_alerts:
     - exp_labels:
         job: stele
         instance: a:2379
-        port: peer
         severity: critical
       exp_annotations:
-        summary: 'a:2379: the certificate of its peer port expires in 1d 0h 0m 0s'
+        summary: "a:2379: one of its certificates has expired or will soon"
 - name: SteleCertificateEnds, without
   interval: 1m
   input_series:
-  - series: stele_certificate_expiry_timestamp_seconds{instance="a:2379",job="stele",port="peer"}
-    values: 2592000x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="certificate-expiry"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleCertificateEnds
     exp_alerts: []
 - name: SteleClientCertificateEnds, with its cause
   interval: 1m
   input_series:
-  - series: stele_client_certificates_expiring{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="client-certificates"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleClientCertificateEnds
     exp_alerts:
     - exp_labels:
         job: stele
         severity: warning
       exp_annotations:
-        summary: 'stele: 1 client certificates have expired or will soon'
+        summary: "stele: client certificates have expired or will soon"
 - name: SteleClientCertificateEnds, without
   interval: 1m
   input_series:
-  - series: stele_client_certificates_expiring{instance="a:2379",job="stele"}
-    values: 0x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="client-certificates"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleClientCertificateEnds
     exp_alerts: []
 - name: SteleUnprotected, with its cause
   interval: 1m
   input_series:
-  - series: stele_protection_missing{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="unprotected"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleUnprotected
     exp_alerts:
     - exp_labels:
         job: stele
         severity: critical
       exp_annotations:
-        summary: 'stele: authentication is off by accident, or the adoption of managed TLS is unfinished'
+        summary: "stele: authentication is off by accident, or the adoption of managed TLS is unfinished"
 - name: SteleUnprotected, without
   interval: 1m
   input_series:
-  - series: stele_protection_missing{instance="a:2379",job="stele"}
-    values: 0x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="unprotected"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleUnprotected
     exp_alerts: []
 - name: SteleNoSpare, with its cause
   interval: 1m
   input_series:
-  - series: stele_spare_missing{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="no-spare"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleNoSpare
     exp_alerts:
     - exp_labels:
         job: stele
         severity: warning
       exp_annotations:
-        summary: 'stele: there is no healthy spare to replace a voter'
+        summary: "stele: there is no healthy spare to replace a voter"
 - name: SteleNoSpare, without
   interval: 1m
   input_series:
-  - series: stele_spare_missing{instance="a:2379",job="stele"}
-    values: 0x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="no-spare"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleNoSpare
     exp_alerts: []
 - name: SteleQuarantine, with its cause
   interval: 1m
   input_series:
-  - series: stele_quarantine{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="quarantine"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleQuarantine
     exp_alerts:
     - exp_labels:
@@ -569,23 +584,25 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: a:2379 has found damage and repairs itself
+        summary: "a:2379 has found damage and repairs itself"
 - name: SteleQuarantine, without
   interval: 1m
   input_series:
-  - series: stele_quarantine{instance="a:2379",job="stele"}
-    values: '0x90'
+  - series: stele_finding{instance="a:2379",job="stele",kind="quarantine"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleQuarantine
     exp_alerts: []
 - name: SteleHistoryConflict, with its cause
   interval: 1m
   input_series:
-  - series: stele_history_conflicts{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="history-conflict"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleHistoryConflict
     exp_alerts:
     - exp_labels:
@@ -593,23 +610,25 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: a:2379 has refused a member that has another history
+        summary: "a:2379 has refused a member that has another history"
 - name: SteleHistoryConflict, without
   interval: 1m
   input_series:
-  - series: stele_history_conflicts{instance="a:2379",job="stele"}
-    values: '0x90'
+  - series: stele_finding{instance="a:2379",job="stele",kind="history-conflict"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleHistoryConflict
     exp_alerts: []
 - name: SteleDataSetAside, with its cause
   interval: 1m
   input_series:
-  - series: stele_set_aside_directories{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="set-aside"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleDataSetAside
     exp_alerts:
     - exp_labels:
@@ -617,25 +636,25 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: a:2379 keeps replaced data that the cluster may lack
+        summary: "a:2379 keeps replaced data that the cluster may lack"
 - name: SteleDataSetAside, without
   interval: 1m
   input_series:
-  - series: stele_set_aside_directories{instance="a:2379",job="stele"}
-    values: '0x90'
+  - series: stele_finding{instance="a:2379",job="stele",kind="set-aside"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleDataSetAside
     exp_alerts: []
 - name: SteleUnchecked, with its cause
   interval: 1m
   input_series:
-  - series: stele_state_checks_agreed_total{instance="a:2379",job="stele"}
-    values: 5x90
-  - series: etcd_server_proposals_applied_total{instance="a:2379",job="stele"}
-    values: 0+100x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="unchecked"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleUnchecked
     exp_alerts:
     - exp_labels:
@@ -643,27 +662,25 @@ tests:
         instance: a:2379
         severity: warning
       exp_annotations:
-        summary: 'a:2379: writes go on, but no check has compared its state with the others'''
+        summary: "a:2379: writes go on, but no check has compared its state with the others'"
 - name: SteleUnchecked, without
   interval: 1m
   input_series:
-  - series: stele_state_checks_agreed_total{instance="a:2379",job="stele"}
-    values: 0+1x90
-  - series: etcd_server_proposals_applied_total{instance="a:2379",job="stele"}
-    values: 0+100x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="unchecked"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleUnchecked
     exp_alerts: []
 - name: SteleBackupLags, with its cause
   interval: 1m
   input_series:
-  - series: stele_backup_lag_seconds{instance="a:2379",job="stele"}
-    values: 300x90
-  - series: stele_backup_interval_seconds{instance="a:2379",job="stele"}
-    values: 10x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="backup-lag"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleBackupLags
     exp_alerts:
     - exp_labels:
@@ -671,25 +688,25 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: the backup lacks the writes of the last 5m 0s'
+        summary: "a:2379: the backup lacks recent writes; run stele backup status"
 - name: SteleBackupLags, without
   interval: 1m
   input_series:
-  - series: stele_backup_lag_seconds{instance="a:2379",job="stele"}
-    values: 8x90
-  - series: stele_backup_interval_seconds{instance="a:2379",job="stele"}
-    values: 10x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="backup-lag"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleBackupLags
     exp_alerts: []
 - name: SteleBackupAtRisk, with its cause
   interval: 1m
   input_series:
-  - series: stele_backup_problems{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="backup-at-risk"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleBackupAtRisk
     exp_alerts:
     - exp_labels:
@@ -697,14 +714,16 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: the backup has a problem; run stele backup status'
+        summary: "a:2379: the backup has a problem; run stele backup status"
 - name: SteleBackupAtRisk, without
   interval: 1m
   input_series:
-  - series: stele_backup_problems{instance="a:2379",job="stele"}
-    values: 0x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="backup-at-risk"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleBackupAtRisk
     exp_alerts: []
 - name: SteleBackupOff, with its cause
@@ -720,7 +739,7 @@ tests:
     exp_alerts:
     - exp_labels:
         job: stele
-        severity: critical
+        severity: warning
       exp_annotations:
         summary: 'stele: continuous backup was on, and is now off'
 - name: SteleBackupOff, without
@@ -737,10 +756,10 @@ tests:
 - name: SteleFollowerHasProblem, with its cause
   interval: 1m
   input_series:
-  - series: stele_follow_problems{instance="a:2379",job="stele"}
-    values: 1x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="follow"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleFollowerHasProblem
     exp_alerts:
     - exp_labels:
@@ -748,14 +767,16 @@ tests:
         instance: a:2379
         severity: critical
       exp_annotations:
-        summary: 'a:2379: following has a problem; run stele follow status'
+        summary: "a:2379: following has a problem; run stele follow status"
 - name: SteleFollowerHasProblem, without
   interval: 1m
   input_series:
-  - series: stele_follow_problems{instance="a:2379",job="stele"}
-    values: 0x90
+  - series: stele_finding{instance="a:2379",job="stele",kind="follow"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
   alert_rule_test:
-  - eval_time: 80m
+  - eval_time: 40m
     alertname: SteleFollowerHasProblem
     exp_alerts: []
 - name: SteleWatcherLags, with its cause
@@ -839,4 +860,84 @@ tests:
   alert_rule_test:
   - eval_time: 80m
     alertname: SteleFileDescriptors
+    exp_alerts: []
+- name: SteleOutOfService, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="out-of-service"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleOutOfService
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: critical
+      exp_annotations:
+        summary: "a:2379 is out of service; run stele status"
+- name: SteleOutOfService, without
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="out-of-service"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleOutOfService
+    exp_alerts: []
+- name: SteleFollowerHasNoCopy, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="follow-copy"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleFollowerHasNoCopy
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: "a:2379: the copy of the source is not complete"
+- name: SteleFollowerHasNoCopy, without
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="follow-copy"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleFollowerHasNoCopy
+    exp_alerts: []
+- name: SteleDuplicateStore, with its cause
+  interval: 1m
+  input_series:
+  - series: etcd_server_id{instance="a:2379",job="stele",server_id="e1"}
+    values: '1x50'
+  - series: etcd_server_id{instance="b:2379",job="stele",server_id="e1"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleDuplicateStore
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        server_id: e1
+        severity: critical
+      exp_annotations:
+        summary: "stele: several processes run as member e1"
+- name: SteleDuplicateStore, without
+  interval: 1m
+  input_series:
+  - series: etcd_server_id{instance="a:2379",job="stele",server_id="e1"}
+    values: '1x50'
+  - series: etcd_server_id{instance="b:2379",job="stele",server_id="e2"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleDuplicateStore
     exp_alerts: []

@@ -1,5 +1,5 @@
 # Alert rules for a cluster of steled. The job's name must hold "stele" or "etcd"; all members of one
-# cluster share the label `job`. docs/monitoring.md says what to do about each of them.
+# cluster share the label `job`. docs/status.md and docs/monitoring.md say what to do about them.
 groups:
   - name: stele
     rules:
@@ -29,6 +29,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no leader"
 
+      - alert: SteleOutOfService
+        expr: max without (kind) (stele_finding{kind="out-of-service"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is out of service; run stele status"
+
+      - alert: SteleDuplicateStore
+        expr: count by (job, server_id) (etcd_server_id) > 1
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }}: several processes run as member {{ $labels.server_id }}"
+
       - alert: SteleManyLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total[15m]) >= 4
         for: 5m
@@ -54,22 +70,23 @@ groups:
           summary: "{{ $labels.instance }}: a WAL sync takes {{ $value | humanizeDuration }} (p99)"
 
       - alert: SteleSlowDisk
-        expr: stele_wal_sync_recent_seconds >= 0.05
+        expr: max without (kind) (stele_finding{kind="slow-disk"}) > 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: its disk is slow; a WAL sync takes {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: its disk is slow"
 
       - alert: SteleDiskHangs
-        expr: stele_wal_sync_pending_seconds >= 30
+        expr: max without (kind) (stele_finding{kind="disk-hung"}) > 0
+        for: 20s
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: its disk hangs; a WAL sync has not returned for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: its disk hangs"
 
       - alert: SteleCpuOverloaded
-        expr: stele_thread_cpu_wait_ratio >= 0.5 or stele_thread_cpu_use_ratio >= 0.9
+        expr: max without (kind) (stele_finding{kind="slow-cpu"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -98,22 +115,20 @@ groups:
           summary: "{{ $labels.instance }}: applying a batch takes {{ $value | humanizeDuration }} (p99)"
 
       - alert: SteleApplyLags
-        expr: stele_apply_lag_entries > 5000
+        expr: max without (kind) (stele_finding{kind=~"behind|apply-stalled"}) > 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} entries are committed and not applied"
+          summary: "{{ $labels.instance }} does not keep up with the committed entries"
 
       - alert: SteleQuotaNearlyReached
-        expr: >-
-          etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.9
-          and etcd_server_quota_backend_bytes > 0
+        expr: max without (kind) (stele_finding{kind="store-quota"}) > 0
         for: 10m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: the store has {{ $value | humanizePercentage }} of its quota"
+          summary: "{{ $labels.instance }}: the store has nearly reached its quota"
 
       - alert: SteleQuotaReachedSoon
         expr: >-
@@ -134,7 +149,7 @@ groups:
           summary: "{{ $labels.job }}: writes are refused because of the alarm {{ $labels.alarm }}"
 
       - alert: SteleDiskShort
-        expr: stele_disk_space_level > 0
+        expr: max without (kind) (stele_finding{kind="disk-full"}) > 0
         for: 1m
         labels:
           severity: critical
@@ -142,23 +157,23 @@ groups:
           summary: "{{ $labels.instance }}: its disk is nearly full"
 
       - alert: SteleCertificateEnds
-        expr: stele_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600
+        expr: max without (kind) (stele_finding{kind="certificate-expiry"}) > 0
         for: 10m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: the certificate of its {{ $labels.port }} port expires in {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: one of its certificates has expired or will soon"
 
       - alert: SteleClientCertificateEnds
-        expr: max by (job) (stele_client_certificates_expiring) > 0
+        expr: max by (job) (stele_finding{kind="client-certificates"}) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: {{ $value }} client certificates have expired or will soon"
+          summary: "{{ $labels.job }}: client certificates have expired or will soon"
 
       - alert: SteleUnprotected
-        expr: max by (job) (stele_protection_missing) > 0
+        expr: max by (job) (stele_finding{kind="unprotected"}) > 0
         for: 10m
         labels:
           severity: critical
@@ -166,7 +181,7 @@ groups:
           summary: "{{ $labels.job }}: authentication is off by accident, or the adoption of managed TLS is unfinished"
 
       - alert: SteleNoSpare
-        expr: max by (job) (stele_spare_missing) > 0
+        expr: max by (job) (stele_finding{kind="no-spare"}) > 0
         for: 10m
         labels:
           severity: warning
@@ -174,7 +189,7 @@ groups:
           summary: "{{ $labels.job }}: there is no healthy spare to replace a voter"
 
       - alert: SteleQuarantine
-        expr: stele_quarantine == 1
+        expr: max without (kind) (stele_finding{kind="quarantine"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -182,14 +197,14 @@ groups:
           summary: "{{ $labels.instance }} has found damage and repairs itself"
 
       - alert: SteleHistoryConflict
-        expr: stele_history_conflicts > 0
+        expr: max without (kind) (stele_finding{kind="history-conflict"}) > 0
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has refused a member that has another history"
 
       - alert: SteleDataSetAside
-        expr: stele_set_aside_directories > 0
+        expr: max without (kind) (stele_finding{kind="set-aside"}) > 0
         for: 15m
         labels:
           severity: warning
@@ -197,9 +212,7 @@ groups:
           summary: "{{ $labels.instance }} keeps replaced data that the cluster may lack"
 
       - alert: SteleUnchecked
-        expr: >-
-          increase(stele_state_checks_agreed_total[1h]) == 0
-          and increase(etcd_server_proposals_applied_total[1h]) > 1000
+        expr: max without (kind) (stele_finding{kind="unchecked"}) > 0
         for: 15m
         labels:
           severity: warning
@@ -207,15 +220,15 @@ groups:
           summary: "{{ $labels.instance }}: writes go on, but no check has compared its state with the others'"
 
       - alert: SteleBackupLags
-        expr: stele_backup_lag_seconds > 3 * stele_backup_interval_seconds + 30
+        expr: max without (kind) (stele_finding{kind="backup-lag"}) > 0
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: the backup lacks the writes of the last {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: the backup lacks recent writes; run stele backup status"
 
       - alert: SteleBackupAtRisk
-        expr: stele_backup_problems > 0
+        expr: max without (kind) (stele_finding{kind="backup-at-risk"}) > 0
         for: 5m
         labels:
           severity: critical
@@ -228,17 +241,25 @@ groups:
           and max by (job) (max_over_time(stele_backup_interval_seconds[14d])) > 0
         for: 5m
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: "{{ $labels.job }}: continuous backup was on, and is now off"
 
       - alert: SteleFollowerHasProblem
-        expr: stele_follow_problems > 0
+        expr: max without (kind) (stele_finding{kind="follow"}) > 0
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: following has a problem; run stele follow status"
+
+      - alert: SteleFollowerHasNoCopy
+        expr: max without (kind) (stele_finding{kind="follow-copy"}) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: the copy of the source is not complete"
 
       - alert: SteleWatcherLags
         expr: stele_watch_lag_revisions > 100000

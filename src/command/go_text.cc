@@ -245,17 +245,4 @@ absl::StatusOr<uint64_t> ParseHexId(const std::string& text) {
   return value;
 }
 
-std::string FormatByteSize(uint64_t bytes) {
-  constexpr std::array<const char*, 7> kUnits = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
-  if (bytes < 10) return absl::StrCat(bytes, " B");
-  auto scaled = static_cast<double>(bytes);
-  size_t unit = 0;
-  while (scaled >= 1000 && unit + 1 < kUnits.size()) {
-    scaled /= 1000;
-    ++unit;
-  }
-  scaled = std::floor(scaled * 10 + 0.5) / 10;
-  return absl::StrFormat("%.*f %s", scaled < 10 ? 1 : 0, scaled, kUnits.at(unit));
-}
-
 }  // namespace stele::cli

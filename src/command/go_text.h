@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/text/byte_size.h"
 
 namespace stele::cli {
 
@@ -33,7 +34,6 @@ absl::StatusOr<int64_t> ParseInt(const std::string& text, int base);
 // An unsigned one in hexadecimal without a prefix, as ids are written.
 absl::StatusOr<uint64_t> ParseHexId(const std::string& text);
 
-// "29 kB", "1.2 MB": powers of a thousand.
-std::string FormatByteSize(uint64_t bytes);
+using text::FormatByteSize;
 
 }  // namespace stele::cli

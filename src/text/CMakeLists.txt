@@ -1,6 +1,6 @@
 # Text as people type and read it, for all programs.
 stele_library(stele_text
-  SOURCES columns.cc nearest.cc printable.cc time_text.cc utf8.cc
+  SOURCES byte_size.cc columns.cc nearest.cc printable.cc time_text.cc utf8.cc
   LIBS absl::status absl::statusor absl::strings absl::str_format absl::time fmt::fmt)
 
 stele_library(stele_json_fields

@@ -24,6 +24,7 @@ void StateWatch::Start() {
 }
 
 void StateWatch::Tick() {
+  if (std::exchange(last_counted_, last_check_) != last_check_) ++unconfirmed_;
   if (!around_.facts->is_leader) {
     Forget();
   } else if (around_.applied_index() > last_check_.value) {
@@ -96,7 +97,11 @@ void StateWatch::Tell(const std::vector<StateTally::Verdict>& verdicts) {
 }
 
 void StateWatch::OnVerdict(raft::Index index, bool agrees) {
-  if (agrees) return agreed_.Add();
+  if (agrees) {
+    unconfirmed_ = 0;
+    last_counted_ = last_check_;
+    return agreed_.Add();
+  }
   around_.differs(absl::DataLossError(fmt::format(
       "the state after entry {} differs from that of the majority of members", index.value)));
 }

@@ -5,6 +5,7 @@
 // Everything happens on the loop's thread, except OnChecks and Answer, which any thread may call.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -45,6 +46,8 @@ class StateWatch {
   void OnChecks(std::vector<storage::StateCheckResult> checks);
   // Checks after which the majority had this member's state. Any thread.
   std::uint64_t agreed() const { return agreed_.value(); }
+  // The checks since then, of which at most one counts in each interval. Any thread.
+  std::int64_t unconfirmed() const { return unconfirmed_; }
   // Another member's report. `done` once a majority agrees, or with an error.
   void Answer(const stelepb::StateReport& report, Done done);
 
@@ -62,6 +65,8 @@ class StateWatch {
   Counter agreed_;
   std::map<std::pair<raft::Index, raft::NodeId>, Done> waiting_;
   raft::Index last_check_;  // the newest that was applied here
+  raft::Index last_counted_;
+  std::atomic<std::int64_t> unconfirmed_ = 0;
   bool split_told_ = false;
 };
 

@@ -12,6 +12,7 @@ void FillTimings(const MetricValues& values, stelepb::TimingReport* report) {
   report->set_wal_sync_us(absl::ToInt64Microseconds(values.timings.wal_sync));
   report->set_wal_pending_us(absl::ToInt64Microseconds(values.wal_pending));
   report->set_apply_stall_us(absl::ToInt64Microseconds(values.timings.apply_stall));
+  report->set_flush_stall_us(absl::ToInt64Microseconds(values.timings.flush_stall));
   report->set_cpu_wait_percent(static_cast<int>(100 * values.timings.cpu_wait));
   report->set_cpu_use_percent(static_cast<int>(100 * values.timings.cpu_use));
   report->set_write_delay_us(1000 * values.watch->write_delay_ms);
@@ -48,6 +49,8 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_key_count(as_signed(values.node.keys_estimate));
   report->set_compact_revision(std::max<std::int64_t>(values.compact_revision, 0));
   report->set_disk_level(static_cast<stelepb::ReportResponse::DiskLevel>(values.disk_level));
+  report->set_out_of_service(OutageText(values.outage));
+  report->set_unconfirmed_checks(values.unconfirmed_checks);
   report->set_in_quarantine(values.in_repair);
   report->set_history_conflicts(as_signed(values.history_conflicts));
   report->set_set_aside_directories(as_signed(values.set_aside_directories));

@@ -7,6 +7,7 @@
 #include "src/server/monitoring/backup_metrics.h"
 #include "src/server/monitoring/call_metrics.h"
 #include "src/server/monitoring/families.h"
+#include "src/server/monitoring/finding_metrics.h"
 #include "src/server/monitoring/follow_metrics.h"
 #include "src/server/monitoring/process_metrics.h"
 #include "src/server/monitoring/quota_metrics.h"
@@ -404,6 +405,7 @@ std::string MetricsText(const MetricValues& values) {
   AddBackupMetrics(values.backup ? *values.backup : stelepb::BackupReport(), &families);
   AddFollowMetrics(values.follow, &families);
   if (values.quotas != nullptr) AddQuotaMetrics(*values.quotas, &families);
+  AddFindingMetrics(values, &families);
   AddProcessMetrics(&families);
   AddCallMetrics(*values.methods, values.fronts, values.extensive, &families);
   return families.Text();

@@ -81,6 +81,8 @@ struct MetricValues {
   std::uint64_t set_aside_directories = 0;
   std::vector<etcdserverpb::AlarmMember> alarms;
   std::uint64_t state_checks_agreed = 0;
+  std::int64_t unconfirmed_checks = 0;
+  Outage outage = Outage::kNone;
   stelepb::FollowReport follow;
   std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off
   std::shared_ptr<std::vector<stelepb::QuotaUse>> quotas;  // may be null

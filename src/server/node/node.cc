@@ -206,6 +206,8 @@ MetricValues Node::Metrics() const {
   values.set_aside_directories = member_->storage().kept_data()->count();
   values.alarms = view->Alarms();
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
+  values.unconfirmed_checks = member_->maintenance().state_watch().unconfirmed();
+  values.outage = replica.service().outage;
   values.backup = std::make_shared<stelepb::BackupReport>();
   backup_->archiver().Report(values.backup.get());
   follower_->Report(&values.follow);

@@ -15,7 +15,8 @@ namespace stele::fleet {
 status::Finding PrintableFinding(const Finding& finding) {
   Words lines = absl::StrSplit(finding.fix, '\n');
   for (std::string& line : lines) line = Printable(line);
-  return {finding.is_problem, Printable(finding.text), absl::StrJoin(lines, "\n    ")};
+  return {Printable(finding.kind), Printable(finding.subject), Printable(finding.text),
+          absl::StrJoin(lines, "\n    "), finding.is_problem};
 }
 
 std::optional<status::FleetSection> ReadStatusSection(client::Client& client) {

@@ -2,32 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
-#include "src/text/printable.h"
 #include "src/text/time_text.h"
 
 namespace stele::status {
-namespace {
-
-std::string LagText(const stelepb::BackupReport& report) {
-  return absl::FormatDuration(absl::Seconds((report.lag_ms() + 999) / 1000));
-}
-
-}  // namespace
-
-std::optional<stelepb::BackupReport> BackupOf(const Survey& survey) {
-  std::optional<stelepb::BackupReport> found;
-  std::vector<std::string> problems;
-  for (const MemberState& member : survey.members) {
-    if (!member.report || !member.report->has_backup()) continue;
-    const bool leads = member.report->backup().uploads() && member.report->leader() == member.id;
-    if (!found || leads) found = member.report->backup();
-    for (const std::string& problem : member.report->backup().problems()) {
-      problems.push_back(absl::StrCat(NameOf(member), ": ", text::Printable(problem)));
-    }
-  }
-  if (found) found->mutable_problems()->Assign(problems.begin(), problems.end());
-  return found;
-}
 
 std::string BackupLine(const stelepb::BackupReport& report) {
   if (report.oldest_revision() == 0) return "Backup: the first checkpoint is not complete\n";
@@ -39,7 +16,7 @@ std::string BackupLine(const stelepb::BackupReport& report) {
                                   point(report.oldest_revision(), report.oldest_time_ms()), " to ",
                                   point(report.newest_revision(), report.newest_time_ms()));
   if (report.gaps() > 0) absl::StrAppend(&line, ", gaps: ", report.gaps());
-  if (report.uploads()) absl::StrAppend(&line, ", lag ", LagText(report));
+  if (report.uploads()) absl::StrAppend(&line, ", lag ", BackupLagText(report));
   return line + "\n";
 }
 
@@ -58,18 +35,6 @@ nlohmann::json BackupJson(const stelepb::BackupReport& report) {
   if (!report.error().empty()) json["error"] = report.error();
   for (const std::string& problem : report.problems()) json["problems"].push_back(problem);
   return json;
-}
-
-std::string BackupProblem(const stelepb::BackupReport& report) {
-  constexpr std::int64_t kIntervalsMissed = 3;
-  constexpr std::int64_t kSlackMs = 2000;
-  const bool is_starting = report.oldest_revision() == 0 && report.error().empty();
-  if (is_starting || report.lag_ms() <= kIntervalsMissed * report.interval_ms() + kSlackMs) {
-    return "";
-  }
-  return absl::StrCat(
-      "the backup lags by ", LagText(report), ": ",
-      report.error().empty() ? "the storage is slow" : text::Printable(report.error()));
 }
 
 }  // namespace stele::status

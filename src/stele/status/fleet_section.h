@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "src/stele/status/verdict.h"
+#include "src/status/verdict.h"
+#include "src/stele/status/survey.h"
 
 namespace stele::status {
 

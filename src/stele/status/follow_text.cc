@@ -1,9 +1,6 @@
 #include "src/stele/status/follow_text.h"
 
-#include <map>
-
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
@@ -48,52 +45,7 @@ std::string FollowLagText(const FollowReport& report) {
                                   : absl::StrCat(report.lag_ms() / 1000, " s");
 }
 
-std::string FollowFix(const FollowPlan& plan, const std::string& problem) {
-  if (absl::StrContains(problem, "without --follow")) {
-    return "restart the member with --follow and the client URLs of the other cluster";
-  }
-  if (absl::StrContains(problem, "refuses this member")) {
-    return "correct the member's --follow-user, --follow-password-file or certificates";
-  }
-  if (plan.phase() == FollowPlan::PROMOTED) {
-    return "see following.md; to forget the former source: stele follow finish";
-  }
-  if (absl::StrContains(problem, "members that it lacks")) {
-    return "restart the members, one at a time, with the source's present URLs in --follow";
-  }
-  if (plan.phase() == FollowPlan::DEMOTED) {
-    return "see `stele follow status` at that cluster. If it still follows, it unfreezes this one "
-           "once it reaches it. If it is promoted or lost, see following.md";
-  }
-  if (!plan.halt().empty()) {
-    return "to take the other cluster's data, save a snapshot and start all members with empty "
-           "data directories and --follow. To give that data up: stele follow promote --force";
-  }
-  return absl::StrContains(problem, "cannot reach")
-             ? "repair the source or the network; only if it is lost: stele follow promote --force"
-             : "see Problems in following.md";
-}
-
 }  // namespace
-
-std::optional<FollowReport> FollowOf(const Survey& survey) {
-  std::optional<FollowReport> found;
-  std::map<std::string, std::vector<std::string>> names;  // by problem
-  for (const MemberState& member : survey.members) {
-    if (!member.report || !member.report->has_follow()) continue;
-    const FollowReport& report = member.report->follow();
-    if (!found || (report.leads() && member.report->leader() == member.id)) found = report;
-    for (const std::string& problem : report.problems()) {
-      names[text::Printable(problem)].push_back(NameOf(member));
-    }
-  }
-  if (!found) return found;
-  found->clear_problems();
-  for (const auto& [problem, members] : names) {
-    found->add_problems(absl::StrCat(absl::StrJoin(members, ", "), ": ", problem));
-  }
-  return found;
-}
 
 std::string FollowActivity(const FollowReport& report) {
   const std::string activity = text::Printable(report.activity());
@@ -160,18 +112,6 @@ nlohmann::json FollowJson(const FollowReport& report) {
         {{"equal_revision", plan.equal_revision()}, {"equal_time_ms", plan.equal_time_ms()}});
   }
   return json;
-}
-
-std::vector<Finding> FollowFindings(const FollowReport& report) {
-  std::vector<Finding> findings;
-  for (const std::string& problem : report.problems()) {
-    findings.push_back({true, problem, FollowFix(report.plan(), problem)});
-  }
-  if (!report.has_copy()) {
-    findings.push_back({true, "the copy of the source is not complete, so no keys are served",
-                        "wait; stele follow status"});
-  }
-  return findings;
 }
 
 }  // namespace stele::status

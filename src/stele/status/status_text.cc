@@ -132,8 +132,11 @@ nlohmann::json StatusJson(const Survey& survey, const Verdict& verdict) {
 nlohmann::json FindingsJson(const std::vector<Finding>& findings) {
   nlohmann::json json = nlohmann::json::array();
   for (const Finding& finding : findings) {
-    json.push_back(
-        {{"is_problem", finding.is_problem}, {"text", finding.text}, {"fix", finding.fix}});
+    json.push_back({{"kind", finding.kind},
+                    {"subject", finding.subject},
+                    {"is_problem", finding.is_problem},
+                    {"text", finding.text},
+                    {"fix", finding.fix}});
   }
   return json;
 }

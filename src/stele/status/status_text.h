@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "src/status/verdict.h"
 #include "src/stele/status/survey.h"
-#include "src/stele/status/verdict.h"
 
 namespace stele::status {
 

@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <future>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/cluster.pb.h"
 #include "src/command/session.h"
-#include "src/stele/status/protection_findings.h"
+#include "src/pki/setting_names.h"
+#include "src/status/protection_findings.h"
 #include "src/text/printable.h"
 
 namespace stele::status {
@@ -80,6 +83,21 @@ bool HasQuorum(const client::Caller& caller) {
   return caller.client->MemberList(/*linearizable=*/true, caller.options).ok();
 }
 
+void AddAdoption(const client::Caller& caller, Survey* survey) {
+  if (!survey->has_quorum || !LacksProtection(*survey)) return;
+  const auto listed = client::ListSettings(caller, pki::kAdoptionSetting);
+  if (!listed.ok()) return;
+  std::vector<std::string>& names = survey->unadopted.emplace();
+  stelepb::Adoption adoption;
+  if (listed->settings().empty() || !adoption.ParseFromString(listed->settings(0).value()) ||
+      adoption.is_finished()) {
+    return;
+  }
+  for (const MemberState& member : survey->members) {
+    if (std::ranges::count(adoption.members(), member.id) == 0) names.push_back(NameOf(member));
+  }
+}
+
 void AddAlarms(const client::Caller& caller, const MemberState& member, Survey* survey) {
   if (member.is_full_report) {
     survey->alarms.assign(member.report->alarms().begin(), member.report->alarms().end());
@@ -89,11 +107,13 @@ void AddAlarms(const client::Caller& caller, const MemberState& member, Survey* 
   }
 }
 
-// The voter or spare that knows a leader and has applied the most; null if none has answered.
+// The voter or spare that knows a leader, is in service and has applied the most; null if none has
+// answered.
 const MemberState* BestInformed(const std::vector<MemberState>& members) {
   const MemberState* best = nullptr;
   const auto rank = [](const MemberState& member) {
-    return std::pair(member.report->leader() != 0, member.report->applied_index());
+    return std::tuple(member.report->leader() != 0, member.report->out_of_service().empty(),
+                      member.report->applied_index());
   };
   for (const MemberState& member : members) {
     if (!member.report || !ServesClients(member)) continue;
@@ -234,10 +254,6 @@ absl::Status ExplainInspectError(const absl::Status& status) {
     return absl::PermissionDeniedError("permission denied: this needs a user with the root role");
   }
   return status;
-}
-
-std::string NameOf(const MemberState& member) {
-  return member.name.empty() ? absl::StrCat(absl::Hex(member.id)) : text::Printable(member.name);
 }
 
 }  // namespace stele::status

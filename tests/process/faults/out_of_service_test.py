@@ -3,6 +3,7 @@ usage: out_of_service_test.py [--short] --server STELED"""
 
 import argparse
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -107,6 +108,12 @@ class OutOfServiceTest(MembersTest):
         self.assertTrue(client.range(b"start/0", serializable=True).kvs)
         self.assertFalse(is_ready(self.members[0]))
         self.assertEqual(self.members[0].client.request("GET", "/livez").status, 200)
+        self.assertIn('stele_finding{kind="out-of-service"} 1',
+                      self.members[0].client.request("GET", "/metrics").text)
+        status = json.loads(self.stele(self.endpoints, "status", "-w", "json").stdout)
+        self.assertEqual(status["health"], "degraded")
+        self.assertIn(("out-of-service", self.members[0].name),
+                      [(each["kind"], each["subject"]) for each in status["findings"]])
 
     def expect_clients_to_go_on(self, fault, cause):
         """`cause` is what the member logs, or None if it does not run."""

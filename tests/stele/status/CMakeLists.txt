@@ -4,3 +4,5 @@ stele_python_test(stele_fleet_status_test fleet_status_test.py TIMEOUT 240)
 stele_python_test(stele_status_slow_disk_test slow_member_test.py TIMEOUT 360 ARGS DiskTest)
 stele_python_test(stele_status_slow_host_test slow_member_test.py TIMEOUT 360 WEIGHT 4 LONG
   ARGS NetworkAndCpuTest)
+stele_add_test(stele_finding_kinds_test TIMEOUT 60
+  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/finding_kinds_test.py)

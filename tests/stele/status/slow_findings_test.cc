@@ -1,4 +1,4 @@
-#include "src/stele/status/slow_findings.h"
+#include "src/status/slow_findings.h"
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/status/verdict.h"
 
 namespace stele::status {
 namespace {
@@ -72,6 +73,13 @@ TEST(SlowFindingsTest, AMemberThatAppliesNothingIsAProblem) {
 TEST(SlowFindingsTest, AMemberWithAHungDiskCountsAsLost) {
   EXPECT_EQ(JudgeTimings({"", "wal_pending_us: 30000000", ""}).headline,
             "degraded, cannot lose a member");
+}
+
+TEST(SlowFindingsTest, AHungFlushIsAProblem) {
+  const Verdict verdict = JudgeTimings({"", "flush_stall_us: 7000000", ""});
+  EXPECT_EQ(verdict.headline, "degraded, can lose 1 member");
+  EXPECT_EQ(verdict.findings.at(0).kind, "disk-hung");
+  EXPECT_EQ(verdict.findings.at(0).subject, "m2");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "src/stele/status/verdict.h"
+#include "src/status/verdict.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -101,6 +101,14 @@ TEST_F(VerdictTest, NamesStayText) {
   survey_.members[1].error = "\x1b]0;x\x07";
   survey_.members[1].report.reset();
   EXPECT_EQ(StatusText(survey_, Judge(survey_, now_)).find_first_of("\x1b\x07"), std::string::npos);
+}
+
+TEST_F(VerdictTest, ReportsAnOutageAndUnconfirmedData) {
+  Second().set_out_of_service("a cause");
+  Expect("degraded, can lose 1 member", "m2 is out of service: a cause");
+  Second().clear_out_of_service();
+  Second().set_unconfirmed_checks(60);
+  Expect("degraded, can lose 1 member", "no majority has confirmed the data of m2");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "src/stele/status/slow_findings.h"
+#include "src/status/slow_findings.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -11,7 +11,6 @@
 namespace stele::status {
 namespace {
 
-// contrib/prometheus/stele-alerts.yml has the same limits.
 constexpr std::int64_t kSlowSyncUs = 50'000;
 constexpr std::int64_t kStalledSyncUs = 1'000'000;
 constexpr std::int64_t kHungSyncUs = 30'000'000;
@@ -20,6 +19,7 @@ constexpr std::int64_t kFailingAfterUs = 7'000'000;
 constexpr std::int64_t kSlowRoundTripUs = 50'000;
 constexpr int kCpuWaitPercentMax = 50;
 constexpr int kCpuUsePercentMax = 90;
+constexpr char kHungDiskFix[] = "on its host, look for I/O errors with dmesg; if the disk does not recover, replace the member (membership.md)";
 
 std::string LatencyText(std::int64_t us) {
   return us < 1'000'000 ? absl::StrCat(us / 1000, " ms")
@@ -30,40 +30,41 @@ std::optional<Finding> AboutDisk(const std::string& name, const stelepb::ReportR
   const stelepb::TimingReport& timings = report.timings();
   if (HasHungDisk(report) ||
       timings.wal_pending_us() >= std::max(kStalledSyncUs, 2 * timings.wal_sync_us())) {
-    return Finding{
-        HasHungDisk(report),
+    return Found(HasHungDisk(report) ? Kind("disk-hung") : Kind("slow-disk"), name,
         absl::StrCat("the disk of ", name, " is stalled: a WAL sync has not returned for ",
                      LatencyText(timings.wal_pending_us())),
-        "on its host, look for I/O errors with dmesg; if the disk does not recover, "
-        "replace the member (membership.md)"};
+        kHungDiskFix);
   }
   if (timings.wal_sync_us() < kSlowSyncUs) return std::nullopt;
-  return Finding{false,
+  return Found("slow-disk", name,
                  absl::StrCat("the disk of ", name, " is slow: a WAL sync takes ",
                               LatencyText(timings.wal_sync_us())),
-                 "on its host, look for other writers with iostat -x 1, or give it a faster disk"};
+                 "on its host, look for other writers with iostat -x 1, or give it a faster disk");
 }
 
 std::optional<Finding> AboutApply(const std::string& name, const stelepb::TimingReport& timings) {
   if (timings.apply_stall_us() < kFailingAfterUs) return std::nullopt;
-  return Finding{
-      true,
+  return Found("apply-stalled", name,
       absl::StrCat(name, " has applied no entry for ", LatencyText(timings.apply_stall_us()),
-                   ", so its clients' requests time out"),
-      "check the disk of its data directory, and look for a large delete in its log"};
+                   ", so its clients' requests fail"),
+      "check the disk of its data directory, and look for a large delete in its log");
+}
+
+std::optional<Finding> AboutFlush(const std::string& name, const stelepb::TimingReport& timings) {
+  if (timings.flush_stall_us() < kFailingAfterUs) return std::nullopt;
+  return Found("disk-hung", name, absl::StrCat("a flush of the store of ", name, " has made no progress for ", LatencyText(timings.flush_stall_us())), kHungDiskFix);
 }
 
 std::optional<Finding> AboutCpu(const std::string& name, const stelepb::TimingReport& timings) {
   const std::string start = absl::StrCat("the CPU of ", name, " is overloaded: a thread ");
   if (timings.cpu_wait_percent() >= kCpuWaitPercentMax) {
-    return Finding{
-        false,
+    return Found("slow-cpu", name,
         absl::StrCat(start, "waits for a core ", timings.cpu_wait_percent(), "% of the time"),
-        "on its host, look for other busy programs with top, or raise its CPU limit"};
+        "on its host, look for other busy programs with top, or raise its CPU limit");
   }
   if (timings.cpu_use_percent() < kCpuUsePercentMax) return std::nullopt;
-  return Finding{false, absl::StrCat(start, "is busy ", timings.cpu_use_percent(), "% of the time"),
-                 "find the busiest clients with stele top"};
+  return Found("slow-cpu", name, absl::StrCat(start, "is busy ", timings.cpu_use_percent(), "% of the time"),
+                 "find the busiest clients with stele top");
 }
 
 struct MeasuredLink {
@@ -102,10 +103,10 @@ std::vector<MeasuredLink> MeasuredLinks(const Survey& survey) {
 
 void AddNetworkFindings(const Survey& survey, std::vector<Finding>* findings) {
   const auto note = [findings](const std::string& where, const MeasuredLink& link) {
-    findings->push_back({false,
+    findings->push_back(Found("slow-network", "",
                          absl::StrCat("the network ", where, " is slow: a round trip takes ",
                                       LatencyText(link.round_trip_us)),
-                         "unless the hosts are that far apart, check the route with ping or mtr"});
+                         "unless the hosts are that far apart, check the route with ping or mtr"));
   };
   const std::vector<MeasuredLink> links = MeasuredLinks(survey);
   if (links.size() > 2 && links.front().is_slow()) {
@@ -141,13 +142,14 @@ std::vector<Finding> SlowFindings(const Survey& survey) {
     const stelepb::TimingReport& timings = member.report->timings();
     if (const auto disk = AboutDisk(name, *member.report)) findings.push_back(*disk);
     if (const auto apply = AboutApply(name, timings)) findings.push_back(*apply);
+    if (const auto flush = AboutFlush(name, timings)) findings.push_back(*flush);
     if (const auto cpu = AboutCpu(name, timings)) findings.push_back(*cpu);
     if (timings.write_delay_us() == 0) continue;
     findings.push_back(
-        {false,
+        Found("slow-watchers", name,
          absl::StrCat(name, " delays writes by ", LatencyText(timings.write_delay_us()),
                       " so that its watchers can keep up"),
-         "find the busiest clients with stele top and stele watchers"});
+         "find the busiest clients with stele top and stele watchers"));
   }
   AddNetworkFindings(survey, &findings);
   return findings;

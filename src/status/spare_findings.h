@@ -3,7 +3,8 @@
 
 #include <vector>
 
-#include "src/stele/status/verdict.h"
+#include "src/status/finding.h"
+#include "src/status/survey.h"
 
 namespace stele::status {
 

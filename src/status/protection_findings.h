@@ -3,12 +3,12 @@
 
 #include <vector>
 
-#include "src/stele/status/verdict.h"
+#include "src/status/finding.h"
+#include "src/status/survey.h"
 
 namespace stele::status {
 
-// Sets `unadopted`, if a member reports missing protection.
-void AddAdoption(const client::Caller& caller, Survey* survey);
+bool LacksProtection(const Survey& survey);
 
 std::vector<Finding> ProtectionFindings(const Survey& survey);
 

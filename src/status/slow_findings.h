@@ -3,8 +3,9 @@
 
 #include <vector>
 
-#include "src/stele/status/survey.h"
-#include "src/stele/status/verdict.h"
+#include "src/status/survey.h"
+#include "src/status/finding.h"
+#include "src/status/survey.h"
 
 namespace stele::status {
 

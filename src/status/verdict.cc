@@ -1,0 +1,88 @@
+#include "src/status/verdict.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "src/status/cluster_findings.h"
+#include "src/status/slow_findings.h"
+#include "src/status/spare_findings.h"
+#include "src/text/printable.h"
+
+namespace stele::status {
+namespace {
+
+bool Votes(const Survey& survey, const MemberState& member) {
+  if (member.is_learner) return false;
+  if (!member.report) return IsConnectedToLeader(survey, member);
+  if (HasHungDisk(*member.report)) return false;
+  return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
+}
+
+Verdict JudgeWithoutMembers(const Survey& survey) {
+  const auto unavailable = [&survey](Kind kind, const std::string& cause, const std::string& fix) {
+    return Verdict{.health = Health::kUnavailable,
+                   .headline = "unavailable, " + cause,
+                   .findings = {Found(kind, "", text::Printable(survey.error), fix)}};
+  };
+  if (survey.refusal == Refusal::kLogin) {
+    return unavailable("access-refused", "the login was refused",
+                       "give a valid user and password with --user; the cluster may be healthy");
+  }
+  if (survey.refusal == Refusal::kTls) {
+    return unavailable("access-refused", "the TLS handshake failed",
+                       "check --cacert, --cert, --key and --endpoints; the cluster may be healthy");
+  }
+  return unavailable(
+      "no-answer", "no member answers",
+      "check --endpoints and your credentials; on a member's host: systemctl status stele");
+}
+
+}  // namespace
+
+std::string RoleOf(const Survey& survey, const MemberState& member) {
+  if (!member.report) {
+    if (member.endpoint.empty()) return "not started";
+    return IsConnectedToLeader(survey, member) ? "unreachable" : "down";
+  }
+  if (member.is_learner) return SparesOf(survey) == nullptr ? "learner" : "spare";
+  if (member.report->leader() == 0) return "no leader";
+  return member.report->leader() == member.id ? "leader" : "follower";
+}
+
+Verdict Judge(const Survey& survey, absl::Time now) {
+  if (survey.members.empty()) return JudgeWithoutMembers(survey);
+  Verdict verdict;
+  verdict.findings = ClusterFindings(survey, now);
+  const auto voters = std::ranges::count(survey.members, false, &MemberState::is_learner);
+  const auto voting = std::ranges::count_if(
+      survey.members, [&](const MemberState& member) { return Votes(survey, member); });
+  const auto majority = voters / 2 + 1;
+  if (!survey.has_quorum) {
+    verdict.health = Health::kUnavailable;
+    verdict.headline = absl::StrCat("unavailable, no quorum (", voting, " of ", voters,
+                                    " members are up, ", majority, " needed)");
+    verdict.findings.insert(
+        verdict.findings.begin(),
+        Found("no-quorum", "", "the cluster cannot commit writes",
+              voting >= majority
+                  ? "check the network between the members; on their hosts: journalctl -u stele"
+                  : "start the other members; only if they are permanently lost: steled "
+                    "--force-new-cluster (membership.md)"));
+    return verdict;
+  }
+  verdict.can_lose = static_cast<int>(std::max<std::ptrdiff_t>(0, voting - majority));
+  if (survey.lacks_source) {
+    verdict.health = Health::kUnavailable;
+    verdict.headline = "unavailable, requests cannot be passed on to the followed cluster";
+    return verdict;
+  }
+  const bool has_problem = std::ranges::any_of(verdict.findings, &Finding::is_problem);
+  verdict.health = has_problem ? Health::kDegraded : Health::kHealthy;
+  verdict.headline =
+      absl::StrCat(has_problem ? "degraded, " : "healthy, ",
+                   verdict.can_lose == 0 ? "cannot lose a member"
+                                         : "can lose " + Counted(verdict.can_lose, "member"));
+  return verdict;
+}
+
+}  // namespace stele::status
