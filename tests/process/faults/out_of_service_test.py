@@ -2,6 +2,7 @@
 usage: out_of_service_test.py [--short] --server STELED"""
 
 import argparse
+import collections
 import contextlib
 import json
 import os
@@ -70,9 +71,8 @@ class OutOfServiceTest(MembersTest):
     @contextlib.contextmanager
     def blocked_apply(self):
         with self.hung("apply"):
-            # Every member writes that to its boot record.
-            self.members[1].call("cluster/member/add", isLearner=True,
-                                 peerURLs=[self.prepare(1)[0].peer_url])
+            self.members[2].stop()
+            self.members[2].start().ready()  # every member writes that to its boot record
             yield
 
     @contextlib.contextmanager
@@ -204,16 +204,22 @@ class OutOfServiceTest(MembersTest):
     def expect_bounded_memory(self, fault):
         failing, healthy, _ = self.members
         client, process = self.wire(healthy), psutil.Process(failing.process.pid)
-        before = most = process.memory_info().rss
+        sizes = collections.defaultdict(list)  # by applied index
         with fault:
-            for number in range(2048):
+            # If only a flush hangs, the member applies entries until its memtables are full.
+            for number in range(4096):
                 revision = client.put(b"large", os.urandom(1 << 20)).header.revision
-                most = max(most, process.memory_info().rss)
+                applied = int(failing.call("maintenance/status")["raftAppliedIndex"])
+                sizes[applied].append(process.memory_info().rss >> 20)
                 if number % 128 == 0:
                     client.call("KV", "Compact", revision=revision)
+                if len(sizes[applied]) == 2048:
+                    break
             failing.wait_for_log("out of service: this member cannot apply")
-        print(f"the member has grown by {(most - before) >> 20} MiB")
-        self.assertLess(most - before, 256 << 20)
+        blocked = sizes[applied]
+        print(f"MiB: {sizes[min(sizes)][0]} at first, {blocked[0]} to {max(blocked)} while blocked")
+        self.assertEqual(len(blocked), 2048)
+        self.assertLess(max(blocked) - blocked[0], 256)
         failing.wait_until("became ready", lambda: is_ready(failing))
         self.assertEqual(self.wire(failing).range(b"large").kvs[0].mod_revision, revision)
 
