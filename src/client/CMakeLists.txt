@@ -5,6 +5,7 @@ stele_library(stele_client
           keep_alive.cc keep_alive_stream.cc key_prefix.cc local_copy.cc lock.cc member_follower.cc queue_place.cc
           requests.cc resumption.cc retry.cc session.cc stop_signal.cc tls_credentials.cc txn_builder.cc watch_cursor.cc watcher.cc
           blocking_connection.cc tls_files.cc tls_host_name.cc tls_system_authorities.cc
+          call_attempts.cc endpoint_probe.cc watch_monitor.cc watch_progress.cc
   LIBS stele_base stele_grpc_stubs absl::status absl::statusor absl::strings absl::synchronization absl::time)
 stele_unity_group(watcher.cc)
 

@@ -46,7 +46,8 @@ std::unique_ptr<Client> Client::InNamespace(const std::string& prefix) const {
 
 absl::StatusOr<etcdserverpb::RangeResponse> Client::Range(const etcdserverpb::RangeRequest& request,
                                                           CallOptions options) {
-  return StripPrefix(key_prefix_, Call<KV>(*connections_, CallKind::kRead, &KV::Stub::Range,
+  const CallKind kind = request.serializable() ? CallKind::kLocalRead : CallKind::kRead;
+  return StripPrefix(key_prefix_, Call<KV>(*connections_, kind, &KV::Stub::Range,
                                            WithPrefix(key_prefix_, request), options));
 }
 

@@ -12,8 +12,8 @@ absl::StatusOr<etcdserverpb::MemberListResponse> Client::MemberList(bool lineari
                                                                     CallOptions options) {
   etcdserverpb::MemberListRequest request;
   request.set_linearizable(linearizable);
-  return Call<Cluster>(*connections_, CallKind::kRead, &Cluster::Stub::MemberList, request,
-                       options);
+  return Call<Cluster>(*connections_, linearizable ? CallKind::kRead : CallKind::kLocalRead,
+                       &Cluster::Stub::MemberList, request, options);
 }
 
 absl::StatusOr<etcdserverpb::MemberAddResponse> Client::MemberAdd(
@@ -59,7 +59,7 @@ absl::StatusOr<etcdserverpb::MoveLeaderResponse> Client::MoveLeader(uint64_t tar
 }
 
 absl::StatusOr<etcdserverpb::StatusResponse> Client::Status(CallOptions options) {
-  return Call<Maintenance>(*connections_, CallKind::kRead, &Maintenance::Stub::Status,
+  return Call<Maintenance>(*connections_, CallKind::kLocalRead, &Maintenance::Stub::Status,
                            etcdserverpb::StatusRequest(), options);
 }
 
@@ -78,12 +78,12 @@ absl::StatusOr<etcdserverpb::DefragmentResponse> Client::Defragment(CallOptions 
 absl::StatusOr<etcdserverpb::HashKVResponse> Client::HashKV(int64_t revision, CallOptions options) {
   etcdserverpb::HashKVRequest request;
   request.set_revision(revision);
-  return Call<Maintenance>(*connections_, CallKind::kRead, &Maintenance::Stub::HashKV, request,
+  return Call<Maintenance>(*connections_, CallKind::kLocalRead, &Maintenance::Stub::HashKV, request,
                            options);
 }
 
 absl::StatusOr<etcdserverpb::HashResponse> Client::Hash(CallOptions options) {
-  return Call<Maintenance>(*connections_, CallKind::kRead, &Maintenance::Stub::Hash,
+  return Call<Maintenance>(*connections_, CallKind::kLocalRead, &Maintenance::Stub::Hash,
                            etcdserverpb::HashRequest(), options);
 }
 

@@ -38,16 +38,15 @@ absl::Status Client::RangeStream(const etcdserverpb::RangeRequest& request,
                                  CallOptions options) {
   const TimeLimit limit = LimitOf(*connections_, options);
   const etcdserverpb::RangeRequest sent = WithPrefix(key_prefix_, request);
-  for (int attempt = 1;; ++attempt) {
-    auto connection = connections_->Pick(limit);
-    if (!connection.ok()) return connection.status();
+  CallAttempts attempts(*connections_,
+                        request.serializable() ? CallKind::kLocalRead : CallKind::kRead, limit);
+  absl::Status status;
+  do {
     grpc::ClientContext context;
     context.set_deadline(ToDeadline(limit));
-    std::string token;
-    absl::Status logged_in =
-        connections_->credentials().Sign(connection->channel, limit, &context, &token);
-    if (!logged_in.ok()) return At(logged_in, connection->endpoint);
-    etcdserverpb::KV::Stub stub(connection->channel);
+    status = attempts.Begin(&context);
+    if (!status.ok()) continue;
+    etcdserverpb::KV::Stub stub(attempts.connection().channel);
     const auto stream = stub.RangeStream(&context, sent);
     etcdserverpb::RangeStreamResponse piece;
     bool started = false;
@@ -60,13 +59,13 @@ absl::Status Client::RangeStream(const etcdserverpb::RangeRequest& request,
     if (!wanted) context.TryCancel();
     const grpc::Status answer = stream->Finish();
     if (answer.ok() || !wanted) return absl::OkStatus();
-    absl::Status status = ToStatus(answer, connection->endpoint);
-    const bool renewed = !started && connections_->credentials().Renews(token, status);
-    if (renewed && attempt <= kRenewalsMax) continue;
-    connections_->MarkFailed(*connection, status);
-    if (started || !MayRetry(CallKind::kRead, status) || limit.IsOver()) return status;
-    PauseBeforeRetry(attempt, limit);
-  }
+    status = ToStatus(answer, attempts.connection().endpoint);
+    if (started) {
+      connections_->MarkFailed(attempts.connection(), status);
+      break;
+    }
+  } while (attempts.Retry(&status));
+  return status;
 }
 
 absl::StatusOr<int64_t> Client::ReadInPages(

@@ -8,15 +8,13 @@ namespace stele::client {
 absl::Status Client::Snapshot(
     absl::FunctionRef<absl::Status(const etcdserverpb::SnapshotResponse&)> take) {
   const TimeLimit limit = LimitOf(*connections_, {});  // until it begins
-  for (int attempt = 1;; ++attempt) {
-    auto connection = connections_->Pick(limit);
-    if (!connection.ok()) return connection.status();
+  CallAttempts attempts(*connections_, CallKind::kSnapshot, limit);
+  absl::Status status;
+  do {
     grpc::ClientContext context;
-    std::string token;
-    const absl::Status logged_in =
-        connections_->credentials().Sign(connection->channel, limit, &context, &token);
-    if (!logged_in.ok()) return At(logged_in, connection->endpoint);
-    etcdserverpb::Maintenance::Stub stub(connection->channel);
+    status = attempts.Begin(&context);
+    if (!status.ok()) continue;
+    etcdserverpb::Maintenance::Stub stub(attempts.connection().channel);
     const auto stream = stub.Snapshot(&context, etcdserverpb::SnapshotRequest());
     etcdserverpb::SnapshotResponse piece;
     absl::Status taken;
@@ -29,12 +27,13 @@ absl::Status Client::Snapshot(
     const grpc::Status answer = stream->Finish();
     if (!taken.ok()) return taken;
     if (answer.ok()) return absl::OkStatus();
-    absl::Status status = ToStatus(answer, connection->endpoint);
-    const bool renewed = !started && connections_->credentials().Renews(token, status);
-    if (renewed && attempt <= kRenewalsMax) continue;
-    connections_->MarkFailed(*connection, status);
-    return status;
-  }
+    status = ToStatus(answer, attempts.connection().endpoint);
+    if (started) {
+      connections_->MarkFailed(attempts.connection(), status);
+      break;
+    }
+  } while (attempts.Retry(&status));
+  return status;
 }
 
 }  // namespace stele::client

@@ -12,6 +12,7 @@
 #include "proto/rpc.grpc.pb.h"
 #include "src/client/blocking_connection.h"
 #include "src/client/client.h"
+#include "src/client/endpoint_probe.h"
 #include "src/client/retry.h"
 #include "src/client/tls_credentials.h"
 
@@ -32,6 +33,8 @@ constexpr absl::Duration kReconnectPauseMax = absl::Seconds(1);
 // A notice of a channel's next change cannot be taken back, only run out, so that this is also how
 // long the destructor may have to wait for it.
 constexpr absl::Duration kNoticeTimeout = absl::Milliseconds(100);
+
+constexpr absl::Duration kProbeTimeMax = absl::Seconds(1);
 
 int Milliseconds(absl::Duration duration) {
   return static_cast<int>(absl::ToInt64Milliseconds(duration));
@@ -130,18 +133,46 @@ Connections::~Connections() {
 }
 
 absl::StatusOr<Connection> Connections::Pick(const TimeLimit& limit) {
+  size_t first = 0;
+  {
+    const absl::MutexLock lock(&mutex_);
+    first = preferred_;
+  }
   std::optional<Connection> connection = TryPick(limit);
   if (!connection) return ConnectFailure();
-  return *std::move(connection);
+  if (!connection->record->NeedsProbe(BootTime()) || endpoint_count() == 1)
+    return *std::move(connection);
+  // If nobody responds in time, the network may just be slow.
+  return PickByProbe(first, TimeLimit(std::min(limit.Left() / 4, kProbeTimeMax)))
+      .value_or(*std::move(connection));
+}
+
+std::optional<Connection> Connections::PickByProbe(size_t first, const TimeLimit& limit) {
+  if (const std::unique_lock dial_lock(dial_mutex_, std::try_to_lock); dial_lock) RenewChannels();
+  const std::vector<Route> routes = Routes();
+  std::vector<Connection> candidates;
+  for (size_t i = 0; i < routes.size(); ++i) {
+    const size_t position = (first + i) % routes.size();
+    candidates.push_back(routes[position].ToConnection(position));
+  }
+  const std::optional<size_t> best = ProbeEndpoints(candidates, limit);
+  if (!best) return std::nullopt;
+  for (size_t i = 0; i < *best; ++i) candidates[i].record->CountFailure();
+  candidates[*best].record->Trust(BootTime());
+  const absl::MutexLock lock(&mutex_);
+  // The learned endpoints may have changed meanwhile.
+  preferred_ = candidates[*best].position % routes_.size();
+  return candidates[*best];
 }
 
 std::optional<Connection> Connections::TryPick(const TimeLimit& limit) {
   Connection first;
   {
     absl::MutexLock lock(&mutex_);
-    first = {preferred_, routes_[preferred_].endpoint.text, routes_[preferred_].channel};
+    first = routes_[preferred_].ToConnection(preferred_);
   }
   if (first.channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return first;
+  first.record->Trust(BootTime());
 
   const TimeLimit dial_limit(options_.dial_timeout > absl::ZeroDuration()
                                  ? std::min(limit.Left(), options_.dial_timeout)
@@ -157,8 +188,9 @@ std::optional<Connection> Connections::TryPick(const TimeLimit& limit) {
       if (state == GRPC_CHANNEL_READY) {
         absl::MutexLock lock(&mutex_);
         preferred_ = position;
-        return Connection{position, route.endpoint.text, route.channel};
+        return route.ToConnection(position);
       }
+      route.record->Trust(BootTime());
       Await(position, state);
     }
     if (!WaitForChange(dial_limit)) break;
@@ -284,11 +316,13 @@ bool Connections::WaitForChange(const TimeLimit& limit) {
 }
 
 void Connections::MarkFailed(const Connection& connection, const absl::Status& status) {
-  const bool gone = status.ok() || MayReopenStream(status) || absl::IsDeadlineExceeded(status);
-  if (!gone && !IsRefusedByLearner(status)) return;
+  if (!status.ok() && !IsEndpointFailure(status)) return;
+  connection.record->CountFailure();
   absl::MutexLock lock(&mutex_);
   if (preferred_ == connection.position) preferred_ = (preferred_ + 1) % routes_.size();
 }
+
+void RequireLeader(grpc::ClientContext* context) { context->AddMetadata("hasleader", "true"); }
 
 absl::Status ToStatus(const grpc::Status& status) {
   // The numbers of both enumerations are the wire's.

@@ -21,6 +21,7 @@
 #include "src/client/boot_time.h"
 #include "src/client/client_options.h"
 #include "src/client/credentials.h"
+#include "src/client/endpoint_record.h"
 #include "src/client/endpoints.h"
 
 namespace stele::client {
@@ -34,6 +35,7 @@ struct Connection {
   size_t position = 0;  // of its endpoint in the list
   std::string endpoint;
   std::shared_ptr<grpc::Channel> channel;
+  std::shared_ptr<EndpointRecord> record;
 };
 
 class Connections {
@@ -48,8 +50,10 @@ class Connections {
   // A connected channel: the one that worked last when it still does, else the first that answers.
   // Waits up to the dial timeout and never past `limit`; Unavailable, naming every endpoint that
   // was tried and why it failed, when none answers, so nothing has been sent.
+  // If that endpoint has failed or been idle and there are others, it probes them first, for at
+  // most a quarter of the time that is left.
   absl::StatusOr<Connection> Pick(const TimeLimit& limit);
-  // The same, without the time that it takes to find the cause of a failure.
+  // The same, without probes and the time that it takes to find the cause of a failure.
   std::optional<Connection> TryPick(const TimeLimit& limit);
 
   // Whether servers are verified against a CA of `steled --init`.
@@ -78,6 +82,11 @@ class Connections {
     std::shared_ptr<const TlsIdentity> identity;
     std::shared_ptr<const TlsAuthorities> authorities;
     std::shared_ptr<grpc::Channel> channel;
+    std::shared_ptr<EndpointRecord> record = std::make_shared<EndpointRecord>();
+
+    Connection ToConnection(size_t position) const {
+      return {position, endpoint.text, channel, record};
+    }
   };
 
   // `tls` is for the endpoints that want it.
@@ -91,6 +100,9 @@ class Connections {
   // Replaces the channels that are not connected and whose certificate or CAs have changed since.
   // REQUIRES: dial_mutex_ is held
   void RenewChannels();
+
+  // Probes the endpoints from position `first` on, and prefers the best one from now on.
+  std::optional<Connection> PickByProbe(size_t first, const TimeLimit& limit);
 
   // Why no endpoint is connected.
   absl::Status ConnectFailure() const;
@@ -118,6 +130,9 @@ class Connections {
   std::vector<Route> routes_ ABSL_GUARDED_BY(mutex_);
   size_t preferred_ ABSL_GUARDED_BY(mutex_) = 0;
 };
+
+// Makes a member without a leader refuse the call, or end the stream.
+void RequireLeader(grpc::ClientContext* context);
 
 // The gRPC status with its code and its exact text; never OK for a status that is not.
 absl::Status ToStatus(const grpc::Status& status);

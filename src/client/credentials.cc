@@ -25,8 +25,8 @@ Credentials::Credentials(std::string user, std::string password, std::string fix
       fixed_token_(std::move(fixed_token)) {}
 
 absl::Status Credentials::Sign(const std::shared_ptr<grpc::Channel>& channel,
-                               const TimeLimit& limit, grpc::ClientContext* context,
-                               std::string* token) {
+                               const TimeLimit& limit, bool requires_leader,
+                               grpc::ClientContext* context, std::string* token) {
   *token = fixed_token_;
   if (!token->empty()) context->AddMetadata("token", *token);
   if (user_.empty()) return absl::OkStatus();
@@ -45,6 +45,7 @@ absl::Status Credentials::Sign(const std::shared_ptr<grpc::Channel>& channel,
     etcdserverpb::AuthenticateResponse response;
     grpc::ClientContext own;
     own.set_deadline(ToDeadline(limit));
+    if (requires_leader) RequireLeader(&own);
     etcdserverpb::Auth::Stub stub(channel);
     const grpc::Status answer = stub.Authenticate(&own, request, &response);
     if (!answer.ok() && answer.error_message() != kNotEnabledText) return ToStatus(answer);

@@ -26,8 +26,9 @@ class Credentials {
 
   // Adds the token to a call on this channel; logs in first if there is none. `*token` is what was
   // added, empty where nobody has to log in. A server without authentication takes everybody.
+  // `requires_leader` applies to the login.
   absl::Status Sign(const std::shared_ptr<grpc::Channel>& channel, const TimeLimit& limit,
-                    grpc::ClientContext* context, std::string* token);
+                    bool requires_leader, grpc::ClientContext* context, std::string* token);
 
   // A call with `token` ended with this status: whether another login may help, which the next Sign
   // then makes. The server has done nothing for such a call, so it may be sent again.

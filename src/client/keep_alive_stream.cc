@@ -1,11 +1,10 @@
 #include "src/client/keep_alive_stream.h"
 
-#include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "proto/rpc.grpc.pb.h"
 #include "src/client/boot_time.h"
+#include "src/client/call_attempts.h"
 #include "src/client/connections.h"
 #include "src/client/retry.h"
 
@@ -20,7 +19,7 @@ using etcdserverpb::LeaseKeepAliveResponse;
 
 // An open stream with its own completion queue; operations are done one after the other.
 struct KeepAliveStream::Stream {
-  explicit Stream(Connection picked) : connection(std::move(picked)) {}
+  Stream() = default;
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
@@ -73,28 +72,24 @@ KeepAliveStream::KeepAliveStream(const Client& client) : connections_(client.con
 
 KeepAliveStream::~KeepAliveStream() = default;
 
-absl::Status KeepAliveStream::Open(const TimeLimit& limit) {
-  auto connection = connections_->Pick(limit);
-  if (!connection.ok()) return connection.status();
-  stream_ = std::make_unique<Stream>(*std::move(connection));
-  absl::Status logged_in = connections_->credentials().Sign(stream_->connection.channel, limit,
-                                                            &stream_->context, &stream_->token);
-  if (!logged_in.ok()) {
-    const std::string endpoint = stream_->connection.endpoint;
-    stream_.reset();
-    return At(logged_in, endpoint);
-  }
+absl::Status KeepAliveStream::Open(CallAttempts& attempts, const TimeLimit& limit) {
+  stream_ = std::make_unique<Stream>();
+  if (absl::Status begun = attempts.Begin(&stream_->context); !begun.ok()) return begun;
+  stream_->connection = attempts.connection();
+  stream_->token = attempts.token();
   stream_->Prepare();
   stream_->wire->StartCall(stream_.get());
   if (stream_->Await(limit)) return absl::OkStatus();
   return stream_->Failure(limit);
 }
 
-absl::StatusOr<LeaseKeepAliveResponse> KeepAliveStream::Exchange(int64_t id,
+absl::StatusOr<LeaseKeepAliveResponse> KeepAliveStream::Exchange(CallAttempts& attempts, int64_t id,
                                                                  const TimeLimit& limit) {
   if (stream_ == nullptr) {
-    absl::Status opened = Open(limit);
+    absl::Status opened = Open(attempts, limit);
     if (!opened.ok()) return opened;
+  } else {
+    attempts.Resume(stream_->connection, stream_->token);
   }
   LeaseKeepAliveRequest request;
   request.set_id(id);
@@ -106,25 +101,16 @@ absl::StatusOr<LeaseKeepAliveResponse> KeepAliveStream::Exchange(int64_t id,
 }
 
 absl::StatusOr<LeaseKeepAliveResponse> KeepAliveStream::Renew(int64_t id, const TimeLimit& limit) {
-  for (int attempt = 1;; ++attempt) {
-    auto response = Exchange(id, limit);
-    if (response.ok()) {
-      // The server reports a lease that is gone by a TTL of zero.
-      if (response->ttl() > 0) return response;
-      return absl::NotFoundError("etcdserver: requested lease not found");
-    }
-    const absl::Status status = response.status();
-    if (stream_ != nullptr) connections_->MarkFailed(stream_->connection, status);
-    const bool connected = stream_ != nullptr;
-    const bool renewed = connected && attempt <= kRenewalsMax &&
-                         connections_->credentials().Renews(stream_->token, status);
-    stream_.reset();
-    if (renewed) continue;
-    const absl::Duration left = limit.Left();
-    const bool may_retry =
-        MayReopenStream(status) || MayPassLearner(status, attempt, connections_->endpoint_count());
-    if (!connected || !may_retry || left <= absl::ZeroDuration()) return status;
-    std::this_thread::sleep_for(absl::ToChronoNanoseconds(std::min(left, RetryPause(attempt))));
+  CallAttempts attempts(*connections_, CallKind::kRenewal, limit);
+  while (true) {
+    auto response = Exchange(attempts, id, limit);
+    absl::Status status = response.status();
+    if (!status.ok()) stream_.reset();
+    if (attempts.Retry(&status)) continue;
+    if (!status.ok()) return status;
+    // The server reports a lease that is gone by a TTL of zero.
+    if (response->ttl() > 0) return response;
+    return absl::NotFoundError("etcdserver: requested lease not found");
   }
 }
 

@@ -12,6 +12,8 @@
 
 namespace stele::client {
 
+class CallAttempts;
+
 // Works only inside Renew, in the caller's thread. One thread at a time.
 class KeepAliveStream {
  public:
@@ -27,8 +29,9 @@ class KeepAliveStream {
  private:
   struct Stream;
 
-  absl::Status Open(const TimeLimit& limit);
-  absl::StatusOr<etcdserverpb::LeaseKeepAliveResponse> Exchange(int64_t id, const TimeLimit& limit);
+  absl::Status Open(CallAttempts& attempts, const TimeLimit& limit);
+  absl::StatusOr<etcdserverpb::LeaseKeepAliveResponse> Exchange(CallAttempts& attempts, int64_t id,
+                                                                const TimeLimit& limit);
 
   std::shared_ptr<Connections> connections_;
   std::unique_ptr<Stream> stream_;  // null while there is no connection

@@ -59,7 +59,9 @@ std::vector<std::string> MemberFollower::AskForUrls(const std::stop_token& stop)
   Credentials& credentials = connections_->credentials();
   std::string token;
   etcdserverpb::MemberListResponse listed;
-  absl::Status status = credentials.Sign(connection->channel, limit, &context, &token);
+  absl::Status status =
+      credentials.Sign(connection->channel, limit,
+                       /*requires_leader=*/connections_->endpoint_count() > 1, &context, &token);
   if (status.ok()) {
     status = ToStatus(
         etcdserverpb::Cluster::Stub(connection->channel).MemberList(&context, {}, &listed));

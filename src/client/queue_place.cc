@@ -10,6 +10,20 @@ namespace {
 
 using etcdserverpb::RangeRequest;
 
+// Repeats a read that no member has served. A member may fail at any moment of a long wait, and
+// that must not cost the place in the queue.
+absl::StatusOr<etcdserverpb::RangeResponse> ReadDespiteOutage(Session& session,
+                                                              const RangeRequest& request,
+                                                              const TimeLimit& limit) {
+  while (true) {
+    auto response = session.client().Range(request);
+    if (!IsOutage(response.status()) || limit.IsOver() ||
+        session.WaitUntilOver(absl::Now() + absl::Milliseconds(100))) {
+      return response;
+    }
+  }
+}
+
 }  // namespace
 
 QueuePlace::QueuePlace(Session& session, const std::string& name)
@@ -49,16 +63,13 @@ absl::StatusOr<bool> QueuePlace::Enter(const std::string& value) {
 
 absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
   const TimeLimit limit(deadline);
-  for (bool has_waited = false;; has_waited = true) {
+  while (true) {
     // Waiting for the next one in front wakes one waiter a turn, not all.
-    auto in_front = session_.client().Get(queue_, {.limit = 1,
-                                                   .order = RangeRequest::DESCEND,
-                                                   .sort_by = RangeRequest::CREATE,
-                                                   .max_create_revision = create_revision_ - 1});
-    if (has_waited && IsOutage(in_front.status()) && !limit.IsOver() &&
-        !session_.WaitUntilOver(absl::Now() + absl::Milliseconds(100))) {
-      continue;
-    }
+    const RangeRequest next = GetOf(queue_, {.limit = 1,
+                                             .order = RangeRequest::DESCEND,
+                                             .sort_by = RangeRequest::CREATE,
+                                             .max_create_revision = create_revision_ - 1});
+    auto in_front = ReadDespiteOutage(session_, next, limit);
     if (!in_front.ok()) return Explained(in_front.status());
     turn_revision_ = in_front->header().revision();
     turn_term_ = in_front->header().raft_term();
@@ -68,8 +79,8 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
     if (!gone.ok()) return gone;
   }
   // The wait may have been longer than the lease's life.
-  auto own = session_.client().Get(key_);
-  if (absl::IsNotFound(own.status()) || (own.ok() && own->create_revision() != create_revision_)) {
+  auto own = ReadDespiteOutage(session_, GetOf(KeyRange::One(key_)), limit);
+  if (own.ok() && (own->kvs().empty() || own->kvs(0).create_revision() != create_revision_)) {
     create_revision_ = 0;
     return Explained(
         absl::NotFoundError("the key that held this session's place in the queue was deleted"));

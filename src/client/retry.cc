@@ -30,9 +30,30 @@ bool NothingWasSent(const absl::Status& status) {
   });
 }
 
+bool IsRefusedOutOfService(const absl::Status& status) {
+  return absl::IsUnavailable(status) && (status.message() == "there is no connection available" ||
+                                         status.message() == "etcdserver: no leader");
+}
+
+absl::Status OutOfServiceError() {
+  return absl::DeadlineExceededError(
+      "context deadline exceeded: the members that responded are out of service, for example "
+      "without a quorum; run `stele status` to see why");
+}
+
+bool IsEndpointFailure(const absl::Status& status) {
+  return MayReopenStream(status) || absl::IsDeadlineExceeded(status) || IsRefusedByLearner(status);
+}
+
+bool ShouldRequireLeader(CallKind kind, size_t endpoints, bool endpoint_has_refused) {
+  return kind != CallKind::kLocalRead && kind != CallKind::kSnapshot && endpoints > 1 &&
+         !endpoint_has_refused;
+}
+
 bool MayRetry(CallKind kind, const absl::Status& status) {
-  if (kind == CallKind::kRead) return absl::IsUnavailable(status);
-  return NothingWasSent(status);
+  if (kind == CallKind::kRead || kind == CallKind::kLocalRead) return absl::IsUnavailable(status);
+  if (kind == CallKind::kRenewal) return MayReopenStream(status);
+  return NothingWasSent(status) || IsRefusedOutOfService(status);
 }
 
 bool IsRefusedByLearner(const absl::Status& status) {

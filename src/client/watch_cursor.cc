@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/client/watch_progress.h"
+
 namespace stele::client {
 
 void WatchCursor::AdvancePast(std::int64_t revision) {
@@ -18,6 +20,7 @@ std::optional<etcdserverpb::WatchResponse> WatchCursor::Take(etcdserverpb::Watch
     return std::nullopt;
   }
   if (response.canceled()) return response;
+  if (fragments_.events_size() > 0 && IsRequestedProgress(response)) return std::nullopt;
   if (response.fragment() || fragments_.events_size() > 0) {
     // MergeFrom appends the events; the header of the parts is the same.
     fragments_.MergeFrom(response);

@@ -12,6 +12,8 @@
 #include "src/client/key_prefix.h"
 #include "src/client/retry.h"
 #include "src/client/watch_cursor.h"
+#include "src/client/watch_monitor.h"
+#include "src/client/watch_progress.h"
 
 namespace stele::client {
 namespace {
@@ -26,7 +28,7 @@ using etcdserverpb::WatchResponse;
 // has a limit, after which the watch is opened again.
 constexpr absl::Duration kOpeningStepTime = absl::Seconds(5);
 
-// One gRPC stream with at most one operation under way; ended and drained by its destructor.
+// One gRPC stream with at most one operation under way, besides those of its monitor.
 struct OpenStream {
   Connection connection;
   grpc::ClientContext context;
@@ -35,9 +37,10 @@ struct OpenStream {
   grpc::Status ending;
   std::string token;
   std::optional<TimeLimit> opening_limit;  // until the first response
+  std::optional<WatchMonitor> monitor;     // once the watch is confirmed
 };
 
-// What the completion queue's only outstanding operation is.
+// The watcher's own outstanding operation.
 enum class Operation { kNone, kOpen, kSend, kReceive, kFinish, kPause };
 
 }  // namespace
@@ -55,6 +58,7 @@ class Watcher::Stream {
 
   ~Stream() {
     Cancel();
+    if (monitor() != nullptr) monitor()->Cancel();
     pause_.Cancel();
     queue_.Shutdown();
     void* tag = nullptr;
@@ -106,18 +110,46 @@ class Watcher::Stream {
     void* tag = nullptr;
     bool ok = false;
     const bool is_opening = open_ != nullptr && open_->opening_limit.has_value();
-    const bool may_give_up = is_opening && open_->opening_limit->Left() < limit.Left();
-    if (queue_.AsyncNext(&tag, &ok, ToDeadline(may_give_up ? *open_->opening_limit : limit)) !=
+    absl::Duration wait = is_opening ? open_->opening_limit->Left() : absl::InfiniteDuration();
+    if (monitor() != nullptr && operation_ == Operation::kReceive && !renewing_) {
+      monitor()->Poll();
+      wait = WatchMonitor::kPollInterval;
+    }
+    const bool wakes_early = wait < limit.Left();
+    if (queue_.AsyncNext(&tag, &ok, ToDeadline(wakes_early ? TimeLimit(wait) : limit)) !=
         grpc::CompletionQueue::GOT_EVENT) {
-      if (!may_give_up) return absl::DeadlineExceededError("no new events on the watch");
-      open_->opening_limit.reset();
-      renewing_ = true;
-      open_->context.TryCancel();
+      if (!wakes_early) return absl::DeadlineExceededError("no new events on the watch");
+      if (is_opening) LeaveSilentMember();
+      return absl::OkStatus();
+    }
+    if (tag != Tag()) {
+      monitor()->OnCompleted(tag);
+      if (monitor()->is_member_silent() && connections_->endpoint_count() > 1) LeaveSilentMember();
       return absl::OkStatus();
     }
     if (is_opening) open_->opening_limit.emplace(kOpeningStepTime);
     Completed(std::exchange(operation_, Operation::kNone), ok);
     return failure_;
+  }
+
+  void LeaveSilentMember() {
+    connections_->MarkFailed(open_->connection, absl::DeadlineExceededError("no response"));
+    open_->opening_limit.reset();
+    renewing_ = true;
+    open_->context.TryCancel();
+  }
+
+  WatchMonitor* monitor() {
+    return open_ != nullptr && open_->monitor ? &*open_->monitor : nullptr;
+  }
+
+  // REQUIRES: the stream has finished
+  void DrainMonitor() {
+    if (monitor() == nullptr) return;
+    monitor()->Cancel();
+    void* tag = nullptr;
+    bool ok = false;
+    while (monitor()->is_busy() && queue_.Next(&tag, &ok)) monitor()->OnCompleted(tag);
   }
 
   absl::Status Open(const TimeLimit& limit) {
@@ -137,16 +169,16 @@ class Watcher::Stream {
     }
     auto open = std::make_unique<OpenStream>();
     open->connection = *connection;
-    if (connections_->options().watch_requires_leader) {
-      open->context.AddMetadata("hasleader", "true");
-    }
+    const bool requires_leader = connections_->options().watch_requires_leader;
+    if (requires_leader) RequireLeader(&open->context);
     absl::Status logged_in = connections_->credentials().Sign(
-        connection->channel, TimeLimit(connections_->options().call_timeout), &open->context,
-        &open->token);
+        connection->channel, TimeLimit(connections_->options().call_timeout), requires_leader,
+        &open->context, &open->token);
     if (!logged_in.ok()) {
       connections_->MarkFailed(*connection, logged_in);
       // Without a majority nobody can log in, which takes longer than we wait.
-      const bool is_final = !MayReopenStream(logged_in) && !absl::IsDeadlineExceeded(logged_in);
+      const bool is_final = !MayReopenStream(logged_in) && !absl::IsDeadlineExceeded(logged_in) &&
+                            !(IsRefusedByLearner(logged_in) && connections_->endpoint_count() > 1);
       if (is_final) return failure_ = At(logged_in, connection->endpoint);
       StartPause();
       return absl::OkStatus();
@@ -183,6 +215,8 @@ class Watcher::Stream {
     *request.mutable_create_request() = request_;
     request.mutable_create_request()->set_start_revision(cursor_.next_revision());
     request.mutable_create_request()->set_watch_id(0);
+    // Periodic notifications are in order also on servers that must not be asked for progress.
+    request.mutable_create_request()->set_progress_notify(true);
     operation_ = Operation::kSend;
     open_->wire->Write(request, Tag());
   }
@@ -206,7 +240,15 @@ class Watcher::Stream {
     if (!open_->incoming.canceled()) renewals_ = 0;
     if (open_->incoming.created()) created_ = true;
     if (open_->incoming.canceled()) ended_ = true;
+    if (monitor() != nullptr) {
+      monitor()->OnResponse();
+    } else if (!ended_) {
+      open_->monitor.emplace(open_->connection, open_->token, open_->incoming.header().member_id(),
+                             open_->wire.get(), &queue_);
+    }
     ready_ = cursor_.Take(std::exchange(open_->incoming, WatchResponse()));
+    if (ready_.has_value() && IsInternalProgress(*ready_, request_.progress_notify()))
+      ready_.reset();
     if (ready_.has_value() && !key_prefix_.empty()) StripPrefixFrom(key_prefix_, *ready_);
     // Events are read only when they are asked for, so that a slow user slows the server down. The
     // one response that is read ahead also notices the loss of the connection.
@@ -224,6 +266,7 @@ class Watcher::Stream {
   }
 
   void Finished() {
+    DrainMonitor();
     absl::Status status = ToStatus(open_->ending, open_->connection.endpoint);
     connections_->MarkFailed(open_->connection, status);
     cursor_.ForgetFragments();

@@ -17,7 +17,7 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
   const auto client = Client::Create(options);
   if (!client.ok()) return client.status();
   // Not repeated here, because the caller has other members to ask.
-  return Call<stelepb::Join>(*(*client)->connections(), CallKind::kWrite, &stelepb::Join::Stub::Ask,
+  return Call<stelepb::Join>(*(*client)->connections(), CallKind::kOnce, &stelepb::Join::Stub::Ask,
                              request, CallOptions());
 }
 

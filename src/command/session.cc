@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "src/base/dns_srv.h"
 #include "src/client/member_follower.h"
+#include "src/client/retry.h"
 #include "src/command/exit_status.h"
 #include "src/command/password_prompt.h"
 
@@ -248,6 +249,7 @@ std::string ShortReason(const absl::Status& status) {
 absl::Status CallFailure(const Session& session, const absl::Status& status) {
   const bool answered = !client::EndpointOf(status).empty();
   const std::string message(status.message());
+  if (message == client::OutOfServiceError().message()) return Failure(kExitError, message);
   if (absl::IsDeadlineExceeded(status)) {
     return Failure(
         kExitError,

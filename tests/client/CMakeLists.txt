@@ -1,6 +1,7 @@
 # The client library, most of it against real etcd servers.
 stele_test(stele_client_unit_test
   SOURCES endpoints_test.cc key_prefix_test.cc retry_test.cc watch_cursor_test.cc
+          endpoint_record_test.cc watch_progress_test.cc
   LIBS stele_client)
 stele_test(stele_client_exit_test SOURCES exit_test.cc LIBS stele_client)
 stele_library(stele_client_servers

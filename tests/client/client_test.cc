@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/client/connections.h"
 #include "src/client/keep_alive.h"
 #include "src/client/watcher.h"
 #include "tests/client/etcd_process.h"
@@ -21,6 +22,7 @@ class ClientTest : public ::testing::Test {
   // Starts a cluster and waits until it answers.
   void StartCluster(int members) {
     cluster_ = StartEtcdCluster(members);
+    options_.endpoints.clear();
     for (const auto& member : cluster_) options_.endpoints.push_back(member->endpoint());
     options_.dial_timeout = kPatience;
     options_.call_timeout = kPatience;
@@ -148,6 +150,23 @@ TEST_F(ClientTest, WatchAndCallsMoveToAnotherMember) {
   EXPECT_GE(watcher.reopened_count(), 1);
   EXPECT_EQ(watcher.Next(absl::Now() + absl::Milliseconds(50)).status().code(),
             absl::StatusCode::kDeadlineExceeded);
+}
+
+TEST_F(ClientTest, AnIdleClientAndItsWatchLeaveAFrozenMember) {
+  options_.keepalive_time = absl::Hours(1);
+  StartCluster(3);
+  Watcher watcher(*client_, WatchAll());
+  ASSERT_TRUE(watcher.WaitUntilCreated(absl::Now() + kPatience).ok());
+  const Connection used = *client_->connections()->Pick(TimeLimit(kPatience));
+  cluster_[used.position]->Freeze();
+
+  // The frozen member may have been the leader.
+  options_.endpoints = {cluster_[(used.position + 1) % 3]->endpoint()};
+  ASSERT_TRUE((*Client::Create(options_))->Range(Request("ready")).ok());
+  while (!used.record->NeedsProbe(BootTime())) absl::SleepFor(absl::Milliseconds(20));
+
+  ASSERT_TRUE(client_->Put("w1", "").ok());
+  EXPECT_EQ(Keys(watcher, 1), (std::vector<std::string>{"w1"}));
 }
 
 TEST_F(ClientTest, WatchOfForgottenHistoryEnds) {

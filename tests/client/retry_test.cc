@@ -28,6 +28,24 @@ TEST(Retry, WritesAreRepeatedOnlyWhenNothingWasSent) {
   EXPECT_FALSE(MayRetry(CallKind::kWrite, absl::UnknownError("there is no connection available")));
 }
 
+TEST(Retry, OnlyTheExactRefusalsMeanOutOfService) {
+  for (const char* text : {"there is no connection available", "etcdserver: no leader"}) {
+    EXPECT_TRUE(IsRefusedOutOfService(absl::UnavailableError(text)));
+    EXPECT_TRUE(MayRetry(CallKind::kWrite, absl::UnavailableError(text)));
+    EXPECT_FALSE(IsRefusedOutOfService(absl::UnknownError(text)));
+  }
+  EXPECT_FALSE(IsRefusedOutOfService(absl::UnavailableError("etcdserver: leader changed")));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(OutOfServiceError()));
+}
+
+TEST(Retry, ALeaderIsRequiredWhileAnotherEndpointMayHaveOne) {
+  EXPECT_TRUE(ShouldRequireLeader(CallKind::kWrite, 3, false));
+  EXPECT_FALSE(ShouldRequireLeader(CallKind::kWrite, 3, true));
+  EXPECT_FALSE(ShouldRequireLeader(CallKind::kWrite, 1, false));
+  EXPECT_FALSE(ShouldRequireLeader(CallKind::kLocalRead, 3, false));
+  EXPECT_FALSE(ShouldRequireLeader(CallKind::kSnapshot, 3, false));
+}
+
 TEST(Retry, StreamsAreReopenedAfterTheLossOfTheirServer) {
   EXPECT_TRUE(MayReopenStream(absl::UnavailableError("")));
   EXPECT_TRUE(MayReopenStream(absl::InternalError("")));

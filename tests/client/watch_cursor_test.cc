@@ -101,5 +101,14 @@ TEST(WatchCursor, CancellationIsDelivered) {
   EXPECT_TRUE(cursor.Take(canceled).has_value());
 }
 
+TEST(WatchCursor, RequestedProgressDoesNotEndAFragmentedRevision) {
+  WatchCursor cursor(5);
+  EXPECT_FALSE(cursor.Take(Events({5}, /*fragment=*/true)).has_value());
+  WatchResponse progress = Events({});
+  progress.set_watch_id(-1);
+  EXPECT_FALSE(cursor.Take(progress).has_value());
+  EXPECT_EQ(Revisions(cursor.Take(Events({5}))), (std::vector<int64_t>{5, 5}));
+}
+
 }  // namespace
 }  // namespace stele::client

@@ -175,12 +175,13 @@ absl::Status MoveLeader(Session& session, const Arguments& arguments) {
     if (absl::Status refused = session.Refuse(format); !refused.ok()) return refused;
   }
   // Only the leader does this, and only its own endpoint is it.
+  absl::Status first_failure;
   for (const std::string& endpoint : session.flags().endpoints) {
     auto client = session.ClientOf(endpoint);
     if (!client.ok()) return client.status();
     auto status = (*client)->Status(session.call_options());
-    if (!status.ok()) return CallFailure(session, status.status());
-    if (status->leader() != status->header().member_id()) continue;
+    first_failure.Update(status.status());
+    if (!status.ok() || status->leader() != status->header().member_id()) continue;
     auto response = (*client)->MoveLeader(*target, session.call_options());
     if (!response.ok()) return CallFailure(session, response.status());
     Session::Write(session.MakePrinter()->Done(
@@ -188,6 +189,7 @@ absl::Status MoveLeader(Session& session, const Arguments& arguments) {
         absl::StrFormat("Leadership transferred from %x to %x\n", status->leader(), *target)));
     return absl::OkStatus();
   }
+  if (!first_failure.ok()) return CallFailure(session, first_failure);
   return Failure(kExitBadArguments,
                  absl::StrCat("no leader endpoint given at [",
                               absl::StrJoin(session.flags().endpoints, " "), "]"));

@@ -23,3 +23,5 @@ stele_python_test(stele_go_clientv3_test go_clientv3_test.py TIMEOUT 600 WEIGHT 
   ARGS ${CMAKE_CURRENT_BINARY_DIR}/go_clientv3)
 stele_python_test(stele_library_restore_test library_restore_test.py TIMEOUT 240)
 stele_python_test(stele_silent_watch_test silent_watch_test.py TIMEOUT 120)
+stele_python_test(stele_client_out_of_service_test out_of_service_test.py TIMEOUT 120 SHARDS 3)
+stele_python_test(stele_client_frozen_member_test frozen_member_test.py TIMEOUT 300 LONG)
