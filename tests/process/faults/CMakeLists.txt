@@ -25,7 +25,7 @@ stele_python_test(stele_history_conflict_test history_conflict_test.py TIMEOUT 4
 stele_python_test(stele_set_aside_test set_aside_test.py TIMEOUT 400 SHARDS 2)
 stele_python_test(stele_slow_disk_test slow_disk_test.py TIMEOUT 400 SHORT_ARGS --short
   ARGS --release ${previous_release})
-stele_python_test(stele_out_of_service_test out_of_service_test.py TIMEOUT 900 SHORT_ARGS --short)
+stele_python_test(stele_member_outage_test member_outage_test.py TIMEOUT 900 SHORT_ARGS --short)
 add_library(stele_exec_gate SHARED exec_gate.cc)
 set_target_properties(stele_exec_gate PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

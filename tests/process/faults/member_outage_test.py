@@ -1,5 +1,5 @@
 """One member of three cannot serve, and its clients go on at the others.
-usage: out_of_service_test.py [--short] --server STELED"""
+usage: member_outage_test.py [--short] --server STELED"""
 
 import argparse
 import collections
@@ -31,7 +31,7 @@ COMMANDS = [("put", "counted", "v"), ("get", "counted"), ("lease", "grant", "60"
 OPTIONS = None
 
 
-class OutOfServiceTest(MembersTest):
+class MemberOutageTest(MembersTest):
     def cluster(self, leads, prepare=lambda member: None):
         """The first member is the one to fail."""
         members = self.prepare(3)
