@@ -67,6 +67,8 @@ class Program {
     if (command != nullptr && TakesLockTimeout(*command)) AddLockTimeout(flags);
     flags.Add("help", &help, "Show this text");
     flags.Shorthand('h');
+    bool lists_all = false;
+    if (command == nullptr) flags.Add("all", &lists_all, "");
     auto arguments = flags.Parse(words_);
     if (!arguments.ok()) {
       return UsageError(absl::StrCat(arguments.status().message(), SuggestFlag(words_, flags)),
@@ -76,6 +78,10 @@ class Program {
         command != nullptr && command->arguments.empty() && !arguments->empty();
     if (has_stray_word && !WordsAfter(command->path, commands_).empty()) {
       return UnknownCommand(command->path, arguments->front(), global, kExitBadArguments);
+    }
+    if (command == nullptr && found.group.empty() && !lists_all && OutputIsTerminal()) {
+      Session::Write(ShortHelp(commands_));
+      return absl::OkStatus();
     }
     if (help || command == nullptr) {
       Session::Write(command == nullptr ? HelpOfGroup(found.group, commands_, global)

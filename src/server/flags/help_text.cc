@@ -22,6 +22,20 @@ Usage:
   steled --version
   steled --help
 
+Common flags:
+  --name NAME                        this member's name
+  --data-dir DIR                     where it keeps its data (NAME.stele)
+  --init                             start a cluster with mutual TLS and authentication
+  --join HOST[:PORT]                 join such a cluster
+  --join-token-file FILE             with --join: the token from `stele member invite`
+  --advertise HOST[:PORT]            with --init or --join: this member's address
+  --listen-client-urls URLS          without them: where to serve clients (http://localhost:2379)
+  --advertise-client-urls URLS       and where clients reach this member
+  --listen-metrics-urls URLS         a separate port for /metrics and /health
+  --auto-compaction-retention TIME   how much history to keep, such as 24h (all)
+  --quota-backend-bytes BYTES        the size at which writes are rejected (2 GiB)
+  --config-file FILE                 read the settings from a YAML file
+
 Every flag can also be set as an environment variable, STELE_FLAG_NAME or ETCD_FLAG_NAME, or as a
 key in the file that --config-file names. Flags override STELE_*, which overrides ETCD_*. If a file
 is used, flags and variables are ignored.

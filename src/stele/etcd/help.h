@@ -9,6 +9,9 @@
 
 namespace stele::cli {
 
+// The daily commands and the names of all others, on one screen.
+std::string ShortHelp(const std::vector<Command>& commands);
+
 // All commands whose path starts with `group` (empty: all), and the global flags.
 std::string HelpOfGroup(const std::string& group, const std::vector<Command>& commands,
                         const FlagSet& global);

@@ -125,6 +125,17 @@ TEST(FlagTableTest, HelpNamesEveryFlag) {
   }
 }
 
+TEST(FlagTableTest, HelpBeginsWithADozenFlagsThatWork) {
+  std::vector<std::string> lines = absl::StrSplit(HelpText(), '\n');
+  lines.resize(24);
+  std::erase_if(lines, [](const std::string& line) { return !line.starts_with("  --"); });
+  EXPECT_EQ(lines.size(), 12u);
+  for (const std::string& line : lines) {
+    const FlagRow* row = FindFlag(line.substr(4, line.find(' ', 4) - 4));
+    EXPECT_TRUE(row != nullptr && row->fate == FlagFate::kWorks) << line;
+  }
+}
+
 // With STELE_WRITE_DOCS=1 in the environment, the page is written instead.
 TEST(FlagTableTest, ThePageOfFlagsIsUpToDate) {
   if (std::getenv("STELE_WRITE_DOCS") != nullptr) {  // NOLINT(concurrency-mt-unsafe)

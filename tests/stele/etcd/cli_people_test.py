@@ -35,10 +35,11 @@ def run(*words, stdin=b""):
                           env=clean_environment())
 
 
-def on_terminal(*words):
-    """What the program writes to a terminal on its standard error."""
+def on_terminal(*words, stream="stderr"):
+    """What the program writes to a terminal on this stream."""
     master, slave = pty.openpty()
-    process = subprocess.Popen([STELE, *words], stdout=subprocess.DEVNULL, stderr=slave,
+    streams = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, stream: slave}
+    process = subprocess.Popen([STELE, *words], **streams,
                                stdin=subprocess.DEVNULL, env=clean_environment())
     os.close(slave)
     text = b""
@@ -406,6 +407,18 @@ class CommandLine(unittest.TestCase):
         self.assertEqual(subjects["Keys"], {"get", "put", "del", "txn", "watch"})
         self.assertEqual(subjects["Authentication"], {"auth", "user", "role"})
         self.assertEqual(subjects["Other"], {"completion", "options", "version"})
+
+    def test_help_fits_a_terminal_and_names_every_group(self):
+        def shown(*words):
+            return on_terminal(*words, stream="stdout").decode().replace("\r", "")
+
+        whole, short = run("--help").stdout.decode(), shown("--help")
+        self.assertEqual([shown(), shown("help"), shown("help", "--all")], [short, short, whole])
+        self.assertLessEqual(len(short.splitlines()), 40)
+        self.assertLessEqual(max(map(len, short.splitlines())), 80)
+        self.assertRegex(short, r"service register +Registers")
+        self.assertLessEqual(set(re.findall(r"^  ([a-z]\S+)", whole, re.M)), set(short.split()))
+        self.assertIn("lease grant", shown("help", "lease"))
 
     def test_every_command_has_help(self):
         listed = re.findall(r"^  ([a-z][a-z -]*?)  +\S", run("help").stdout.decode()
