@@ -21,7 +21,7 @@ set(STELE_SANITIZE "" CACHE STRING "Sanitizers for our code: address,undefined o
 if(PROJECT_IS_TOP_LEVEL)
   option(STELE_CLIENT_ONLY "Only the client library" OFF)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-  # Without a build type or an optimisation level, build as the release preset does.
+  # Without a build type or an optimisation level, build as the preset full does.
   if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
     string(STRIP "-O2 -g1 ${CMAKE_CXX_FLAGS}" CMAKE_CXX_FLAGS)
   endif()
@@ -37,6 +37,7 @@ endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(SteleBuildTime)
+include(SteleQuickBuild)
 include(SteleOptions)
 include(SteleProto)
 include(SteleClientExport)

@@ -30,9 +30,11 @@ endfunction()
 
 # stele_optimize(LEVEL target...): compiles the targets at -O<LEVEL> in the release, asan and tsan
 # builds. Use no level below 1 for code in steled: the linker keeps one copy of each template, and
-# could choose the unoptimised one for the hot path.
+# could choose the unoptimised one for the hot path. In the quick build, level 0 means cold.
 function(stele_optimize level)
-  if(CMAKE_CXX_FLAGS MATCHES "-O2" OR (STELE_SANITIZE AND NOT STELE_FUZZ AND level EQUAL 0))
+  if(STELE_IS_QUICK AND level EQUAL 0)
+    stele_cold(${ARGN})
+  elseif(CMAKE_CXX_FLAGS MATCHES "-O2" OR (STELE_SANITIZE AND NOT STELE_FUZZ AND level EQUAL 0))
     foreach(target ${ARGN})
       target_compile_options(${target} PRIVATE -O${level})
     endforeach()
@@ -42,8 +44,8 @@ endfunction()
 # stele_share_headers(target...): compiles the targets with one precompiled header, which saves
 # about 4 s for each translation unit that includes the API's messages.
 function(stele_share_headers)
-  # The fuzzers compile single files with other flags.
-  if(NOT STELE_UNITY OR STELE_FUZZ)
+  # The fuzzers compile single files with other flags, and the quick build has its own headers.
+  if(NOT STELE_UNITY OR STELE_FUZZ OR STELE_IS_QUICK)
     return()
   endif()
   if(NOT TARGET stele_shared_headers)

@@ -1,10 +1,5 @@
-# Other compilers and processors have warnings that we have not seen, which must not stop a build.
-set(werror OFF)
-if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND
-   CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\." AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  set(werror ON)
-endif()
-option(STELE_WERROR "Treat compiler warnings as errors" ${werror})
+# CI runs the quick build. Other builds have warnings that we have not seen, which must not stop them.
+option(STELE_WERROR "Treat compiler warnings as errors" ${STELE_IS_QUICK})
 
 # Flags of our own code, as the interface target `stele_options`. Generated code does not link it.
 add_library(stele_options INTERFACE)
@@ -37,7 +32,7 @@ elseif(STELE_SANITIZE)
 endif()
 
 find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM AND PROJECT_IS_TOP_LEVEL)
+if(CCACHE_PROGRAM AND PROJECT_IS_TOP_LEVEL AND NOT STELE_IS_QUICK)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
 endif()
 find_program(MOLD_PROGRAM mold)

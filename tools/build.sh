@@ -64,6 +64,11 @@ bootstrap_engine() {
 }
 
 configure() {
+  # CMake does not notice a changed preset by itself.
+  if [[ -f build/$preset/build.ninja && CMakePresets.json -nt build/$preset/build.ninja ]]; then
+    step "Configuring build/$preset" cmake --preset "$preset" \
+      "-D$(grep '^STELE_PROGRAMS_ONLY:' "build/$preset/CMakeCache.txt")"
+  fi
   # CMake configures again by itself when its files change. A tree that has the tests keeps them.
   if [[ -f build/$preset/build.ninja ]]; then
     [[ $programs_only == OFF ]] || return 0
@@ -77,11 +82,14 @@ configure() {
 
 # build TARGET...: builds and shows progress; silent when there is nothing to do.
 build() {
-  local start=$SECONDS targets=()
+  local start=$SECONDS targets=() plan
   configure
   if [[ $# -gt 0 ]]; then targets=(--target "$@"); fi
   say "Building ${*:-everything} in build/$preset"
-  cmake --build --preset "$preset" -j "$(tools/job_count)" "${targets[@]}" ||
+  # Given the absolute path, a dry run does not stop at the step that checks CMake's files.
+  plan=$(ninja -C "build/$preset" -f "$PWD/build/$preset/build.ninja" -n "$@" 2>&1) || true
+  NINJA_STATUS='[%f/%t %e] ' cmake --build --preset "$preset" -j "$(tools/job_count)" "${targets[@]}" |
+    tools/show_time_left <(echo "$plan") ||
     fail "the build failed; the first error above is the one to look at. If it is a name that two" \
       ".cc files both define, rename it or see \"Unity builds\" in docs/testing/building.md"
   say "Built in $((SECONDS - start)) s"

@@ -30,7 +30,7 @@ tarball() {
 }
 
 package() {
-  local directory=build/packages
+  local directory=build/packages preset=full
   (($# <= 1)) || fail "package: give one option at a time; see ./dev help"
   case ${1:-} in
     '' | --test) debian_packages "$directory" "${1:-}" ;;

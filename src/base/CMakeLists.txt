@@ -6,4 +6,5 @@ stele_library(stele_base
        absl::cleanup resolv)
 
 stele_library(stele_version SOURCES version.cc)
+set_target_properties(stele_version PROPERTIES EXCLUDE_FROM_ALL TRUE)
 target_compile_definitions(stele_version PRIVATE STELE_VERSION="${PROJECT_VERSION}")

@@ -10,6 +10,7 @@ namespace stele::fleet {
 
 using text::Json;
 using text::JsonText;
+using text::StringMap;
 
 Catalog::Catalog(std::string domain)  // NOLINT(performance-unnecessary-value-param)
     : domain_(NameOfPath(PathOfName(domain))) {}

@@ -23,8 +23,10 @@ FAKES = {
     "dpkg-query": '[ "$1 $2" != "-L sshd" ] || echo /lib/systemd/system/ssh.service',
     "dpkg-deb": "",
     "sudo": 'case $1 in -n) exit 1;; -v) exit 0;; esac; exec "$@"',
-    "cmake": '[ "$1" = --preset ] || exit 0; touch build/release/build.ninja\n'
+    "cmake": '[ "$1" = --preset ] || { echo "$NINJA_SAYS"; exit "${NINJA_CODE:-0}"; }\n'
+             'touch build/release/build.ninja\n'
              'echo "STELE_PROGRAMS_ONLY:BOOL=${3#*=}" > build/release/CMakeCache.txt',
+    "ninja": 'echo "$NINJA_SAYS"',
     "ctest": 'echo "path $PATH" >> "$CALLS"',
     "../build/release/bin/steled": "exec sleep 30",
     # Healthy once all members have started.
@@ -96,10 +98,24 @@ class DevTest(unittest.TestCase):
         done = self.up()
         self.assertEqual(done.returncode, 0, done.stderr)
         installed = self.apt_packages("install")
-        self.assertLessEqual({"g++", "cmake", "librocksdb-dev"}, installed)
-        for_tests = {"libgtest-dev", "libbenchmark-dev", "clang", "python3", "etcd-client"}
+        self.assertLessEqual({"g++", "clang", "cmake", "librocksdb-dev"}, installed)
+        for_tests = {"libgtest-dev", "libbenchmark-dev", "clang-tidy", "python3", "etcd-client"}
         self.assertEqual(installed & (WITH_SERVICES | for_tests), set())
         self.assertEqual(self.apt_packages("download"), set())
+
+    def test_up_shows_the_time_that_remains_and_a_failed_build(self):
+        done = self.up(NINJA_CODE="1", NINJA_SAYS=(
+            "[1/4 0.5] Building a\n[2/4 60.1] Building b\n[3/4 99.0] Building /stele_joint_c\n"
+            "[4/4 99.9] Building d\nerror: e"))
+        self.assertIn("[1/4] Building a\n[2/4] about 3 min left: Building b\n"
+                      "[3/4] under a minute left: Building /stele_joint_c\n"
+                      "[4/4] Building d\nerror: e\n", done.stdout)
+        self.assertIn("the build failed", done.stderr)
+
+    def test_packages_come_from_the_full_build(self):
+        for options in [], ["--tarball"]:
+            self.dev("package", *options, STELE_SKIP_BOOTSTRAP="1", NINJA_CODE="1")
+            self.assertEqual(self.calls("cmake")[-1][:3], ["--build", "--preset", "full"])
 
     def test_test_unpacks_the_packages_that_have_services(self):
         self.on_terminal("test")

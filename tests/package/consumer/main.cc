@@ -19,7 +19,7 @@
 
 #include <iostream>
 
-#ifdef STELE_VERSION
+#if defined(STELE_VERSION) || defined(_GLIBCXX_ASSERTIONS)
 #error "Stele's own compiler flags have reached another project"
 #endif
 

@@ -1,0 +1,134 @@
+# The quick build: g++ optimises the hot code, and clang compiles the cold code without optimisation.
+# cmake/quick/parts.cmake says which is which, and docs/testing/building.md explains the design.
+option(STELE_QUICK_BUILD "Optimise only the hot code; the preset release" OFF)
+set(STELE_IS_QUICK OFF)
+if(NOT STELE_QUICK_BUILD OR STELE_CLIENT_ONLY)
+  return()
+endif()
+
+find_program(CCACHE_PROGRAM ccache)
+find_program(CLANG_PROGRAM clang++-14)
+find_program(MOLD_PROGRAM mold)
+# One program holds objects of both compilers, which is tested only for this pair.
+if(NOT (CCACHE_PROGRAM AND CLANG_PROGRAM AND MOLD_PROGRAM AND STELE_UNITY) OR STELE_SANITIZE OR
+   NOT "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}"
+   MATCHES "^GNU 12\\..* x86_64$")
+  message(STATUS "A full build: the quick one needs g++ 12, clang 14, ccache and mold on amd64")
+  return()
+endif()
+
+set(STELE_IS_QUICK ON)
+set(STELE_QUICK_DIR ${CMAKE_CURRENT_LIST_DIR}/quick)
+set(CMAKE_CXX_COMPILER_LAUNCHER ${STELE_QUICK_DIR}/compile hot)
+set(CMAKE_CXX_LINKER_LAUNCHER ${STELE_QUICK_DIR}/link)
+# gRPC adds -pthread to some targets, and all users of a precompiled header must agree on it.
+add_compile_options(-g0 -pthread)
+include(${STELE_QUICK_DIR}/units.cmake)
+
+# stele_cold(target...): marks those of the targets that this configuration has.
+function(stele_cold)
+  foreach(target ${ARGN})
+    if(TARGET ${target})
+      set_target_properties(${target} PROPERTIES STELE_COLD ON)
+    endif()
+  endforeach()
+endfunction()
+
+# Makes the library NAME from some files of TARGET, with the same dependencies.
+function(stele_derive_library name target)
+  add_library(${name} STATIC EXCLUDE_FROM_ALL ${ARGN})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ON STELE_ORIGIN ${target})
+  target_compile_options(${name} PRIVATE $<TARGET_PROPERTY:${target},COMPILE_OPTIONS>)
+  target_link_libraries(${name} PRIVATE ${target})
+endfunction()
+
+# stele_split(TARGET hot|cold file...): moves files into the library TARGET_hot or TARGET_cold.
+function(stele_split target kind)
+  stele_derive_library(${target}_${kind} ${target} ${ARGN})
+  stele_cold(${target}_cold)
+  get_target_property(sources ${target} SOURCES)
+  list(REMOVE_ITEM sources ${ARGN})
+  set_property(TARGET ${target} PROPERTY SOURCES ${sources})
+  target_link_libraries(${target} INTERFACE ${target}_${kind})
+endfunction()
+
+# stele_hot_copies(USER library...): programs that link USER get optimised copies of these cold
+# libraries, which the linker finds first. Other programs do not wait for the copies.
+function(stele_hot_copies user)
+  foreach(target ${ARGN})
+    get_target_property(sources ${target} SOURCES)
+    stele_derive_library(${target}_hot ${target} ${sources})
+    target_link_libraries(${user} INTERFACE ${target}_hot)
+  endforeach()
+endfunction()
+
+# stele_header_set(NAME [COLD] FOLDERS regex HEADERS header... LIBS target...)
+# One precompiled header for the hot or the cold targets whose folder matches. A target takes the
+# first set that matches. The libraries provide the headers and their macros.
+function(stele_header_set name)
+  cmake_parse_arguments(ARG "COLD" "FOLDERS" "HEADERS;LIBS" ${ARGN})
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/gen/${name}.cc CONTENT "")
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/gen/${name}.cc)
+  target_link_libraries(${name} PRIVATE stele_options ${ARG_LIBS})
+  target_precompile_headers(${name} PRIVATE ${ARG_HEADERS})
+  set_target_properties(${name} PROPERTIES STELE_COLD ${ARG_COLD} STELE_FOLDERS "${ARG_FOLDERS}")
+  set_property(GLOBAL APPEND PROPERTY STELE_HEADER_SETS ${name})
+endfunction()
+
+function(stele_use_header_set target folder is_cold)
+  get_property(sets GLOBAL PROPERTY STELE_HEADER_SETS)
+  foreach(set ${sets})
+    get_target_property(is_cold_set ${set} STELE_COLD)
+    get_target_property(pattern ${set} STELE_FOLDERS)
+    if(NOT folder MATCHES "^(${pattern})" OR (is_cold AND NOT is_cold_set) OR
+       (is_cold_set AND NOT is_cold))
+      continue()
+    endif()
+    target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:${set},COMPILE_DEFINITIONS>)
+    target_include_directories(${target} SYSTEM PRIVATE ${STELE_GEN_DIR})
+    target_precompile_headers(${target} REUSE_FROM ${set})
+    target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:stele_instances>)
+    return()
+  endforeach()
+endfunction()
+
+# Appends the compiled targets in and below the directory to the list `targets`.
+function(stele_collect_targets directory)
+  get_directory_property(own DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+  foreach(target ${own})
+    get_target_property(type ${target} TYPE)
+    if(type MATCHES "EXECUTABLE|STATIC|OBJECT")
+      list(APPEND targets ${target})
+    endif()
+  endforeach()
+  get_directory_property(children DIRECTORY ${directory} SUBDIRECTORIES)
+  foreach(child ${children})
+    stele_collect_targets(${child})
+  endforeach()
+  return(PROPAGATE targets)
+endfunction()
+
+# Runs when all other targets are defined.
+function(stele_finish_quick_build)
+  include(${STELE_QUICK_DIR}/parts.cmake)
+  set(targets)
+  stele_collect_targets(${PROJECT_SOURCE_DIR})
+  foreach(target ${targets})
+    stele_assign_sources(${target})
+  endforeach()
+  foreach(target ${targets})
+    stele_write_units(${target})
+    get_target_property(is_cold ${target} STELE_COLD)
+    if(is_cold)
+      set_target_properties(${target} PROPERTIES
+        CXX_COMPILER_LAUNCHER "${STELE_QUICK_DIR}/compile;cold"
+        ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_ARCHIVE_OUTPUT_DIRECTORY}/cold)
+    endif()
+    stele_origin(origin ${target})
+    get_target_property(folder ${origin} SOURCE_DIR)
+    cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    stele_use_header_set(${target} ${folder} ${is_cold})
+  endforeach()
+endfunction()
+
+cmake_language(DEFER CALL stele_finish_quick_build)

@@ -1,0 +1,114 @@
+# What the quick build does not optimise, its joint units and its precompiled headers.
+# Targets that stele_optimize() sets to level 0 are cold too. Everything else is hot.
+#
+# Code is hot if it runs for each read, write, lease renewal or watch event, or if it works through
+# the whole store.
+
+# The server.
+stele_cold(stele_archive stele_archive_proto stele_backup_state stele_base
+  stele_cluster_proto stele_curl stele_text
+  stele_enrolment stele_etcd_proto stele_flags stele_follow stele_maintenance stele_member
+  stele_membership stele_monitoring stele_pki stele_recovery stele_server_backup stele_text_files
+  steled)
+stele_split(stele_archive hot audit.cc replay.cc segment_reader.cc)
+stele_split(stele_member hot committed_log.cc current_store.cc replay_log.cc)
+stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc cluster.cc health.cc
+  history_methods.cc inspect_methods.cc maintenance.cc member_rules.cc reflection.cc
+  setting_methods.cc snapshot.cc)
+stele_split(stele_etcd_data cold etcd_members.cc)
+stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc cluster_search.cc
+  conflict_watch.cc etcd_import.cc following.cc join_port.cc latency_monitor.cc leadership.cc
+  listeners.cc maintenance.cc node.cc replacer.cc security.cc)
+stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
+  history_conflict.cc import_service.cc snapshot_files.cc snapshot_receiver.cc snapshot_sender.cc)
+stele_split(stele_tls cold cipher_suites.cc pem_files.cc self_signed.cc shared_authority.cc
+  tls_context.cc watched_files.cc)
+set(messages backup boot follow health reflection reflection_v1alpha setting stele)
+list(TRANSFORM messages REPLACE .+ ${STELE_GEN_DIR}/proto/\\0.pb.cc)
+stele_split(stele_proto cold ${messages})
+install(TARGETS stele_proto_cold EXPORT SteleTargets ARCHIVE COMPONENT library)
+
+# The command line.
+stele_cold(stele stele_checks stele_cli stele_client stele_cluster_stubs stele_command
+  stele_discovery stele_extensions stele_history_plans stele_http stele_json_fields stele_offline
+  stele_records stele_system stele_values)
+
+if(STELE_FLEET)
+  stele_cold(stele-agent stele_fleet_engine stele_fleet_model stele_fleet_runtime
+    stele_fleet_scheduler stele_fleet_store)
+  # The agent and the fleet's simulator plan all the time, and the command line only once.
+  stele_hot_copies(stele_fleet_agent stele_fleet_model stele_fleet_scheduler stele_fleet_store
+    stele_json_fields)
+endif()
+
+# Parts of the tests that mostly wait, or only read flags.
+stele_cold(stele_conformance_parts stele_process_harness stele_sim stele_sim_full
+  stele_sim_recovery)
+
+# Libraries that use the same headers and templates. If two parts of a unit define the same local
+# name, rename it or take one of them out. A program that needs one part links the whole unit.
+stele_joint_unit(disk log file_system engine_rocks)
+stele_joint_unit(store store backup etcd_data)
+stele_joint_unit(replay member_hot archive_hot)
+stele_joint_unit(network front metrics runtime)
+stele_joint_unit(requests api audit auth lease quota replication rpc)
+stele_joint_unit(streams watch gateway api:auth auth:field_rows)
+stele_joint_unit(node node peer tls gateway:json_transcoder)
+stele_joint_unit(support pki curl text text_files)
+stele_joint_unit(files member archive backup_state etcd_data_cold)
+stele_joint_unit(cluster node_cold node_cold:cluster_search api_cold:auth api_cold:election enrolment
+  follow follow:grpc_source membership peer_cold recovery)
+stele_joint_unit(operations api_cold follow:forwarder maintenance monitoring node_cold:etcd_import
+  server_backup tls_cold:self_signed)
+stele_joint_unit(startup flags monitoring:health_checks node_cold:cluster_join tls_cold)
+stele_joint_unit(command command checks discovery join_calls records system)
+stele_joint_unit(commands status backup_commands cluster_commands console delivery follow_commands
+  history_commands history_plans offline quota_commands service_commands supervisor values)
+if(STELE_FLEET)
+  stele_joint_unit(fleet_plans fleet_model fleet_scheduler fleet_store)
+  stele_joint_unit(fleet_plans_hot fleet_model_hot fleet_scheduler_hot fleet_store_hot)
+  stele_joint_unit(fleet_services fleet_compose fleet_calls fleet_copies fleet_gzip fleet_health
+    fleet_pem fleet_reboot fleet_renewal fleet_update)
+endif()
+
+# Its function Limit clashes with a type in the precompiled header.
+set_source_files_properties(src/server/monitoring/process_metrics.cc TARGET_DIRECTORY stele_monitoring
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+
+# Each compiler needs its own, because they mangle the name of fmt's function differently.
+stele_library(stele_instances_cold SOURCES cmake/quick/instances.cc LIBS fmt::fmt)
+stele_library(stele_instances SOURCES cmake/quick/instances.cc LIBS stele_instances_cold)
+stele_cold(stele_instances_cold)
+
+set(common_headers
+  <algorithm> <condition_variable> <deque> <filesystem> <optional> <set> <span> <thread> <variant>
+  <absl/container/btree_map.h> <absl/container/flat_hash_map.h> <absl/functional/any_invocable.h>
+  <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_join.h>
+  <absl/strings/str_split.h> <absl/time/time.h> <proto/rpc.pb.h> <proto/stele.pb.h>)
+set(server_headers <cmake/quick/instances.h> <spdlog/spdlog.h> <proto/command.pb.h>
+  <proto/peer.pb.h>)
+# clang reads only what a file uses of a precompiled header, so its sets can be larger.
+set(cold_headers <fstream> <future> <iostream> <random> <absl/strings/str_format.h> <fmt/format.h>
+  <nlohmann/json.hpp> <proto/cluster.pb.h>)
+set(header_libraries stele_proto stele_cluster_proto spdlog::spdlog)
+
+stele_header_set(stele_hot_headers
+  FOLDERS "src/(member|server)|src/storage/(backup|etcd|state_machine)|bench/paths|tests/sim/"
+  HEADERS ${common_headers} ${server_headers} <src/server/rpc/ports.h>
+  LIBS ${header_libraries})
+stele_header_set(stele_server_headers COLD FOLDERS "src/(archive|curl|member|pki|server|storage|text)"
+  HEADERS ${common_headers} ${server_headers} ${cold_headers}
+          <src/server/api/client_methods.h> <src/server/front/front.h>
+          <src/server/replication/apply_loop.h> <src/server/replication/raft_loop.h>
+          <src/server/flags/options.h>
+  LIBS ${header_libraries})
+stele_header_set(stele_command_headers COLD FOLDERS "src|examples|tools"
+  HEADERS ${common_headers} ${cold_headers} <grpcpp/grpcpp.h> <proto/rpc.grpc.pb.h>
+          <src/command/runner.h>
+  LIBS ${header_libraries} stele_grpc_stubs)
+if(NOT STELE_PROGRAMS_ONLY)
+  stele_header_set(stele_test_headers COLD FOLDERS tests
+    HEADERS ${common_headers} ${server_headers} ${cold_headers} <gmock/gmock.h> <gtest/gtest.h>
+            <grpcpp/grpcpp.h> <proto/rpc.grpc.pb.h>
+    LIBS ${header_libraries} stele_grpc_stubs GTest::gmock)
+endif()
