@@ -6,7 +6,7 @@
 
 # The server.
 stele_cold(stele_archive stele_archive_proto stele_backup_state stele_base
-  stele_cluster_proto stele_curl stele_text
+  stele_cluster_proto stele_curl stele_findings stele_text
   stele_enrolment stele_etcd_proto stele_flags stele_follow stele_maintenance stele_member
   stele_membership stele_monitoring stele_pki stele_recovery stele_server_backup stele_text_files
   steled)
@@ -18,7 +18,7 @@ stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc clus
 stele_split(stele_etcd_data cold etcd_members.cc)
 stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc cluster_search.cc
   conflict_watch.cc etcd_import.cc following.cc join_port.cc latency_monitor.cc leadership.cc
-  listeners.cc maintenance.cc node.cc replacer.cc security.cc)
+  listeners.cc maintenance.cc node.cc replacer.cc security.cc service_monitor.cc)
 stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
   history_conflict.cc import_service.cc snapshot_files.cc snapshot_receiver.cc snapshot_sender.cc)
 stele_split(stele_tls cold cipher_suites.cc pem_files.cc self_signed.cc shared_authority.cc
@@ -96,7 +96,7 @@ stele_header_set(stele_hot_headers
   FOLDERS "src/(member|server)|src/storage/(backup|etcd|state_machine)|bench/paths|tests/sim/"
   HEADERS ${common_headers} ${server_headers} <src/server/rpc/ports.h>
   LIBS ${header_libraries})
-stele_header_set(stele_server_headers COLD FOLDERS "src/(archive|curl|member|pki|server|storage|text)"
+stele_header_set(stele_server_headers COLD FOLDERS "src/(archive|curl|member|pki|server|status|storage|text)"
   HEADERS ${common_headers} ${server_headers} ${cold_headers}
           <src/server/api/client_methods.h> <src/server/front/front.h>
           <src/server/replication/apply_loop.h> <src/server/replication/raft_loop.h>
