@@ -18,3 +18,4 @@ foreach(name IN ITEMS tarball image helm)
 endforeach()
 stele_add_test(stele_chart_values_test TIMEOUT 300 LONG
   COMMAND ${python} ${here}/chart_values_test.py ${CMAKE_SOURCE_DIR}/build/long/helm/bin/helm)
+stele_add_test(stele_without_fleet_test TIMEOUT 1800 LONG WEIGHT 4 COMMAND ${here}/without_fleet_test.sh)

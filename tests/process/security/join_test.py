@@ -15,6 +15,7 @@ import sys
 import time
 import unittest
 
+from build_options import require_fleet
 from secure_members import SecureTest, plain_environment
 from shards import ShardLoader
 
@@ -71,6 +72,7 @@ class TokenTest(SecureTest):
         self.joiner(token).start().ready()
 
     def test_a_wrong_clock(self):
+        require_fleet()
         self.init()
         # faketime does not work with steled's allocator. The agent makes the same check.
         done = subprocess.run(

@@ -6,6 +6,7 @@ import shutil
 import time
 import unittest
 
+from build_options import require_fleet
 from console_case import ConsoleCase, b64, main
 from tls_certificates import Authority
 from tls_member import TlsMember
@@ -265,6 +266,7 @@ class EtcdTest(KeyCases, ConsoleCase):
 
 class ServiceTest(ConsoleCase):
     def test_the_health_of_a_service(self):
+        require_fleet()
         self.start_console()
         flag = self.directory / "ok"
         self.start("service", "register", "web", "192.0.2.1:80", f"--check=cat {flag}",

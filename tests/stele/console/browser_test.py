@@ -13,6 +13,7 @@ import unittest
 
 from browser import DOWN, ENTER, ESCAPE, LEFT, RIGHT, missing_programs
 from browser_case import COMMIT, BrowserCase
+from build_options import require_fleet
 from console_case import b64, main
 
 
@@ -241,6 +242,7 @@ class KeysTest(BrowserCase):
         check()
 
     def test_the_lists_when_empty_and_when_full(self):
+        require_fleet()
         page = self.browser
         self.visit("overview")
         for route, text in [("keys", "No keys"), ("leases", "No leases"), ("locks", "No locks"),

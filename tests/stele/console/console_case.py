@@ -5,6 +5,7 @@ import json
 import re
 import select
 
+from build_options import require_fleet
 from command_case import CommandCase, b64, main
 from etcdctl_cluster import PATIENCE_S
 
@@ -50,6 +51,7 @@ class ConsoleCase(CommandCase):
 
     def add_fleet(self):
         """The records of a job, two hosts, a service and a rollout, with no agent behind them."""
+        require_fleet()
         def record(path, **fields):
             self.put(f"/stele/fleet/{path}", json.dumps({"format": 1, **fields}))
 

@@ -8,7 +8,7 @@ foreach(test IN ITEMS transcript transcript_auth transcript_duty cli_people mist
     set(short SHORT_ARGS -k On_steled)
   endif()
   stele_add_test(stele_${test} TIMEOUT 480 ${short}
-    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/client
+    ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/client:${CMAKE_SOURCE_DIR}/tests/process/harness/python
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py $<TARGET_FILE:stele>
             ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endforeach()

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import unittest
 
+from build_options import HAS_FLEET, require_fleet
 from test_server import Server, clean_environment, server_programs
 
 STELE = sys.argv.pop(1)
@@ -33,6 +34,8 @@ class WordsTest(unittest.TestCase):
                 "backup restore": "stele snapshot restore", "get a --prefxi": "--prefix",
                 "snapshot backup": "save", "lease renew 1": "keep-alive",
                 "--endpoint 127.0.0.1:1 get a": "--endpoints"}.items():
+            if line.startswith("fleet") and not HAS_FLEET:
+                continue
             with self.subTest(line):
                 done = run(line)
                 self.assertNotEqual(done.returncode, 0)
@@ -45,6 +48,8 @@ class WordsTest(unittest.TestCase):
                 "cert re": "cert renew", "fleet do": "fleet down", "fleet vol": "fleet volumes",
                 "fleet vol release": "fleet volumes release",
                 "fleet up statu": "fleet update status"}.items():
+            if line.startswith("fleet") and not HAS_FLEET:
+                continue
             with self.subTest(line):
                 self.assertEqual(run(f"{line} --help").stdout.split(" - ")[0], path)
 
@@ -72,6 +77,7 @@ class EffectsTest(unittest.TestCase):
         return "web" in run(f"{self.endpoints} fleet ps").stdout
 
     def test_a_disruptive_abbreviation_asks_a_person_and_warns_a_script(self):
+        require_fleet()
         add = f"{self.endpoints} fleet run web --image=a --detach"
         stop = f"{self.endpoints} fleet st web"
         run(add)

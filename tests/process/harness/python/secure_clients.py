@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import sys
 
+from build_options import require_fleet
 from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from gateway_client import b64
 from secure_members import SecureTest, plain_environment
@@ -32,6 +33,7 @@ class SecureClientsTest(SecureTest):
         return process, log
 
     def start_agent(self, *flags, join=None):
+        require_fleet()
         if not (self.root / "engine").exists():
             engine = FakeEngine(self.root / "engine")
             self.addCleanup(engine.server_close)
