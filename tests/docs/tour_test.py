@@ -1,4 +1,4 @@
-"""The commands of the README and the quick start work as printed.
+"""The commands of the README, the quick start and the tour of the history work as printed.
 
 usage: tour_test.py --server STELED [TEST...]
 
@@ -67,7 +67,7 @@ class TourTest(MembersTest):
         return re.sub(r"<.*?>", lambda match: placeholders[match[0]](), line)
 
     def dev(self, command):
-        self.assertIn(command, ["./dev up", "./dev test", "./dev build"])
+        self.assertIn(command, ["./dev up", "./dev test", "./dev build steled stele"])
         if command == "./dev up":
             # In place of the default port of `stele`.
             self.environment["STELE_ENDPOINTS"] = self.bootstrap(1)[0].address
@@ -115,8 +115,11 @@ class TourTest(MembersTest):
             self.assertEqual(process.wait(PATIENCE_S), 1 if "one that is gone" in comment else 0,
                              f"{command}\n{self.output(command)}")
 
-    def follow(self, page):
-        for line in re.findall(r"^    (\S.*)", (ROOT / page).read_text(encoding="utf-8"), re.M):
+    def follow(self, page, section=None):
+        text = (ROOT / page).read_text(encoding="utf-8")
+        if section:
+            text = text.split(f"\n## {section}\n")[1].split("\n## ")[0]
+        for line in re.findall(r"^    (\S.*)", text, re.M):
             command, _, comment = (part.strip() for part in line.partition(" # "))
             if command.startswith("./dev "):
                 self.dev(command)
@@ -129,6 +132,10 @@ class TourTest(MembersTest):
         self.follow("README.md")
         self.assertEqual(self.output("stele get greeting"), "greeting\nhello\n")
         self.assertIn("PUT\n", self.output("stele watch greeting --rev=1"))
+
+    def test_history(self):
+        self.follow("README.md")
+        self.follow("docs/history.md", "Find and undo a bad change")
         self.assertIn("-2\n+20\nReverted 1 key", self.output(
             "stele revert --prefix /config/ --to <the revision with 20> --yes"))
 

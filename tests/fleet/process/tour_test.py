@@ -1,4 +1,4 @@
-"""The README's tour of the fleet works as printed, on what `./dev up --fleet` runs."""
+"""The manual's tour of the fleet works as printed, on what `./dev up --fleet` runs."""
 
 import pathlib
 import re
@@ -13,7 +13,7 @@ from lab_case import ROOT, LabCase, fleet_lab, main
 
 class TourTest(unittest.TestCase):
     def test_readme(self):
-        readme = (ROOT / "README.md").read_text()
+        readme = (ROOT / "docs/fleet/fleet.md").read_text()
         tour = re.search(r"```sh\n(\. build/fleet.*?)```", readme, re.S)[1]
         checkout = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (checkout / "build").mkdir()
