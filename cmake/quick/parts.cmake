@@ -11,6 +11,7 @@ stele_cold(stele_archive stele_archive_proto stele_backup_state stele_base
   stele_membership stele_monitoring stele_pki stele_recovery stele_server_backup stele_text_files
   steled)
 stele_split(stele_archive hot audit.cc replay.cc segment_reader.cc)
+stele_split(stele_follow hot forwarded_call.cc forwarder.cc view_waits.cc)
 stele_split(stele_member hot committed_log.cc current_store.cc replay_log.cc)
 stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc cluster.cc health.cc
   history_methods.cc inspect_methods.cc maintenance.cc member_rules.cc reflection.cc

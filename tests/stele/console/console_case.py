@@ -52,6 +52,7 @@ class ConsoleCase(CommandCase):
     def add_fleet(self):
         """The records of a job, two hosts, a service and a rollout, with no agent behind them."""
         require_fleet()
+
         def record(path, **fields):
             self.put(f"/stele/fleet/{path}", json.dumps({"format": 1, **fields}))
 
