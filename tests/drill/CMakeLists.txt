@@ -4,6 +4,15 @@ target_link_libraries(stele_clock_offset PRIVATE stele_options)
 set_target_properties(stele_clock_offset PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_ARCHIVE_OUTPUT_DIRECTORY})
 
-stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2
-  SHORT_ARGS --count 3 --skip-known --skip-fleet
-  ARGS --seed 1 --clock-library $<TARGET_FILE:stele_clock_offset>)
+set(arguments --seed 1 --clock-library $<TARGET_FILE:stele_clock_offset>)
+if(NOT STELE_FLEET)
+  list(APPEND arguments --skip-fleet)
+endif()
+stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2 ARGS ${arguments}
+  SHORT_ARGS --actions kill,partition,kill_all,restore_after_total_loss)
+
+set(parts 4)
+foreach(part RANGE 1 ${parts})
+  stele_python_test(stele_drill_part_${part}_test drill.py TIMEOUT 1500 WEIGHT 4 LONG
+    ARGS ${arguments} --keep-going --part ${part} ${parts})
+endforeach()

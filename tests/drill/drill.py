@@ -113,13 +113,24 @@ class Drill:
             self.close_site()
 
 
-def draw(options):
-    """Every action once in a random order, and then again."""
+def chosen_actions(options):
+    """The named actions, a part of all, or all in random orders until the time is over."""
     names = [name for name in (ACTIONS if options.skip_fleet else ALL_ACTIONS)
              if not (options.skip_known and name in KNOWN_FAILURES)]
     order = random.Random(options.seed)
-    while True:
+    if options.actions:
+        yield from options.actions
+    elif options.part:
+        number, parts = options.part
+        names = names[number - 1::parts]
         yield from order.sample(names, len(names))
+    else:
+        deadline = time.monotonic() + 60 * options.minutes
+        while True:
+            for name in order.sample(names, len(names)):
+                yield name
+                if time.monotonic() > deadline:
+                    return
 
 
 def parse_options():
@@ -130,9 +141,11 @@ def parse_options():
                                      epilog="actions: " + ", ".join(ALL_ACTIONS))
     add = parser.add_argument
     add("--seed", type=int, default=random.randrange(1_000_000))
-    add("--minutes", type=float, default=10, help="start no action after this time (10)")
+    add("--minutes", type=float, default=10, help="draw no action after this time (10)")
     add("--count", type=int, help="end after so many actions")
     add("--actions", type=lambda text: text.split(","), help="these, separated by commas")
+    add("--part", type=int, nargs=2, metavar=("I", "N"),
+        help="the I-th of N parts that together have every action")
     add("--skip-known", action="store_true", help="leave out the known failures")
     add("--skip-fleet", action="store_true", help="leave out the actions that need containers")
     add("--keep-going", action="store_true", help="continue with a new cluster after a failure")
@@ -147,6 +160,8 @@ def parse_options():
             parser.error(f"there is no file {file}")
     if options.minutes < 0 or (options.count is not None and options.count < 1):
         parser.error("--count must be at least 1, and --minutes must not be negative")
+    if options.part and (options.actions or not 1 <= options.part[0] <= options.part[1]):
+        parser.error("--part needs an I from 1 to N, and excludes --actions")
     if options.skip_fleet and FLEET_ACTIONS.keys() & set(options.actions or []):
         parser.error("--actions names an action of the fleet, but --skip-fleet is given")
     if unknown := set(options.actions or []) - ALL_ACTIONS.keys():
@@ -167,11 +182,10 @@ def main():
     make_network()
     print(f"seed {options.seed}")
     drill = Drill(options, tempfile.mkdtemp(prefix="stele-drill-"))
-    deadline = time.monotonic() + 60 * options.minutes
     try:
-        for name in itertools.islice(options.actions or draw(options), options.count):
+        for name in itertools.islice(chosen_actions(options), options.count):
             drill.perform(name)
-            if time.monotonic() > deadline or (drill.failures and not options.keep_going):
+            if drill.failures and not options.keep_going:
                 break
     except KeyboardInterrupt:
         print(f"interrupted; the logs stay in {drill.root}")
