@@ -55,16 +55,18 @@ run_tests() {
     excluded="^long\$$excluded"
   fi
   sanitizer_options
+  ((EUID == 0)) || export ALLOW_SKIP=1 # loop disks need root
   report=$PWD/build/$preset/test-report.xml
   rm -f "$report"
   start=$SECONDS
   say "Testing the $tier tier in build/$preset"
   # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
   ctest --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
-    --output-on-failure --output-junit "$report" --test-output-size-passed 1000000 \
-    "${arguments[@]}" || code=$?
+    --output-on-failure --output-junit "$report" --test-output-truncation middle \
+    --test-output-size-passed 1000000 "${arguments[@]}" || code=$?
   if [[ $preset == tsan ]]; then preset=release build && sanitizer_part tsan || code=$?; fi
   say "Tested in $((SECONDS - start)) s"
   [[ -s $report ]] || fail "the test tool left no report"
+  [[ $tier != default || ${CI:-} != true ]] || tier=ci
   python3 -B tools/summarize_tests.py "$report" "$code" "$tier"
 }

@@ -83,4 +83,4 @@ def main():
     """usage: SCRIPT --server STELED [TEST...]"""
     DropInTest.steled = pathlib.Path(sys.argv[2]).absolute()
     DropInTest.stele = DropInTest.steled.parent / "stele"
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], testLoader=ShardLoader())
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], testLoader=ShardLoader(), verbosity=2)
