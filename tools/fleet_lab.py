@@ -19,11 +19,15 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import sys
 import sysconfig
 import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tests/process/harness/python"))
+from waiting import TimedOut, eventually  # noqa: E402
 
 ENGINE_ROOT = pathlib.Path(__file__).resolve().parents[1] / "build/engine/root"
 DOCKER_ROOT = ENGINE_ROOT.parents[1] / "docker/root"
@@ -107,10 +111,10 @@ def get_page(connection: http.client.HTTPConnection, path: str = "/",
 def wait_until(what: str, condition: Callable[[], object], limit: float = PATIENCE_S) -> float:
     """Returns the seconds that it took."""
     start = time.monotonic()
-    while not condition():
-        if time.monotonic() - start > limit:
-            raise TimeoutError(f"after {limit} s, still waiting until {what}")
-        time.sleep(0.05)
+    try:
+        eventually(condition, f"still waiting until {what}", limit, 0.05)
+    except TimedOut as error:
+        raise TimeoutError(error) from None
     return time.monotonic() - start
 
 

@@ -117,8 +117,8 @@ lint_new() {
   {
     ((${#cxx[@]} == 0)) || step clang-format clang-format --dry-run --Werror "${cxx[@]}"
     ((${#python[@]} == 0)) || step flake8 flake8 --max-line-length=100 "${python[@]}"
-    ((${#typed[@]} == 0)) || step mypy mypy --strict --scripts-are-modules --follow-imports=silent \
-      --cache-dir=build/mypy "${typed[@]}"
+    ((${#typed[@]} == 0)) || step mypy env MYPYPATH=tests/process/harness/python mypy --strict \
+      --scripts-are-modules --follow-imports=silent --cache-dir=build/mypy "${typed[@]}"
     ((${#javascript[@]} == 0)) || lint_js "${javascript[@]}"
     # SC2154: the scripts that ./dev sources share variables.
     ((${#scripts[@]} == 0)) || step shellcheck shellcheck -x --exclude=SC2154 "${scripts[@]}"

@@ -5,11 +5,11 @@ import contextlib
 import json
 import secrets
 import subprocess
-import time
 
 import slow_syncs
 from hosts import Host
 from secure_members import SecureMember, plain_environment, variables_in
+from waiting import eventually
 
 PATIENCE_S = 90
 FLAGS = ["--auto-compaction-retention=20s", "--snapshot-count=100", "--snapshot-catchup-entries=20",
@@ -18,11 +18,7 @@ USERS = {"app": "readwrite", "reader": "read"}
 
 
 def wait_until(what, condition, limit=PATIENCE_S):
-    deadline = time.monotonic() + limit
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"never: {what() if callable(what) else what}"
-        time.sleep(0.2)
-    return result
+    return eventually(condition, lambda: f"never: {what() if callable(what) else what}", limit, 0.2)
 
 
 def text_of(field):

@@ -12,6 +12,7 @@ import time
 from etcdctl_cluster import dying_with_parent, free_ports
 from fake_engine import NO_TIME, FakeEngine
 from tls_certificates import Authority
+from waiting import eventually
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "process/drop_in"))
 
@@ -49,10 +50,7 @@ class AgentCase(DropInTest):
         return (self.root / "agent.log").read_text()
 
     def wait_until(self, condition, limit=TIMEOUT_S):
-        deadline = time.monotonic() + limit
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, self.agent_log())
-            time.sleep(0.02)
+        eventually(condition, self.agent_log, limit)
 
     def run_job(self, *flags):
         self.fleet("run", "job", "--image=app", "--detach", *flags)

@@ -9,7 +9,8 @@ import urllib.error
 import urllib.request
 
 from etcdctl_cluster import Cluster
-from wire_client import PATIENCE_S, WireClient, eventually, failure_of, rpc
+from waiting import eventually
+from wire_client import PATIENCE_S, WireClient, failure_of, rpc
 
 SERVER = None
 NO_SPACE = ("RESOURCE_EXHAUSTED", "etcdserver: mvcc: database space exceeded")

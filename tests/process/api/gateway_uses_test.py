@@ -10,13 +10,13 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
 from etcdctl_cluster import Cluster
 from gateway_client import PATIENCE_S, GatewayClient, RawConnection, b64, split_json
 from tls_certificates import Authority
 from tls_member import TlsMember, curl
+from waiting import eventually
 
 try:
     import etcd3gw
@@ -25,15 +25,6 @@ except ImportError:
     sys.exit(77)
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
-
-
-def eventually(fact):
-    deadline = time.monotonic() + PATIENCE_S
-    while not fact():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.01)
-    return True
 
 
 class GatewayUsesTest(unittest.TestCase):
@@ -185,13 +176,13 @@ class OneMemberTest(GatewayUsesTest):
             return float(line.split()[1])
 
         # A watcher of the case before may still be on its way out.
-        self.assertTrue(eventually(lambda: watchers() == 0))
+        eventually(lambda: watchers() == 0)
         stream = self.gateway.stream("/v3/watch", {"create_request": {"key": b64("gone")}})
         next(stream)
         self.assertEqual(watchers(), 1)
         stream.response.close()
         stream.close()
-        self.assertTrue(eventually(lambda: watchers() == 0))
+        eventually(lambda: watchers() == 0)
 
     def test_a_waiter_that_goes_away_leaves_the_queue(self):
         name = b64("queue")
@@ -207,8 +198,8 @@ class OneMemberTest(GatewayUsesTest):
             body = json.dumps({"name": name, "lease": 502}).encode()
             raw.send(b"POST /v3/lock/lock HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s"
                      % (len(body), body))
-            self.assertTrue(eventually(lambda: waiting() == "2"))
-        self.assertTrue(eventually(lambda: waiting() == "1"))
+            eventually(lambda: waiting() == "2")
+        eventually(lambda: waiting() == "1")
         self.assertEqual(self.gateway.post("/v3/lock/unlock", {"key": held}).status, 200)
 
     def test_http2(self):

@@ -17,7 +17,8 @@ import wire_client
 from etcdctl_cluster import SANITIZED
 from members import Member, start_all
 from memory_cgroup import MemoryCgroup
-from wire_client import WireClient, eventually, failure_of
+from waiting import eventually
+from wire_client import WireClient, failure_of
 
 SERVER = None
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -88,7 +89,8 @@ class LargeDeleteTest(unittest.TestCase):
         """Reads the first and the last key in one view; both exist, or neither."""
         read = self.client.start("KV", "Txn", success=[
             dict(request_range=dict(key=key_of(n), serializable=True)) for n in (0, KEYS - 1)])
-        eventually(lambda: read.done() or not self.is_running())
+        eventually(lambda: read.done() or not self.is_running(),
+                   limit=wire_client.PATIENCE_S)
         self.assertTrue(self.is_running(), "the member has ended")
         counts = [each.response_range.count for each in read.result().responses]
         self.assertIn((counts, read.result().header.revision),
@@ -169,13 +171,15 @@ class LargeDeleteTest(unittest.TestCase):
             written.update(tables() - before)
             return len(written) > 6 + 2 * SCALE  # a flush writes up to four tables
         call = self.client.start("KV", "DeleteRange", **RANGE)
-        eventually(lambda: self.is_deleted() or is_partly_durable())
+        eventually(lambda: self.is_deleted() or is_partly_durable(),
+                   limit=wire_client.PATIENCE_S)
         self.member.end()
         call.cancel()
         self.began = time.monotonic()
         self.start()
         # gRPC may send the first call on the connection to the killed process.
-        eventually(lambda: not self.is_running() or not failure_of(self.is_deleted))
+        eventually(lambda: not self.is_running() or not failure_of(self.is_deleted),
+                   limit=wire_client.PATIENCE_S)
         self.expect_deleted()
 
 

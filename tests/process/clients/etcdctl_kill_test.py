@@ -14,9 +14,9 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment
+from waiting import TimedOut, eventually
 
 PATIENCE_S = 30
 WRITERS = 3
@@ -67,12 +67,10 @@ class Watch:
 
 
 def wait_for(condition):
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.02)
-    return True
+    try:
+        return eventually(condition)
+    except TimedOut:
+        return False
 
 
 class Writers:

@@ -12,10 +12,10 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 from etcdctl_cluster import dying_with_parent, etcdctl_environment, free_ports
 from member_process import MemberProcess, plain_environment
+from waiting import TimedOut, eventually
 
 PATIENCE_S = 30
 EXIT_REMOVED = 3
@@ -61,12 +61,10 @@ class Run:
             self.problems.append(text)
 
     def wait_for(self, condition, text):
-        deadline = time.monotonic() + PATIENCE_S
-        while not condition():
-            if time.monotonic() > deadline:
-                self.problems.append(text)
-                return
-            time.sleep(0.02)
+        try:
+            eventually(condition)
+        except TimedOut:
+            self.problems.append(text)
 
     def write(self):
         """A client that tries every put until it succeeds."""

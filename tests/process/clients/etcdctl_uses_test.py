@@ -18,19 +18,11 @@ import unittest
 
 from etcdctl_cluster import (PATIENCE_S, Cluster, dying_with_parent, etcdctl_environment,
                              free_ports)
+from waiting import eventually
 from wire_client import WireClient, rpc
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 IS_STELE = SERVER.endswith("steled")
-
-
-def eventually(fact):
-    deadline = time.monotonic() + PATIENCE_S
-    while not fact():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.02)
-    return True
 
 
 def start(endpoints, *words):
@@ -95,8 +87,8 @@ class LockTest(EtcdctlTest):
         key = first.stdout.readline().strip()
         self.assertRegex(key, r"^held/[0-9a-f]+$")
         second = self.start(self.endpoints[1:], "lock", "held")
-        self.assertTrue(eventually(lambda: len(
-            self.etcdctl("get", "held/", "--prefix", "--keys-only").split()) == 2))
+        eventually(lambda: len(
+            self.etcdctl("get", "held/", "--prefix", "--keys-only").split()) == 2)
         self.assertIsNone(second.poll())
         interrupt(first)
         self.assertNotEqual(second.stdout.readline().strip(), key)
@@ -120,8 +112,8 @@ class ElectTest(EtcdctlTest):
         observer.stdout.readline()
         self.assertEqual(observer.stdout.readline(), "one\n")
         second = self.start(self.endpoints[2:], "elect", "chief", "two")
-        self.assertTrue(eventually(lambda: len(
-            self.etcdctl("get", "chief/", "--prefix", "--keys-only").split()) == 2))
+        eventually(lambda: len(
+            self.etcdctl("get", "chief/", "--prefix", "--keys-only").split()) == 2)
         interrupt(first)
         second.stdout.readline()
         self.assertEqual(second.stdout.readline(), "two\n")
@@ -145,14 +137,14 @@ class MirrorTest(EtcdctlTest):
                 found = client.range(b"dst/", range_end=b"dst0")
                 return {kv.key.decode(): kv.value.decode() for kv in found.kvs}
             expected = {f"dst/{i:03d}": str(i) for i in range(300)}
-            self.assertTrue(eventually(lambda: mirrored() == expected), len(mirrored()))
+            eventually(lambda: mirrored() == expected, lambda: len(mirrored()))
             self.etcdctl("put", "src/new", "x")
             self.etcdctl("del", "src/000", "src/100")
             self.etcdctl("txn", stdin="\nput src/100 a\nput src/200 b\n\n\n")
             for i in range(100):
                 del expected[f"dst/{i:03d}"]
             expected.update({"dst/new": "x", "dst/100": "a", "dst/200": "b"})
-            self.assertTrue(eventually(lambda: mirrored() == expected))
+            eventually(lambda: mirrored() == expected)
             self.assertIsNone(mirror.poll())
             client.close()
             target.stop()
@@ -180,12 +172,12 @@ class WatchTest(EtcdctlTest):
         for i in range(9):
             if i % 3 == 1:
                 self.cluster.kill_member(i // 3)
-            self.assertTrue(eventually(
-                lambda: run(self.endpoints, "put", f"r/{i}", str(i)).returncode == 0))
+            eventually(
+                lambda: run(self.endpoints, "put", f"r/{i}", str(i)).returncode == 0)
             if i % 3 == 2:
                 self.cluster.start_member(i // 3)
-                self.assertTrue(eventually(
-                    lambda: run([self.endpoints[i // 3]], "get", "r/0").returncode == 0))
+                eventually(
+                    lambda: run([self.endpoints[i // 3]], "get", "r/0").returncode == 0)
         while not seen or seen[-1] != "8":
             self.assertEqual(watch.stdout.readline(), "PUT\n")
             watch.stdout.readline()
@@ -287,7 +279,7 @@ class ProxyTest(EtcdctlTest):
                  f"--listen-addr={address}", f"--data-dir={cls.directory.name}/proxy"]),
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         cls.members, cls.endpoints = cls.endpoints, [address]
-        assert eventually(lambda: run(cls.endpoints, "get", "none").returncode == 0)
+        eventually(lambda: run(cls.endpoints, "get", "none").returncode == 0)
 
     @classmethod
     def tearDownClass(cls):
@@ -325,7 +317,7 @@ class ProxyTest(EtcdctlTest):
         time.sleep(3)  # Longer than it would live by itself.
         self.assertEqual(self.etcdctl("get", "pl", "--print-value-only"), "x\n")
         alive.kill()
-        self.assertTrue(eventually(lambda: self.etcdctl("get", "pl") == ""))
+        eventually(lambda: self.etcdctl("get", "pl") == "")
 
     def test_lock(self):
         first = self.start(self.endpoints, "lock", "pk")

@@ -18,6 +18,7 @@ import time
 import unittest
 
 from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment, free_ports
+from waiting import eventually
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubemark", "kubectl", "openssl")
@@ -148,10 +149,7 @@ class KubernetesTest(unittest.TestCase):
 
     def await_fact(self, what, fact):
         began = time.monotonic()
-        while not fact():
-            if time.monotonic() - began > PATIENCE_S:
-                self.fail(f"waited in vain: {what}")
-            time.sleep(0.2)
+        eventually(fact, f"never: {what}", PATIENCE_S, 0.2)
         print(f"{time.monotonic() - began:5.1f} s until {what}", flush=True)
 
     def await_rollout(self, name, replicas):

@@ -18,6 +18,7 @@ from api_server import ApiServer
 from patroni_test import TTL_S, USER, Node
 from secure_clients import SecureClientsTest, tls_flags
 from secure_members import Repeater
+from waiting import eventually
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -25,9 +26,7 @@ MAPS = "/api/v1/namespaces/default/configmaps"
 class PatroniAndKubernetesTest(SecureClientsTest):
     def await_fact(self, what, fact):
         began = time.monotonic()
-        while not fact():
-            self.assertLess(time.monotonic() - began, 180, f"never: {what}")
-            time.sleep(0.2)
+        eventually(fact, f"never: {what}", 180, 0.2)
         print(f"{time.monotonic() - began:5.1f} s until {what}", flush=True)
 
     def start_patroni(self, name, **login):

@@ -18,6 +18,7 @@ import urllib.request
 
 from etcdctl_cluster import Cluster, dying_with_parent, free_ports
 from haproxy import RENDER_FLAGS, start_haproxy
+from waiting import eventually
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
@@ -143,10 +144,7 @@ class PatroniTest(unittest.TestCase):
 
     def await_fact(self, what, fact):
         began = time.monotonic()
-        while not fact():
-            if time.monotonic() - began > PATIENCE_S:
-                self.fail(f"waited in vain: {what}\n{self.patronictl('list')}")
-            time.sleep(0.1)
+        eventually(fact, lambda: f"never: {what}\n{self.patronictl('list')}", PATIENCE_S, 0.1)
         print(f"{time.monotonic() - began:5.1f} s until {what}", flush=True)
 
     def patronictl(self, *words):

@@ -9,10 +9,10 @@ import io
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
 from etcdctl_cluster import PATIENCE_S, Cluster
+from waiting import eventually
 
 try:
     import etcd3
@@ -45,15 +45,6 @@ def tearDownModule():
 def connect(address):
     host, port = address.split(":")
     return etcd3.client(host=host, port=int(port), timeout=PATIENCE_S)
-
-
-def eventually(fact):
-    deadline = time.monotonic() + PATIENCE_S
-    while not fact():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.01)
-    return True
 
 
 class ClientTest(unittest.TestCase):
@@ -193,7 +184,7 @@ class WatchTest(ClientTest):
                 lambda response, i=i: seen.setdefault(i, []).extend(response.events)))
         self.assertEqual(len(set(ids)), 50)
         self.fill(50)
-        self.assertTrue(eventually(lambda: len(seen) == 50))
+        eventually(lambda: len(seen) == 50)
         self.assertTrue(all(len(events) == 1 for events in seen.values()))
         for watch in ids:
             self.client.cancel_watch(watch)
@@ -292,7 +283,7 @@ class MaintenanceTest(ClientTest):
                 return True
             except etcd3.exceptions.ConnectionFailedError:
                 return False
-        self.assertTrue(eventually(adds))
+        eventually(adds)
         self.assertEqual(list(added[0].peer_urls), peers[0])
         added[0].update(peers[1])
         self.assertIn(peers[1], [list(member.peer_urls) for member in self.client.members])
@@ -338,7 +329,7 @@ class FailureTest(ClientTest):
                 return self.client.put(self.key("a"), "meanwhile") is not None
             except etcd3.exceptions.ConnectionFailedError:
                 return False
-        self.assertTrue(eventually(writes))
+        eventually(writes)
         self.cluster.start_member(2)
 
         def reads():
@@ -346,7 +337,7 @@ class FailureTest(ClientTest):
                 return client.get(self.key("a"))[0] == b"meanwhile"
             except etcd3.exceptions.ConnectionFailedError:
                 return False
-        self.assertTrue(eventually(reads))
+        eventually(reads)
         client.close()
 
 

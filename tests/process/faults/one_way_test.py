@@ -12,7 +12,8 @@ import unittest
 import grpc
 
 from etcdctl_cluster import dying_with_parent, free_ports
-from wire_client import WireClient, eventually, failure_of
+from waiting import eventually
+from wire_client import WireClient, failure_of
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 from relay import Relay

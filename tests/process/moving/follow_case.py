@@ -9,6 +9,7 @@ import time
 import grpc
 
 from moving_case import EVERYTHING, PATIENCE_S, MovingTest, Programs, start_all
+from waiting import eventually
 from wire_client import WireClient
 
 
@@ -74,10 +75,8 @@ class Clients:
             self.slowest_s = max(self.slowest_s, time.monotonic() - began)
 
     def await_writes(self, count=30):
-        goal, deadline = len(self.acknowledged) + count, time.monotonic() + PATIENCE_S
-        while len(self.acknowledged) < goal:
-            assert time.monotonic() < deadline, self.failures[-5:]
-            time.sleep(0.01)
+        goal = len(self.acknowledged) + count
+        eventually(lambda: len(self.acknowledged) >= goal, lambda: self.failures[-5:], PATIENCE_S)
 
     def end(self):
         self.ending.set()
@@ -116,12 +115,9 @@ class FollowTest(MovingTest):
         return json.loads(done.stdout or "{}")
 
     def await_status(self, members, what, condition, seconds=PATIENCE_S):
-        deadline = time.monotonic() + seconds
-        while not ((status := self.status(members)) and condition(status)):
-            self.assertLess(time.monotonic(), deadline,
-                            f"never {what}: {status}\n{members[0].log()[-3000:]}")
-            time.sleep(0.1)
-        return status
+        return eventually(
+            lambda: (status := self.status(members)) and condition(status) and status,
+            lambda: members[0].never(f"{what}: {self.status(members)}"), seconds, 0.1)
 
     def await_problem(self, members, text):
         status = self.await_status(members, text, lambda now: text in str(now["problems"]))

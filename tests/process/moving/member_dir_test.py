@@ -4,7 +4,8 @@ import shutil
 
 from moving_case import (READY, Load, Member, MovingTest, Programs, end_all, follow_advice, main,
                          start_all, stop_all, write_history)
-from wire_client import eventually, failure_of
+from waiting import eventually
+from wire_client import failure_of
 
 BOTH_KEYS = (b"in etcd", b"in stele")
 

@@ -7,7 +7,7 @@ import urllib.request
 
 from moving_case import (Load, Member, MovingTest, end_all, main, start_all, stop_all,
                          write_history)
-from wire_client import eventually
+from waiting import eventually
 
 
 def v2(member, method, path):

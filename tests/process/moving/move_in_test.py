@@ -9,7 +9,8 @@ from moving_case import (EVERYTHING, LAGGING_DATABASE, READY, Load, Member, Movi
                          enable_auth, end_all, follow_advice, main, start_all, stop_all,
                          write_history)
 from tls_certificates import Authority
-from wire_client import WireClient, eventually, failure_of
+from waiting import eventually
+from wire_client import WireClient, failure_of
 
 GETS_SNAPSHOT = "the leader will send the data"
 

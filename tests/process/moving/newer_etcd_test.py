@@ -5,7 +5,7 @@ import hashlib
 from bolt_buckets import read_buckets, write_buckets
 from moving_case import (LAGGING_DATABASE, Member, MovingTest, Programs, end_all, main, start_all,
                          stop_all, write_history)
-from wire_client import eventually
+from waiting import eventually
 
 
 def set_version(database, version):

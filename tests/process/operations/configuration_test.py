@@ -10,7 +10,6 @@ import struct
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import urllib.error
 import urllib.request
@@ -19,6 +18,7 @@ from etcdctl_cluster import PATIENCE_S, READY, free_ports
 from member_process import MemberProcess, plain_environment
 from tls_certificates import Authority
 from tls_member import command_line
+from waiting import eventually
 
 SERVER = None
 
@@ -65,11 +65,8 @@ class ConfigurationTest(unittest.TestCase):
         return code, lines[0]
 
     def eventually(self, fact, member):
-        deadline = time.monotonic() + PATIENCE_S
-        while not fact():
-            self.assertIsNone(member.process.poll(), member.stderr().decode())
-            self.assertLess(time.monotonic(), deadline, member.stderr().decode())
-            time.sleep(0.02)
+        eventually(lambda: fact() or self.assertIsNone(member.process.poll(), member.log()),
+                   member.log)
 
     def await_ready(self, member, log=None):
         path = log or member.log_path

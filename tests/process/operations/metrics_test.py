@@ -16,7 +16,8 @@ import urllib.request
 from etcdctl_cluster import Cluster, PATIENCE_S, etcdctl_environment
 from members import MembersTest
 from metrics_page import scrape
-from wire_client import WireClient, eventually, failure_of
+from waiting import eventually
+from wire_client import WireClient, failure_of
 
 SERVER = None
 ETCD = "etcd"
@@ -343,10 +344,7 @@ class HealthTest(unittest.TestCase):
         client.call("Maintenance", "Alarm", action=action, memberID=1, alarm=kind)
 
     def eventually(self, path, expected):
-        deadline = time.monotonic() + PATIENCE_S
-        while (got := get(self.url + path)) != expected:
-            self.assertLess(time.monotonic(), deadline, got)
-            time.sleep(0.05)
+        eventually(lambda: get(self.url + path) == expected, lambda: get(self.url + path))
 
     def test_checks_by_name(self):
         ready = ["data_corruption", "serializable_read", "linearizable_read", "non_learner"]

@@ -10,7 +10,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import urllib.error
 import urllib.parse
@@ -19,6 +18,7 @@ import urllib.request
 from etcdctl_cluster import Cluster, PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
 from metrics_page import scrape
 from shards import ShardLoader
+from waiting import eventually
 
 SERVER = None
 CONTRIB = pathlib.Path(__file__).resolve().parents[3] / "contrib"
@@ -146,10 +146,7 @@ class ClusterTest(unittest.TestCase):
                                timeout=PATIENCE_S, env=etcdctl_environment([member]))
 
     def eventually(self, fact, what):
-        deadline = time.monotonic() + 2 * PATIENCE_S
-        while not fact():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.2)
+        eventually(fact, what, 2 * PATIENCE_S, 0.2)
 
     def test_every_series_is_on_the_page(self):
         there = scrape(self.cluster.clients[0]).names() | {"up"}

@@ -8,7 +8,8 @@ import unittest
 from members import MembersTest, start_all
 from memory_cgroup import MemoryCgroup
 from metrics_page import scrape
-from wire_client import WireClient, eventually
+from waiting import eventually
+from wire_client import WireClient
 
 SERVER = None
 

@@ -9,7 +9,8 @@ import unittest
 
 from etcdctl_cluster import Cluster
 from shards import ShardLoader
-from wire_client import WireClient, eventually, failure_of
+from waiting import eventually
+from wire_client import WireClient, failure_of
 
 SERVER = None
 DENIED = ("PERMISSION_DENIED", "etcdserver: permission denied")

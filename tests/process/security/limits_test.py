@@ -13,7 +13,8 @@ from attacks import (END_HEADERS, HEADERS, PREFACE, PUT, RANGE, RESET, SETTINGS,
                      WINDOW_UPDATE, ALL_KEYS, Target, call, data, frame, head, message, settings)
 from etcdctl_cluster import Cluster, free_ports
 from metrics_page import scrape
-from wire_client import WireClient, eventually, failure_of
+from waiting import eventually
+from wire_client import WireClient, failure_of
 
 SERVER = None
 TOO_MANY = ("RESOURCE_EXHAUSTED", "etcdserver: too many requests")

@@ -25,7 +25,8 @@ add_test(NAME front_interop.python_grpc
 add_test(NAME front_interop.etcdctl
   COMMAND /usr/bin/python3 ${interop}/etcdctl_test.py $<TARGET_FILE:front_test_server>)
 set_tests_properties(front_interop.python_grpc front_interop.etcdctl PROPERTIES
-  TIMEOUT 120 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  TIMEOUT 120
+  ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python")
 # Debian's npm pulls in hundreds of packages, so only `./dev test --long` installs it.
 stele_add_test(front_interop.grpc_js TIMEOUT 240 LABELS npm
   COMMAND ${interop}/grpc_js_test.sh $<TARGET_FILE:front_test_server> ${CMAKE_CURRENT_BINARY_DIR}/grpc_js)

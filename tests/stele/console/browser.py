@@ -6,12 +6,12 @@ import os
 import shutil
 import signal
 import subprocess
-import time
 import urllib.error
 import urllib.request
 
 from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from reserved_ports import free_ports
+from waiting import eventually
 
 ENTER, ESCAPE, LEFT, RIGHT, DOWN = "\ue007", "\ue00c", "\ue012", "\ue014", "\ue015"
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
@@ -72,14 +72,15 @@ class Browser:
 
     @staticmethod
     def _retry(attempt):
-        deadline = time.monotonic() + 2 * PATIENCE_S
-        while True:
+        errors = []
+
+        def results():
             try:
-                return attempt()
-            except (BrowserError, urllib.error.URLError):
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.2)
+                return [attempt()]
+            except (BrowserError, urllib.error.URLError) as error:
+                errors.append(error)
+                return []
+        return eventually(results, errors.pop, 2 * PATIENCE_S, 0.2)[0]
 
     def set_width(self, width):
         self._devtools("Emulation.setDeviceMetricsOverride", width=width, height=800,

@@ -6,12 +6,12 @@ import os
 import pathlib
 import subprocess
 import sys
-import time
 import unittest
 import urllib.request
 
 from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from members import MembersTest
+from waiting import eventually
 
 SERVER = pathlib.Path(sys.argv[sys.argv.index("--server") + 1])
 
@@ -76,11 +76,7 @@ class CommandCase(MembersTest):
         return int(self.call("kv/range", key=b64("none"))["header"]["revision"])
 
     def eventually(self, fact):
-        deadline = time.monotonic() + 2 * PATIENCE_S
-        while not (result := fact()):
-            self.assertLess(time.monotonic(), deadline, "it never happened")
-            time.sleep(0.1)
-        return result
+        return eventually(fact, limit=2 * PATIENCE_S, pause=0.1)
 
 
 def main():

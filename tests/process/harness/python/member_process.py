@@ -4,10 +4,10 @@ import os
 import pathlib
 import signal
 import subprocess
-import time
+
+from waiting import PATIENCE_S, eventually
 
 READY = b"ready to serve client requests"
-PATIENCE_S = 30
 
 
 def dying_with_parent(command):
@@ -57,10 +57,7 @@ class MemberProcess:
         return self.log_path.read_bytes()[self.log_start:].decode(errors="replace")
 
     def wait_until(self, what, condition):
-        deadline = time.monotonic() + self.patience_s
-        while not condition():
-            assert time.monotonic() < deadline, self.never(what)
-            time.sleep(0.02)
+        eventually(condition, lambda: self.never(what), self.patience_s)
 
     def never(self, what):
         return f"{self.log_path.stem}: never {what}\n{self.log()[-4000:]}"

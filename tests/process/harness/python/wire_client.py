@@ -8,7 +8,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
 import grpc
 
@@ -107,15 +106,6 @@ class WireClient:
 
     def compact(self, revision, physical=True):
         return self.call("KV", "Compact", revision=revision, physical=physical)
-
-
-def eventually(fact):
-    """Waits until it holds."""
-    deadline = time.monotonic() + PATIENCE_S
-    while not fact():
-        if time.monotonic() >= deadline:
-            raise AssertionError("it did not come true")
-        time.sleep(0.02)
 
 
 def failure_of(action):

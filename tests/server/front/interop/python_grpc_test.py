@@ -9,18 +9,10 @@ import unittest
 import grpc
 
 from server_process import ServerProcess
+from waiting import eventually
 
 SERVER = None
 PATIENCE = 30
-
-
-def eventually(fact):
-    deadline = time.monotonic() + PATIENCE
-    while not fact():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.005)
-    return True
 
 
 class PythonGrpcTest(unittest.TestCase):
@@ -101,7 +93,7 @@ class PythonGrpcTest(unittest.TestCase):
         code, _ = self.failure("Hold", timeout=0.1)
         self.assertEqual(code, grpc.StatusCode.DEADLINE_EXCEEDED)
         self.assertLess(time.monotonic() - start, 10)
-        self.assertTrue(eventually(lambda: self.server.stats()["held"] == 0))
+        eventually(lambda: self.server.stats()["held"] == 0)
 
     def test_cancel(self):
         ready = threading.Event()
@@ -114,7 +106,7 @@ class PythonGrpcTest(unittest.TestCase):
         self.assertEqual(next(call), b"x")
         call.cancel()
         ready.set()
-        self.assertTrue(eventually(lambda: self.server.stats()["cancelled"] == 1))
+        eventually(lambda: self.server.stats()["cancelled"] == 1)
         self.assertEqual(self.server.stats()["alive"], 0)
 
     def test_thousands_of_streams(self):
@@ -123,10 +115,10 @@ class PythonGrpcTest(unittest.TestCase):
         self.assertEqual([call.result() for call in calls],
                          [str(i).encode() for i in range(5000)])
         held = [self.channel.unary_unary("/test.Echo/Hold").future(b"") for _ in range(900)]
-        self.assertTrue(eventually(lambda: self.server.stats()["held"] == 900))
+        eventually(lambda: self.server.stats()["held"] == 900)
         for call in held:
             call.cancel()
-        self.assertTrue(eventually(lambda: self.server.stats()["held"] == 0))
+        eventually(lambda: self.server.stats()["held"] == 0)
         self.assertEqual(self.unary("Unary", b"still"), b"still")
 
     def test_terminate_ends_streams_and_finishes_calls(self):
