@@ -9,8 +9,8 @@ import tempfile
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/process/harness/python"))
-from member_process import MemberProcess  # noqa: E402
-from reserved_ports import free_ports  # noqa: E402
+from members import Member  # noqa: E402
+from reserved_ports import free_ports  # noqa: E402,F401
 
 START_SECONDS_MAX = 20
 
@@ -20,23 +20,19 @@ def clean_environment(**extra):
     return {**kept, "ETCDCTL_API": "3", **extra}
 
 
-class Server(MemberProcess):
+class Server(Member):
     """The advertised peer address gives the member its ids and need not be real."""
 
     def __init__(self, program="etcd", identity=None, flags=()):
         self.directory = tempfile.mkdtemp(prefix="stele-test-")
-        client, peer = free_ports(2)
-        identity = identity or f"http://127.0.0.1:{peer}"
-        self.port = str(client)
-        self.endpoint = f"http://127.0.0.1:{client}"
-        super().__init__(os.path.join(self.directory, "log"))
-        self.launch(
-            [program, "--name", "ref", "--data-dir", os.path.join(self.directory, "data"),
-             "--listen-client-urls", self.endpoint, "--advertise-client-urls", self.endpoint,
-             "--listen-peer-urls", f"http://127.0.0.1:{peer}",
-             "--initial-advertise-peer-urls", identity, "--initial-cluster", f"ref={identity}",
-             *(["--unsafe-no-fsync"] if program == "etcd" else []), *flags],
-            env=clean_environment())
+        super().__init__(program, pathlib.Path(self.directory), "ref", flags)
+        self.port = str(self.client_port)
+        self.endpoint = f"http://{self.address}"
+        identity = identity or self.peer_url
+        self.initial_cluster = f"ref={identity}"
+        self.launch(self.command(f"--initial-advertise-peer-urls={identity}",
+                                 *(["--unsafe-no-fsync"] if program == "etcd" else [])),
+                    env=clean_environment())
 
     def wait_until_ready(self):
         deadline = time.monotonic() + START_SECONDS_MAX

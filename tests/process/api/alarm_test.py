@@ -8,7 +8,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from waiting import eventually
 from wire_client import PATIENCE_S, WireClient, failure_of, rpc
 
@@ -22,7 +22,7 @@ class AlarmTest(unittest.TestCase):
     def start(self, members=1, flags=()):
         directory = tempfile.TemporaryDirectory(prefix="stele-alarm-")
         self.addCleanup(directory.cleanup)
-        self.cluster = Cluster(SERVER, f"{directory.name}/run", members=members, flags=flags)
+        self.cluster = Cluster(SERVER, f"{directory.name}/run", members=members, flags=flags).start()
         self.addCleanup(self.cluster.stop)
         self.connect()
 
@@ -99,8 +99,8 @@ class AlarmTest(unittest.TestCase):
         hashes = {client.call("Maintenance", "Hash").hash for client in self.clients}
         self.assertEqual(len(hashes), 1)
         for member in range(3):
-            self.cluster.kill_member(member)
-            self.cluster.start_member(member)
+            self.cluster[member].end()
+            self.cluster[member].start()
         self.connect()
         eventually(lambda: failure_of(lambda: self.alarm(GET)) is None)
         self.assertEqual(self.alarm(GET), [(5, rpc.NOSPACE)])

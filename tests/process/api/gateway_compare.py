@@ -5,8 +5,8 @@ import sys
 import tempfile
 import unittest
 
-from etcdctl_cluster import Cluster
 from gateway_client import GatewayClient, b64
+from members import Cluster
 
 SERVER = None
 
@@ -47,7 +47,7 @@ class GatewayCompareTest(unittest.TestCase):
         self.servers = []
         for name, binary, flags in (("etcd", "etcd", []),
                                     ("stele", SERVER, ["--bcrypt-cost=4"])):
-            cluster = Cluster(binary, f"{self.directory.name}/{name}", members=1, flags=flags)
+            cluster = Cluster(binary, f"{self.directory.name}/{name}", members=1, flags=flags).start()
             self.addCleanup(cluster.stop)
             self.servers.append(GatewayClient(cluster.clients[0]))
 

@@ -12,8 +12,8 @@ import tempfile
 import threading
 import unittest
 
-from etcdctl_cluster import Cluster
 from gateway_client import PATIENCE_S, GatewayClient, RawConnection, b64, split_json
+from members import Cluster
 from tls_certificates import Authority
 from tls_member import TlsMember, curl
 from waiting import eventually
@@ -35,7 +35,7 @@ class GatewayUsesTest(unittest.TestCase):
 
     def start(self, flags=()):
         cluster = Cluster(SERVER, f"{self.directory.name}/run", members=1,
-                          flags=["--bcrypt-cost=4", *flags])
+                          flags=["--bcrypt-cost=4", *flags]).start()
         self.addCleanup(cluster.stop)
         return GatewayClient(cluster.clients[0])
 
@@ -44,7 +44,7 @@ class OneMemberTest(GatewayUsesTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/one", members=1)
+        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/one", members=1).start()
         cls.addClassCleanup(cls.cluster.stop)
         cls.address = cls.cluster.clients[0]
         cls.gateway = GatewayClient(cls.address)
@@ -308,16 +308,16 @@ class FlagsTest(GatewayUsesTest):
 
 class EndTest(GatewayUsesTest):
     def test_a_stopping_member_says_so(self):
-        cluster = Cluster(SERVER, f"{self.directory.name}/end", members=1)
+        cluster = Cluster(SERVER, f"{self.directory.name}/end", members=1).start()
         self.addCleanup(cluster.stop)
         stream = GatewayClient(cluster.clients[0]).stream(
             "/v3/watch", {"create_request": {"key": b64("a")}})
         self.addCleanup(stream.close)
         next(stream)
-        cluster.processes[0].terminate()
+        cluster[0].process.terminate()
         self.assertEqual(next(stream)["error"]["message"], "etcdserver: server stopped")
         self.assertRaises(StopIteration, next, stream)
-        cluster.processes[0].wait(timeout=PATIENCE_S)
+        cluster[0].process.wait(timeout=PATIENCE_S)
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import tempfile
 
 import grpc
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from wire_client import WireClient, rpc
 
 KEYS = [b"a", b"b", b"b\x00", b"ba", b"\x00", b"\xff", b"\xff\xff", b"c" * 300] + \
@@ -121,7 +121,7 @@ def main():
         return 1
     for seed in range(args.seed, args.seed + args.rounds):
         with tempfile.TemporaryDirectory(prefix="stele-hash-") as directory:
-            clusters = [Cluster(binary, f"{directory}/{name}", members=1)
+            clusters = [Cluster(binary, f"{directory}/{name}", members=1).start()
                         for name, binary in (("etcd", "etcd"), ("stele", args.server))]
             try:
                 clients = [WireClient(cluster.clients[0]) for cluster in clusters]

@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from wire_client import PATIENCE_S, WireClient, election, failure_of
 
 SERVER = None
@@ -19,7 +19,7 @@ class QueueTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.directory = tempfile.TemporaryDirectory(prefix="stele-lock-")
-        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=3)
+        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=3).start()
         cls.clients = [WireClient(address) for address in cls.cluster.clients]
         cls.client = cls.clients[0]
 

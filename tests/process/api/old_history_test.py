@@ -8,7 +8,8 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import JUDGES_SPEED, Cluster
+from etcdctl_cluster import JUDGES_SPEED
+from members import Cluster
 from wire_client import PATIENCE_S, WireClient, rpc
 
 SERVER = None
@@ -19,7 +20,7 @@ class OldHistoryTest(unittest.TestCase):
         directory = tempfile.TemporaryDirectory(prefix="stele-history-")
         self.addCleanup(directory.cleanup)
         self.directory = pathlib.Path(directory.name)
-        cluster = Cluster(SERVER, f"{directory.name}/run", members=1, flags=())
+        cluster = Cluster(SERVER, f"{directory.name}/run", members=1, flags=()).start()
         self.addCleanup(cluster.stop)
         self.client = WireClient(cluster.clients[0])
         self.addCleanup(self.client.close)

@@ -4,7 +4,7 @@ import sys
 import tempfile
 import unittest
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from wire_client import WireClient, failure_of, rpc
 
 SERVER = None
@@ -16,7 +16,7 @@ class RangeStreamTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.directory = tempfile.TemporaryDirectory(prefix="stele-stream-")
-        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=1)
+        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=1).start()
         cls.client = WireClient(cls.cluster.clients[0])
         for first in range(0, KEYS, 100):
             cls.client.txn(success=[rpc.RequestOp(request_put=rpc.PutRequest(

@@ -13,7 +13,7 @@ import time
 import unittest
 
 import raw_grpc
-from etcdctl_cluster import Cluster
+from members import Cluster
 from raw_grpc import RawConnection, message
 from wire_client import rpc
 
@@ -118,7 +118,7 @@ class WireTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.directory = tempfile.TemporaryDirectory(prefix="stele-wire-")
-        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=1)
+        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=1).start()
         cls.address = cls.cluster.clients[0]
 
     @classmethod
@@ -341,17 +341,17 @@ class ShutdownTest(WireTest):
     def test_the_server_goes_and_comes_back(self):
         connection = self.connect()
         watch = self.watch(connection)
-        self.cluster.processes[0].terminate()
+        self.cluster[0].process.terminate()
         connection.wait(lambda: connection.closed)
         self.assertTrue(connection.closed)
         answer = connection.answers[watch]
         # A status that a client may try again on, or none at all because the connection broke.
         self.assertIn(answer.status[0], (None, 14))
         try:
-            self.cluster.processes[0].wait(timeout=raw_grpc.PATIENCE_S)
+            self.cluster[0].process.wait(timeout=raw_grpc.PATIENCE_S)
         except subprocess.TimeoutExpired:
             self.fail("the server does not end")
-        self.cluster.start_member(0)
+        self.cluster[0].start()
         deadline = time.monotonic() + raw_grpc.PATIENCE_S
         while True:
             try:

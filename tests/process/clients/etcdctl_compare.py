@@ -19,7 +19,8 @@ import time
 
 import etcdctl_masks
 import etcdctl_scenario
-from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment
+from etcdctl_cluster import dying_with_parent, etcdctl_environment
+from members import Cluster
 
 PATIENCE_S = 30
 # A command that goes on for ever is given this long to bring its expected lines.
@@ -32,6 +33,8 @@ class Session:
     def __init__(self, etcdctl, cluster):
         self.etcdctl = etcdctl
         self.cluster = cluster
+        ports = [each.client_port for each in cluster] + [each.peer_port for each in cluster]
+        self.ports = {str(port): f"PORT{i}" for i, port in enumerate(ports)}
         self.lease = "0"
         self.background = {}
         self.results = []
@@ -108,16 +111,16 @@ class Session:
             text = etcdctl_masks.mask_message(out)
         else:
             text = etcdctl_masks.mask_text(out.decode(errors="backslashreplace"),
-                                           self.cluster.ports)
+                                           self.ports)
             text = etcdctl_masks.mask_order(args, text)
-        err = etcdctl_masks.mask_text(err.decode(errors="backslashreplace"), self.cluster.ports)
+        err = etcdctl_masks.mask_text(err.decode(errors="backslashreplace"), self.ports)
         err = etcdctl_masks.mask_order(args, err)
         self.results.append((args, f"exit {code}\n{text}\n(errors)\n{err}"))
 
 
 def run_session(etcdctl, binary, directory, sessions, failures):
     try:
-        cluster = Cluster(binary, directory)
+        cluster = Cluster(binary, directory).start()
         try:
             session = Session(etcdctl, cluster)
             session.run()

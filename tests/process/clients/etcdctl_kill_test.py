@@ -15,7 +15,8 @@ import sys
 import tempfile
 import threading
 
-from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment
+from etcdctl_cluster import dying_with_parent, etcdctl_environment
+from members import Cluster
 from waiting import TimedOut, eventually
 
 PATIENCE_S = 30
@@ -153,10 +154,10 @@ def run(binary, cluster):
             if leader is None:
                 problems.append("no leader")
                 break
-            cluster.kill_member(leader)
+            cluster[leader].end()
             if not writers.await_more(10):
                 problems.append("writes do not resume")
-            cluster.start_member(leader)
+            cluster[leader].start()
             address = [cluster.clients[leader]]
             if not wait_for(lambda: Etcdctl(binary, address).run("get", "x")):
                 problems.append("the killed member does not come back")
@@ -182,7 +183,7 @@ def main():
     options = parser.parse_args()
     server = os.environ.get("STELE_SERVER_BINARY", options.server)
     with tempfile.TemporaryDirectory(prefix="stele-etcdctl-") as top:
-        cluster = Cluster(server, f"{top}/cluster")
+        cluster = Cluster(server, f"{top}/cluster").start()
         try:
             problems = run(options.etcdctl, cluster)
         finally:

@@ -13,30 +13,19 @@ import sys
 import tempfile
 import threading
 
-from etcdctl_cluster import dying_with_parent, etcdctl_environment, free_ports
-from member_process import MemberProcess, plain_environment
+from etcdctl_cluster import dying_with_parent, etcdctl_environment
+from member_process import plain_environment
+from members import Member
 from waiting import TimedOut, eventually
 
 PATIENCE_S = 30
 EXIT_REMOVED = 3
 
 
-class Member(MemberProcess):
-    """One server process with its ports and data."""
-
-    def __init__(self, binary, directory, name):
-        client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
-        self.name, self.client, self.peer = name, client.removeprefix("http://"), peer
-        super().__init__(pathlib.Path(directory) / f"{name}.log")
-        self.command = [binary, "--name", name, "--data-dir", f"{directory}/{name}",
-                        "--listen-client-urls", client, "--advertise-client-urls", client,
-                        "--listen-peer-urls", peer]
-
-    def start(self, variables):
-        """Starts with the variables that `member add` printed."""
-        self.launch(self.command, env={**plain_environment(), **variables})
-
-    stop = MemberProcess.end
+def start(member, variables):
+    """Takes the cluster's settings from the variables that `member add` printed."""
+    command = [word for word in member.command() if not word.startswith("--initial-")]
+    member.launch(command, env={**plain_environment(), **variables})
 
 
 class Run:
@@ -50,7 +39,7 @@ class Run:
 
     def ctl(self, *words, endpoints=None):
         """Exit code, output and error output of etcdctl."""
-        endpoints = endpoints or [member.client for member in self.members]
+        endpoints = endpoints or [member.address for member in self.members]
         done = subprocess.run(
             dying_with_parent([self.etcdctl, "--command-timeout=10s", *words]),
             env=etcdctl_environment(endpoints), capture_output=True, text=True, timeout=PATIENCE_S)
@@ -83,31 +72,31 @@ class Run:
         self.wait_for(lambda: len(self.acknowledged) >= goal, "writes do not go on")
 
     def first(self):
-        member = Member(self.binary, self.directory, "m0")
+        member = Member(self.binary, self.directory, "m0", ())
         self.everybody.append(member)
-        member.start({"ETCD_INITIAL_CLUSTER": f"m0={member.peer}",
-                      "ETCD_INITIAL_ADVERTISE_PEER_URLS": member.peer})
+        start(member, {"ETCD_INITIAL_CLUSTER": f"m0={member.peer_url}",
+                       "ETCD_INITIAL_ADVERTISE_PEER_URLS": member.peer_url})
         self.wait_for(member.is_ready, "m0 does not start")
         self.members.append(member)
 
     def add(self, name, *flags):
-        member = Member(self.binary, self.directory, name)
+        member = Member(self.binary, self.directory, name, ())
         self.everybody.append(member)
-        code, out, err = self.ctl("member", "add", name, f"--peer-urls={member.peer}", *flags)
+        code, out, err = self.ctl("member", "add", name, f"--peer-urls={member.peer_url}", *flags)
         self.expect(code == 0, f"member add {name}: {err}")
         self.expect(" added " in out and " cluster " in out, f"member add says {out}")
         variables = dict(line.split("=", 1) for line in out.splitlines() if line.startswith("ETCD_"))
         # Who joins is named by its URL in the cluster. Some instructions leave the other one out.
         if name == "m1":
             del variables["ETCD_INITIAL_ADVERTISE_PEER_URLS"]
-        member.start({name: value.strip('"') for name, value in variables.items()})
+        start(member, {name: value.strip('"') for name, value in variables.items()})
         self.wait_for(member.is_ready, f"{name} does not start")
         self.members.append(member)
         self.await_writes()
         return member
 
     def identity(self, member):
-        code, out, _ = self.ctl("endpoint", "status", "-w", "json", endpoints=[member.client])
+        code, out, _ = self.ctl("endpoint", "status", "-w", "json", endpoints=[member.address])
         if code != 0:
             return None, None
         status = json.loads(out)[0]["Status"]
@@ -168,12 +157,12 @@ def main():
     parser.add_argument("--etcdctl", default="etcdctl")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="stele-etcdctl-") as directory:
-        run = Run(options.server, options.etcdctl, directory)
+        run = Run(options.server, options.etcdctl, pathlib.Path(directory))
         try:
             run.run()
         finally:
             for member in run.everybody:
-                member.stop()
+                member.end()
         if run.problems:
             for member in run.everybody:
                 print(f"--- {member.log_path}\n{member.log_path.read_text()[-3000:]}")

@@ -16,8 +16,8 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import (PATIENCE_S, Cluster, dying_with_parent, etcdctl_environment,
-                             free_ports)
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
+from members import Cluster
 from waiting import eventually
 from wire_client import WireClient, rpc
 
@@ -45,7 +45,7 @@ class EtcdctlTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.directory = tempfile.TemporaryDirectory(prefix="stele-etcdctl-")
-        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=3)
+        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/run", members=3).start()
         cls.endpoints = cls.cluster.clients
 
     @classmethod
@@ -128,7 +128,7 @@ class MirrorTest(EtcdctlTest):
         for i in range(300):
             self.wire().put(b"src/%03d" % i, b"%d" % i)
         with tempfile.TemporaryDirectory(prefix="stele-mirror-") as directory:
-            target = Cluster(SERVER, f"{directory}/run", members=1)
+            target = Cluster(SERVER, f"{directory}/run", members=1).start()
             client = WireClient(target.clients[0])
             mirror = self.start(self.endpoints, "make-mirror", "--prefix=src/", "--dest-prefix=dst/",
                            target.clients[0])
@@ -171,11 +171,11 @@ class WatchTest(EtcdctlTest):
         time.sleep(0.5)
         for i in range(9):
             if i % 3 == 1:
-                self.cluster.kill_member(i // 3)
+                self.cluster[i // 3].end()
             eventually(
                 lambda: run(self.endpoints, "put", f"r/{i}", str(i)).returncode == 0)
             if i % 3 == 2:
-                self.cluster.start_member(i // 3)
+                self.cluster[i // 3].start()
                 eventually(
                     lambda: run([self.endpoints[i // 3]], "get", "r/0").returncode == 0)
         while not seen or seen[-1] != "8":

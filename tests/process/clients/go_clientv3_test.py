@@ -17,7 +17,8 @@ import sys
 import tempfile
 import threading
 
-from etcdctl_cluster import Cluster, dying_with_parent
+from etcdctl_cluster import dying_with_parent
+from members import Cluster, Member
 
 GOPATH = pathlib.Path(__file__).resolve().parents[3] / "build/long/go/root/usr/share/gocode"
 CLIENT = GOPATH / "src/go.etcd.io/etcd/clientv3"
@@ -37,7 +38,7 @@ def build(directory):
 
 def play(program, server, directory, scene):
     """What the program printed against three members of the server."""
-    cluster = Cluster(server, directory, members=3)
+    cluster = Cluster(server, directory, members=3).start()
     command = [str(program), *cluster.clients, *(["--scene", scene] if scene else [])]
     lines = []
     with subprocess.Popen(dying_with_parent(command), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -49,7 +50,7 @@ def play(program, server, directory, scene):
                 lines.append(line)
                 continue
             word, member = line[1:].split()
-            {"kill": cluster.kill_member, "start": cluster.start_member}[word](int(member))
+            {"kill": Member.end, "start": Member.start}[word](cluster[int(member)])
             calls.stdin.write("done\n")
             calls.stdin.flush()
         limit.cancel()

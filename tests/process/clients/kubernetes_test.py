@@ -17,7 +17,8 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import Cluster, dying_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import dying_with_parent, etcdctl_environment, free_ports
+from members import Cluster
 from waiting import eventually
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
@@ -49,7 +50,7 @@ class KubernetesTest(unittest.TestCase):
         holder = tempfile.TemporaryDirectory(prefix="stele-kubernetes-", ignore_cleanup_errors=True)
         self.addCleanup(holder.cleanup)
         self.directory = pathlib.Path(holder.name)
-        self.cluster = Cluster(SERVER, self.directory / "run", members=3)
+        self.cluster = Cluster(SERVER, self.directory / "run", members=3).start()
         self.addCleanup(self.cluster.stop)
         self.logs = []
         self.addCleanup(lambda: self.logs.extend(
@@ -181,12 +182,12 @@ class KubernetesTest(unittest.TestCase):
         self.kubectl("create", "deployment", "web", "--image=web:1", "--replicas=30")
         self.await_rollout("web", 30)
         for member in range(3):
-            self.cluster.kill_member(member)
+            self.cluster[member].end()
             self.kubectl("set", "image", "deployment/web", f"web=web:{member + 2}")
             self.kubectl("create", "deployment", f"side-{member}", "--image=side:1", "--replicas=10")
             self.await_rollout("web", 30)
             self.await_rollout(f"side-{member}", 10)
-            self.cluster.start_member(member)
+            self.cluster[member].start()
             self.kubectl("delete", "deployment", f"side-{member}")
         self.kubectl("scale", "deployment/web", "--replicas=60")
         self.await_rollout("web", 60)

@@ -13,7 +13,8 @@ import subprocess
 import sys
 import tempfile
 
-from etcdctl_cluster import Cluster, dying_with_parent
+from etcdctl_cluster import dying_with_parent
+from members import Cluster
 
 PACKAGE = "etcd3@1.1.2"
 INSTALL_S = 90
@@ -32,9 +33,9 @@ def answer(cluster, line):
     """Does what the line asks for. False if it asks for nothing."""
     words = line.split()
     if words[:2] == ["please", "kill"]:
-        cluster.kill_member(int(words[2]))
+        cluster[int(words[2])].end()
     elif words[:2] == ["please", "start"]:
-        cluster.start_member(int(words[2]))
+        cluster[int(words[2])].start()
     else:
         return False
     return True
@@ -49,7 +50,7 @@ def main():
     install(modules)
     script = pathlib.Path(__file__).with_name("npm_etcd3_calls.js")
     with tempfile.TemporaryDirectory(prefix="stele-npm-etcd3-") as directory:
-        cluster = Cluster(server, f"{directory}/run", members=3)
+        cluster = Cluster(server, f"{directory}/run", members=3).start()
         calls = subprocess.Popen(
             dying_with_parent(["timeout", str(CALLS_S), "node", str(script), *cluster.clients]),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,

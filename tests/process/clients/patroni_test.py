@@ -16,8 +16,9 @@ import time
 import unittest
 import urllib.request
 
-from etcdctl_cluster import Cluster, dying_with_parent, free_ports
+from etcdctl_cluster import dying_with_parent, free_ports
 from haproxy import RENDER_FLAGS, start_haproxy
+from members import Cluster
 from waiting import eventually
 
 SERVER = sys.argv[sys.argv.index("--server") + 1]
@@ -131,7 +132,7 @@ class PatroniTest(unittest.TestCase):
         self.addCleanup(holder.cleanup)
         self.directory = pathlib.Path(holder.name)
         self.directory.chmod(0o755)
-        self.cluster = Cluster(SERVER, self.directory / "run", members=3)
+        self.cluster = Cluster(SERVER, self.directory / "run", members=3).start()
         self.addCleanup(self.cluster.stop)
         self.nodes = [Node(self.directory, name, self.cluster.clients) for name in ("one", "two")]
 
@@ -200,17 +201,17 @@ class PatroniTest(unittest.TestCase):
         self.start_proxy()
         self.await_routes(one, two)
 
-        self.cluster.kill_member(0)
+        self.cluster[0].end()
         self.await_fact("the second may take over", lambda: "two" in self.patronictl("list"))
         print(self.patronictl("switchover", "--force", "--candidate", "two", "pair"))
         self.await_fact("the second leads", lambda: self.leads(two))
-        self.cluster.start_member(0)
+        self.cluster[0].start()
         self.await_fact("the first follows", lambda: self.follows(one))
         self.assertEqual(two.query("INSERT INTO t VALUES (2); SELECT count(*) FROM t"), "2")
         self.await_fact("the first has the row", lambda: one.query("SELECT count(*) FROM t") == "2")
         self.await_routes(two, one)
 
-        self.cluster.kill_member(1)
+        self.cluster[1].end()
         two.kill()
         self.await_fact("the first leads again", lambda: self.leads(one))
         self.assertEqual(one.query("INSERT INTO t VALUES (3); SELECT count(*) FROM t"), "3")

@@ -11,7 +11,8 @@ import tempfile
 import threading
 import unittest
 
-from etcdctl_cluster import PATIENCE_S, Cluster
+from etcdctl_cluster import PATIENCE_S
+from members import Cluster
 from waiting import eventually
 
 try:
@@ -28,7 +29,7 @@ HANG_S = 150
 
 def setUpModule():
     ClientTest.directory = tempfile.TemporaryDirectory(prefix="stele-etcd3-")
-    ClientTest.cluster = Cluster(SERVER, f"{ClientTest.directory.name}/run", members=3)
+    ClientTest.cluster = Cluster(SERVER, f"{ClientTest.directory.name}/run", members=3).start()
     ClientTest.clients = [connect(address) for address in ClientTest.cluster.clients]
     ClientTest.client = ClientTest.clients[0]
 
@@ -319,7 +320,7 @@ class FailureTest(ClientTest):
         address = self.cluster.clients[2]
         client = connect(address)
         client.put(self.key("a"), "before")
-        self.cluster.kill_member(2)
+        self.cluster[2].end()
         with self.assertRaises(etcd3.exceptions.ConnectionFailedError):
             client.get(self.key("a"))
 
@@ -330,7 +331,7 @@ class FailureTest(ClientTest):
             except etcd3.exceptions.ConnectionFailedError:
                 return False
         eventually(writes)
-        self.cluster.start_member(2)
+        self.cluster[2].start()
 
         def reads():
             try:

@@ -10,7 +10,8 @@ import sys
 import tempfile
 import unittest
 
-from etcdctl_cluster import Cluster, etcdctl_environment
+from etcdctl_cluster import etcdctl_environment
+from members import Cluster
 from wire_client import WireClient, failure_of, rpc
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "api"))
@@ -32,21 +33,14 @@ def stele():
     return os.path.join(os.path.dirname(os.path.abspath(SERVER)), "stele")
 
 
-class Moved(Cluster):
-    """Members that begin with what `snapshot` holds; `flags` are the restore's."""
-
-    def __init__(self, snapshot, directory, restore_flags=(), **options):
-        self.snapshot = snapshot
-        self.restore_flags = restore_flags
-        super().__init__(SERVER, directory, **options)
-
-    def start_member(self, member):
-        command = self.commands[member]
-        wanted = ("--name", "--data-dir", "--initial-cluster", "--initial-advertise-peer-urls")
-        if not os.path.exists(command[command.index("--data-dir") + 1]):
-            run(stele(), "snapshot", "restore", self.snapshot, *self.restore_flags,
-                *[word for flag in wanted for word in (flag, command[command.index(flag) + 1])])
-        super().start_member(member)
+def moved(snapshot, directory, restore_flags=(), members=3):
+    """A running cluster that begins with what `snapshot` holds."""
+    cluster = Cluster(SERVER, directory, members)
+    for member in cluster:
+        run(stele(), "snapshot", "restore", snapshot, *restore_flags, "--name", member.name,
+            "--data-dir", member.data_dir, "--initial-cluster", member.initial_cluster,
+            "--initial-advertise-peer-urls", member.peer_url)
+    return cluster.start()
 
 
 @unittest.skipIf(shutil.which("etcd") is None, "no etcd here to come from")
@@ -74,7 +68,7 @@ class FromEtcdTest(unittest.TestCase):
 
     def compare_after_move(self, rng, directory):
         directory.mkdir()
-        etcd = Cluster("etcd", directory / "etcd", members=1)
+        etcd = Cluster("etcd", directory / "etcd", members=1).start()
         old = self.start(etcd)
         for lease in LEASES:
             old.call("Lease", "LeaseGrant", ID=lease, TTL=600)
@@ -84,7 +78,7 @@ class FromEtcdTest(unittest.TestCase):
         snapshot = self.save(etcd)
         self.assertEqual(run(stele(), "snapshot", "status", snapshot),
                          run("etcdctl", "snapshot", "status", snapshot))
-        new = self.start(Moved(snapshot, directory / "stele"))
+        new = self.start(moved(snapshot, directory / "stele"))
         comparison = Comparison(old, new)
         comparison.compare_all()
         leases = [{lease.ID for lease in client.call("Lease", "LeaseLeases").leases}
@@ -100,12 +94,12 @@ class FromEtcdTest(unittest.TestCase):
         comparison.compare_all()
 
     def test_watches_go_on_and_see_what_was(self):
-        etcd = Cluster("etcd", self.directory / "etcd", members=1)
+        etcd = Cluster("etcd", self.directory / "etcd", members=1).start()
         old = self.start(etcd)
         for number in range(5):
             old.put(b"k", b"%d" % number)
         old.delete(b"k")
-        new = self.start(Moved(self.save(etcd), self.directory / "stele", members=1))
+        new = self.start(moved(self.save(etcd), self.directory / "stele", members=1))
         seen = [[(event.type, event.kv, event.prev_kv) for event in
                  next(response for response in client.watch(key=b"k", start_revision=4, prev_kv=True)
                       if response.events).events] for client in (old, new)]
@@ -113,7 +107,7 @@ class FromEtcdTest(unittest.TestCase):
         self.assertEqual(*seen)
 
     def test_users_and_roles(self):
-        etcd = Cluster("etcd", self.directory / "etcd", members=1)
+        etcd = Cluster("etcd", self.directory / "etcd", members=1).start()
         old = self.start(etcd)
         old.call("Auth", "RoleAdd", name="reader")
         for key in (b"b", b"a"):
@@ -127,9 +121,9 @@ class FromEtcdTest(unittest.TestCase):
         enabled = str(self.directory / "enabled.db")
         run("etcdctl", "--user=root:secret of root", "snapshot", "save", enabled,
             endpoint=etcd.clients[0])
-        new = self.start(Moved(snapshot, self.directory / "disabled", members=1))
+        new = self.start(moved(snapshot, self.directory / "disabled", members=1))
         self.assertEqual(new.range(b"a").count, 1)
-        new = self.start(Moved(enabled, self.directory / "enabled", members=1))
+        new = self.start(moved(enabled, self.directory / "enabled", members=1))
         self.assertEqual(failure_of(lambda: new.range(b"a"))[1], "etcdserver: user name is empty")
         for client in (old, new):
             client.login("alice", "secret of alice")
@@ -146,12 +140,12 @@ class FromEtcdTest(unittest.TestCase):
             self.assertEqual(*answers, method)
 
     def test_a_copy_of_the_servers_own_file(self):
-        etcd = Cluster("etcd", self.directory / "etcd", members=1)
+        etcd = Cluster("etcd", self.directory / "etcd", members=1).start()
         old = self.start(etcd)
         revision = old.txn(success=[rpc.RequestOp(request_put=rpc.PutRequest(key=b"%d" % number))
                                     for number in range(100)]).header.revision
-        etcd.processes[0].terminate()
-        etcd.processes[0].wait()
+        etcd[0].process.terminate()
+        etcd[0].process.wait()
         database = str(self.directory / "etcd/m0/member/snap/db")
         refused = subprocess.run([stele(), "snapshot", "restore", database, "--data-dir",
                                   str(self.directory / "refused")], capture_output=True, text=True,
@@ -159,7 +153,7 @@ class FromEtcdTest(unittest.TestCase):
         self.assertEqual(refused.returncode, 1)
         self.assertIn("--skip-hash-check", refused.stderr)
         self.assertFalse((self.directory / "refused").exists())
-        new = self.start(Moved(database, self.directory / "stele", ["--skip-hash-check"], members=1))
+        new = self.start(moved(database, self.directory / "stele", ["--skip-hash-check"], members=1))
         answer = new.range(b"\0", range_end=b"\0")
         self.assertEqual((answer.count, answer.header.revision), (100, revision))
 

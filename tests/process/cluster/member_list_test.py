@@ -10,7 +10,7 @@ import unittest
 
 import grpc
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from metrics_page import scrape
 from wire_client import PATIENCE_S, WireClient
 
@@ -18,16 +18,15 @@ SERVER = None
 ROUNDS = 20
 
 
-class Nicknamed(Cluster):
+def nicknamed(*arguments):
     """Each founder was told other names of the others than they have, as by a template that knows
     but the own name."""
-
-    def start_member(self, member):
-        command = self.commands[member]
-        command[command.index("--initial-cluster") + 1] = ",".join(
-            f"m{i}={url}" if i == member else f"friend-{i}-of-{member}={url}"
-            for i, url in enumerate(self.peer_urls))
-        super().start_member(member)
+    cluster = Cluster(*arguments)
+    for member in cluster:
+        member.initial_cluster = ",".join(
+            (each.name if each is member else f"friend-{each.name}-of-{member.name}")
+            + f"={each.peer_url}" for each in cluster)
+    return cluster
 
 
 class MemberListTest(unittest.TestCase):
@@ -35,7 +34,7 @@ class MemberListTest(unittest.TestCase):
         """A cluster of this kind, and a client of each member."""
         directory = tempfile.TemporaryDirectory(prefix="stele-members-")
         self.addCleanup(directory.cleanup)
-        cluster = kind(SERVER, f"{directory.name}/run")
+        cluster = kind(SERVER, f"{directory.name}/run").start()
         self.addCleanup(cluster.stop)
         clients = [WireClient(address) for address in cluster.clients]
         for client in clients:
@@ -43,7 +42,7 @@ class MemberListTest(unittest.TestCase):
         return cluster, clients
 
     def test_founders_may_have_nicknames_for_each_other(self):
-        cluster, clients = self.start(Nicknamed)
+        cluster, clients = self.start(nicknamed)
         deadline = time.monotonic() + PATIENCE_S
         for client, address in zip(clients, cluster.clients):
             self.assertEqual({each.name for each in client.call("Cluster", "MemberList").members},

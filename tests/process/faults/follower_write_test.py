@@ -9,7 +9,8 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import Cluster, PATIENCE_S, dying_with_parent, etcdctl_environment
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, etcdctl_environment
+from members import Cluster
 
 SERVER = None
 ROUNDS = 3
@@ -19,7 +20,7 @@ class FollowerWriteTest(unittest.TestCase):
     def setUp(self):
         temporary = tempfile.TemporaryDirectory(prefix="stele-follower-write-")
         self.addCleanup(temporary.cleanup)
-        self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "cluster")
+        self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "cluster").start()
         self.addCleanup(self.cluster.stop)
 
     def etcdctl(self, member, *words):
@@ -35,7 +36,7 @@ class FollowerWriteTest(unittest.TestCase):
     def leader(self):
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
-            for member in range(self.cluster.size):
+            for member in range(len(self.cluster)):
                 try:
                     status = json.loads(self.answer(member, "endpoint", "status"))[0]["Status"]
                 except ValueError:
@@ -47,13 +48,13 @@ class FollowerWriteTest(unittest.TestCase):
     def test_writes_behind_a_leaders_death(self):
         for turn in range(ROUNDS):
             leader = self.leader()
-            followers = [member for member in range(self.cluster.size) if member != leader]
-            self.cluster.kill_member(leader)
+            followers = [member for member in range(len(self.cluster)) if member != leader]
+            self.cluster[leader].end()
             writes = [self.etcdctl(member, "put", f"k{member}", str(turn)) for member in followers]
             for write in writes:
                 text = write.communicate(timeout=PATIENCE_S)[0]
                 self.assertEqual(write.returncode, 0, text)
-            self.cluster.restart_member(leader, self.cluster.commands[leader])
+            self.cluster[leader].restart()
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import unittest
 import zlib
 from unittest import mock
 
-from etcdctl_cluster import Cluster
+from members import Cluster, as_one_cluster
 from shards import ShardLoader
 from wire_client import WireClient
 
@@ -22,15 +22,13 @@ ARGUMENTS = argparse.Namespace()
 RESERVE_BYTES = 4 << 20
 
 
-class NamedCluster(Cluster):
+def named_cluster(*arguments, **options):
     """The members know each other by a name that is slow to resolve."""
-
-    def start_member(self, member):
-        command = self.commands[member]
-        for flag in "--initial-advertise-peer-urls", "--initial-cluster":
-            value = command.index(flag) + 1
-            command[value] = command[value].replace("127.0.0.1", "peer.slow.test")
-        super().start_member(member)
+    cluster = Cluster(*arguments, **options)
+    for member in cluster:
+        member.flags.append(f"--listen-peer-urls={member.peer_url}")
+        member.peer_url = member.peer_url.replace("127.0.0.1", "peer.slow.test")
+    return as_one_cluster(cluster)
 
 
 class HostFaultsTest(unittest.TestCase):
@@ -40,7 +38,7 @@ class HostFaultsTest(unittest.TestCase):
         self.reserve = pathlib.Path(directory.name, "run/m0/member/reserve")
         with mock.patch.dict(os.environ, LD_PRELOAD=ARGUMENTS.preload, **variables):
             self.cluster = kind(ARGUMENTS.server, f"{directory.name}/run", members=members,
-                                flags=[f"--disk-reserve-bytes={RESERVE_BYTES}"])
+                                flags=[f"--disk-reserve-bytes={RESERVE_BYTES}"]).start()
         self.addCleanup(self.cluster.stop)
         self.client = WireClient(self.cluster.clients[0])
         self.addCleanup(self.client.close)
@@ -55,9 +53,9 @@ class HostFaultsTest(unittest.TestCase):
         lease = self.client.call("Lease", "LeaseGrant", TTL=60).ID
         time.sleep(3)
         paused_at = time.monotonic()
-        self.cluster.processes[0].send_signal(signal.SIGSTOP)
+        self.cluster[0].process.send_signal(signal.SIGSTOP)
         time.sleep(2.5)
-        self.cluster.processes[0].send_signal(signal.SIGCONT)
+        self.cluster[0].process.send_signal(signal.SIGCONT)
         pause = time.monotonic() - paused_at
         remaining = self.client.call("Lease", "LeaseTimeToLive", ID=lease).TTL
         self.assertLessEqual(remaining, 57)
@@ -81,12 +79,12 @@ class HostFaultsTest(unittest.TestCase):
             (leader,) = [i for i, client in enumerate(clients) if leads(client)]
             others = clients[:leader] + clients[leader + 1:]
             paused_at = time.monotonic()
-            self.cluster.processes[leader].send_signal(signal.SIGSTOP)
+            self.cluster[leader].process.send_signal(signal.SIGSTOP)
             time.sleep(2)
             while not any(map(leads, others)):
                 self.assertLess(time.monotonic(), paused_at + 20, "no other leader was elected")
                 time.sleep(0.05)
-            self.cluster.processes[leader].send_signal(signal.SIGCONT)
+            self.cluster[leader].process.send_signal(signal.SIGCONT)
         deadline = time.monotonic() + 2  # a whole TTL would take longer to fall that far
         while (remaining := others[0].call("Lease", "LeaseTimeToLive", ID=lease).TTL) > 54:
             self.assertLess(time.monotonic(), deadline, f"{remaining} s are left")
@@ -94,7 +92,7 @@ class HostFaultsTest(unittest.TestCase):
         self.assertGreaterEqual(remaining, 60 - (time.monotonic() - began) - 1, "it ends early")
 
     def test_a_cluster_forms_when_every_lookup_outlasts_the_connect_timeout(self):
-        self.start(NamedCluster, members=3)
+        self.start(named_cluster, members=3)
         self.client.put(b"key", b"value")
 
     def test_the_reserve_holds_blocks_where_fallocate_does_not(self):
@@ -109,10 +107,10 @@ class HostFaultsTest(unittest.TestCase):
 
     def test_a_sparse_reserve_is_replaced_at_the_next_start(self):
         self.start()
-        self.cluster.kill_member(0)
+        self.cluster[0].end()
         os.truncate(self.reserve, 0)
         os.truncate(self.reserve, RESERVE_BYTES)
-        self.cluster.restart_member(0, self.cluster.commands[0])
+        self.cluster[0].restart()
         self.check_reserve_holds_blocks()
 
 

@@ -4,14 +4,13 @@ usage: one_way_test.py --server STELED"""
 
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
 import unittest
 
 import grpc
 
-from etcdctl_cluster import dying_with_parent, free_ports
+from members import Cluster, as_one_cluster
 from waiting import eventually
 from wire_client import WireClient, failure_of
 
@@ -45,24 +44,16 @@ class OneWayTest(unittest.TestCase):
     def setUp(self):
         directory = tempfile.TemporaryDirectory(prefix="stele-one-way-")
         self.addCleanup(directory.cleanup)
-        ports = free_ports(3 * MEMBERS)
-        clients, listens, relays = (ports[i::3] for i in range(3))
-        self.relays = [Relay(listen, relay) for relay, listen in zip(relays, listens)]
-        founders = ",".join(f"m{i}=http://127.0.0.1:{port}" for i, port in enumerate(relays))
-        self.processes, self.clients = [], []
-        for i in range(MEMBERS):
-            client = f"http://127.0.0.1:{clients[i]}"
-            self.processes.append(subprocess.Popen(
-                dying_with_parent(
-                    [SERVER, "--name", f"m{i}", "--data-dir", f"{directory.name}/m{i}",
-                     "--listen-client-urls", client, "--advertise-client-urls", client,
-                     "--listen-peer-urls", f"http://127.0.0.1:{listens[i]}",
-                     "--initial-advertise-peer-urls", f"http://127.0.0.1:{relays[i]}",
-                     "--initial-cluster", founders, "--log-outputs", f"{directory.name}/m{i}.log"])))
-            self.addCleanup(self.processes[i].wait)
-            self.addCleanup(self.processes[i].kill)
-            self.clients.append(WireClient(f"127.0.0.1:{clients[i]}"))
-            self.addCleanup(self.clients[i].close)
+        self.cluster = Cluster(SERVER, f"{directory.name}/run", MEMBERS)
+        self.addCleanup(self.cluster.stop)
+        self.relays = [Relay(member.peer_port) for member in self.cluster]
+        for member, relay in zip(self.cluster, self.relays):
+            member.flags.append(f"--listen-peer-urls={member.peer_url}")
+            member.peer_url = f"http://127.0.0.1:{relay.port}"
+        as_one_cluster(self.cluster).start()
+        self.clients = [WireClient(address) for address in self.cluster.clients]
+        for client in self.clients:
+            self.addCleanup(client.close)
 
     def test_a_follower_that_cannot_answer(self):
         states = [client.call("Maintenance", "Status") for client in self.clients]
@@ -78,7 +69,7 @@ class OneWayTest(unittest.TestCase):
         self.assertTrue(next(watch).created)
 
         def is_followers(connection):
-            return owns(self.processes[follower].pid, connection)
+            return owns(self.cluster[follower].process.pid, connection)
 
         self.relays[leader].is_refused = is_followers
         self.relays[leader].cut(is_followers)

@@ -13,8 +13,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-from etcdctl_cluster import Cluster, PATIENCE_S, etcdctl_environment
-from members import MembersTest
+from etcdctl_cluster import PATIENCE_S, etcdctl_environment
+from members import Cluster, MembersTest
 from metrics_page import scrape
 from waiting import eventually
 from wire_client import WireClient, failure_of
@@ -57,9 +57,9 @@ class MetricsTest(unittest.TestCase):
         cls.addClassCleanup(temporary.cleanup)
         directory = pathlib.Path(temporary.name)
         flags = ["--metrics=extensive"]
-        cls.stele = Cluster(SERVER, directory / "stele", flags=flags)
+        cls.stele = Cluster(SERVER, directory / "stele", flags=flags).start()
         cls.addClassCleanup(cls.stele.stop)
-        cls.etcd = Cluster(ETCD, directory / "etcd", flags=flags)
+        cls.etcd = Cluster(ETCD, directory / "etcd", flags=flags).start()
         cls.addClassCleanup(cls.etcd.stop)
         for cluster in (cls.stele, cls.etcd):
             use(cluster.clients[0])
@@ -146,7 +146,7 @@ class NewerMetricsTest(unittest.TestCase):
         self.addCleanup(temporary.cleanup)
         cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele", members=1,
                           flags=["--watch-progress-notify-interval=100ms",
-                                 "--feature-gates=LeaseCheckpoint=true"])
+                                 "--feature-gates=LeaseCheckpoint=true"]).start()
         self.addCleanup(cluster.stop)
         address = cluster.clients[0]
         client = WireClient(address)
@@ -186,7 +186,7 @@ class RequestMetricsTest(unittest.TestCase):
         temporary = tempfile.TemporaryDirectory(prefix="stele-requests-")
         self.addCleanup(temporary.cleanup)
         self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele", members=members,
-                               flags=["--bcrypt-cost=4"])
+                               flags=["--bcrypt-cost=4"]).start()
         self.addCleanup(self.cluster.stop)
         self.address = self.cluster.clients[0]
         self.client = WireClient(self.address)
@@ -295,14 +295,14 @@ class SnapshotMetricsTest(unittest.TestCase):
         temporary = tempfile.TemporaryDirectory(prefix="stele-snapshots-")
         self.addCleanup(temporary.cleanup)
         cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele",
-                          flags=["--snapshot-count=20", "--snapshot-catchup-entries=5"])
+                          flags=["--snapshot-count=20", "--snapshot-catchup-entries=5"]).start()
         self.addCleanup(cluster.stop)
-        cluster.kill_member(2)
+        cluster[2].end()
         client = WireClient(cluster.clients[0])
         self.addCleanup(client.close)
         for _ in range(300):  # the store is flushed after five times --snapshot-count
             client.put(b"k")
-        cluster.start_member(2)
+        cluster[2].start()
 
         def counted(verb, members):
             pages = [scrape(cluster.clients[i]) for i in members]
@@ -334,7 +334,7 @@ class HealthTest(unittest.TestCase):
     def setUp(self):
         temporary = tempfile.TemporaryDirectory(prefix="stele-health-")
         self.addCleanup(temporary.cleanup)
-        self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele")
+        self.cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele").start()
         self.addCleanup(self.cluster.stop)
         self.url = f"http://{self.cluster.clients[0]}"
 
@@ -388,9 +388,9 @@ class HealthTest(unittest.TestCase):
         # The leader: followers would soon know of none, and say so.
         states = [WireClient(address).call("Maintenance", "Status") for address in self.cluster.clients]
         leader = next(i for i, state in enumerate(states) if state.leader == state.header.member_id)
-        for member in range(self.cluster.size):
+        for member in range(len(self.cluster)):
             if member != leader:
-                self.cluster.kill_member(member)
+                self.cluster[member].end()
         url = f"http://{self.cluster.clients[leader]}"
         self.assertEqual(get(url + "/livez"), (200, "ok\n"))
         status, body = get(url + "/readyz")
@@ -409,7 +409,7 @@ class HealthTest(unittest.TestCase):
 class BasicTest(unittest.TestCase):
     def test_times_of_calls_are_extensive(self):
         with tempfile.TemporaryDirectory(prefix="stele-metrics-") as temporary:
-            cluster = Cluster(SERVER, pathlib.Path(temporary) / "stele", members=1)
+            cluster = Cluster(SERVER, pathlib.Path(temporary) / "stele", members=1).start()
             self.addCleanup(cluster.stop)
             subprocess.run(["etcdctl", "put", "k", "v"], check=True, capture_output=True,
                            env=etcdctl_environment(cluster.clients), timeout=PATIENCE_S)

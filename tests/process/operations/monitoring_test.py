@@ -15,7 +15,8 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from etcdctl_cluster import Cluster, PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
+from members import Cluster
 from metrics_page import scrape
 from shards import ShardLoader
 from waiting import eventually
@@ -137,7 +138,7 @@ class ClusterTest(unittest.TestCase):
         temporary = tempfile.TemporaryDirectory(prefix="stele-monitoring-")
         self.addCleanup(temporary.cleanup)
         self.directory = pathlib.Path(temporary.name)
-        self.cluster = Cluster(SERVER, self.directory / "stele", flags=["--metrics=extensive"])
+        self.cluster = Cluster(SERVER, self.directory / "stele", flags=["--metrics=extensive"]).start()
         self.addCleanup(self.cluster.stop)
         # Something for every panel of each member: calls that succeed, and one that fails.
         for member in self.cluster.clients:
@@ -173,7 +174,7 @@ class ClusterTest(unittest.TestCase):
         alerts = {"SteleMembersDown", "SteleInsufficientMembers", "SteleNoLeader"}
         self.eventually(lambda: not prometheus.firing() & alerts, "no alert with all members up")
         for member in (1, 2):
-            self.cluster.kill_member(member)
+            self.cluster[member].end()
         self.eventually(lambda: alerts <= prometheus.firing(), "alerts fire")
 
 

@@ -7,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from wire_client import WireClient, failure_of, rpc
 
 SERVER = None
@@ -132,7 +132,7 @@ class Side:
     """A server with users, and a client for each of them."""
 
     def __init__(self, test, server, directory):
-        self.cluster = Cluster(server, directory, members=1, flags=["--bcrypt-cost", "4"])
+        self.cluster = Cluster(server, directory, members=1, flags=["--bcrypt-cost", "4"]).start()
         test.addCleanup(self.cluster.stop)
         self.clients = {user: WireClient(self.cluster.clients[0]) for user in USERS}
         nobody = self.clients[NOBODY]

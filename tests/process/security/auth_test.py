@@ -7,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-from etcdctl_cluster import Cluster
+from members import Cluster
 from shards import ShardLoader
 from waiting import eventually
 from wire_client import WireClient, failure_of
@@ -26,7 +26,7 @@ class AuthTest(unittest.TestCase):
         self.addCleanup(directory.cleanup)
         self.directory = pathlib.Path(directory.name)
         self.cluster = Cluster(SERVER, f"{directory.name}/run", members=members,
-                               flags=["--bcrypt-cost", "4", *flags])
+                               flags=["--bcrypt-cost", "4", *flags]).start()
         self.addCleanup(self.cluster.stop)
         self.furnish()
 
@@ -62,8 +62,8 @@ class AuthTest(unittest.TestCase):
             other.put(b"a%d" % member)
             self.assertEqual(failure_of(lambda: other.put(b"b")), DENIED)
             self.assertEqual(other.range(b"a0", serializable=False).count, 1)
-        self.cluster.kill_member(2)
-        self.cluster.start_member(2)
+        self.cluster[2].end()
+        self.cluster[2].start()
         restarted = self.client(2)
         self.assertEqual(failure_of(lambda: restarted.put(b"a")), EMPTY)
         restarted.metadata = first.metadata
@@ -74,8 +74,8 @@ class AuthTest(unittest.TestCase):
     def test_everything_is_there_after_all_members_restart(self):
         self.start(members=1)
         self.client(user="u").put(b"a", b"1")
-        self.cluster.kill_member(0)
-        self.cluster.start_member(0)
+        self.cluster[0].end()
+        self.cluster[0].start()
         self.assertEqual(failure_of(lambda: self.client().put(b"a")), EMPTY)
         self.assertEqual(self.client(user="u").range(b"a").kvs[0].value, b"1")
 
@@ -85,7 +85,7 @@ class AuthTest(unittest.TestCase):
         leads = first.leader == first.header.member_id
         away, stays = (1, 0) if leads else (0, 2)  # not the leader
         root = self.client(stays, user="root")
-        self.cluster.kill_member(away)
+        self.cluster[away].end()
         root.call("Auth", "RoleAdd", name="late")
         root.call("Auth", "RoleGrantPermission", name="late",
                   perm={"permType": 0, "key": b"late"})
@@ -93,7 +93,7 @@ class AuthTest(unittest.TestCase):
         for number in range(1500):
             root.put(b"filler", b"%d" % number)
         root.put(b"late", b"1")
-        self.cluster.start_member(away)
+        self.cluster[away].start()
         user = self.client(away, user="u")
         self.assertEqual(user.range(b"late").kvs[0].value, b"1")
         self.assertEqual(user.range(b"late", serializable=True).kvs[0].value, b"1")
@@ -130,7 +130,7 @@ class AuthTest(unittest.TestCase):
         self.assertEqual(failure_of(lambda: self.client(user="u")),
                          ("INVALID_ARGUMENT",
                           "etcdserver: authentication failed, invalid user ID or password"))
-        self.cluster.kill_member(0)
+        self.cluster[0].end()
         looked_at = 0
         for path in self.directory.rglob("*"):
             if not path.is_file():
@@ -161,8 +161,8 @@ class AuthTest(unittest.TestCase):
             other.put(b"a")
             self.assertEqual(failure_of(lambda: other.put(b"b")), DENIED)
         # It needs no memory of a member.
-        self.cluster.kill_member(1)
-        self.cluster.start_member(1)
+        self.cluster[1].end()
+        self.cluster[1].start()
         restarted = self.client(1)
         restarted.metadata = user.metadata
         restarted.put(b"a")

@@ -29,7 +29,7 @@ import urllib.request
 import attacks
 import tls_certificates
 from etcdctl_cluster import JUDGES_SPEED, PATIENCE_S, SANITIZED, dying_with_parent, free_ports
-from member_process import MemberProcess
+from members import Member
 from metrics_page import scrape
 
 SCALE = float(os.environ.get("STELE_PROCESS_SCALE", "1"))
@@ -52,30 +52,27 @@ FORGIVEN_MS = 250
 LEAD, PAIRS_MAX = 7, 41
 
 
-class Member(MemberProcess):
+class AttackedMember(Member):
     """A member alone that listens with and without TLS."""
 
     def __init__(self, binary, directory):
         directory = pathlib.Path(directory)
-        self.port, self.tls_port, peer = free_ports(3)
-        self.bench = Bench(pathlib.Path(binary).parent, self)
         pair = tls_certificates.Authority(directory, "ca").issue("server", "server")
-        clients = f"http://127.0.0.1:{self.port},https://127.0.0.1:{self.tls_port}"
-        peer = f"http://127.0.0.1:{peer}"
-        super().__init__(directory / "log")
-        self.launch([binary, "--name=m", f"--data-dir={directory}/data", f"--listen-client-urls={clients}",
-                     f"--advertise-client-urls={clients}", f"--listen-peer-urls={peer}",
-                     f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=m={peer}",
-                     f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
-                     f"--stele-cache-bytes={216 << 20}",  # whatever memory the machine has
-                     f"--cert-file={pair.certificate}", f"--key-file={pair.key}"]).ready()
+        super().__init__(binary, directory, "m", [
+            f"--quota-backend-bytes={8 << 30}",  # a long overload writes 3 GB
+            f"--stele-cache-bytes={216 << 20}",  # whatever memory the machine has
+            f"--cert-file={pair.certificate}", f"--key-file={pair.key}"])
+        (self.tls_port,) = free_ports(1)
+        self.client_url = f"http://{self.address},https://127.0.0.1:{self.tls_port}"
+        self.bench = Bench(pathlib.Path(binary).parent, self)
+        self.launch(self.command()).ready()
 
     def memory(self):
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split("RssAnon:")[1].split()[0]) << 10
 
     def limit_hits(self):
-        page = scrape(f"127.0.0.1:{self.port}")
+        page = scrape(self.address)
         samples = page.families["stele_limit_hits_total"].samples
         return {labels["limit"]: value for _, labels, value in samples}
 
@@ -108,7 +105,7 @@ class MemoryPeak:
 class Bench:
     def __init__(self, bin_directory, member):
         self.program = str(bin_directory / "stele-bench")
-        self.endpoint = f"--endpoints=127.0.0.1:{member.port}"
+        self.endpoint = f"--endpoints=127.0.0.1:{member.client_port}"
 
     def start(self, *words, nice=0):
         return subprocess.Popen(
@@ -171,7 +168,7 @@ def stopped(process):
 
 def put(member, key, value):
     body = {name: base64.b64encode(each).decode() for name, each in (("key", key), ("value", value))}
-    request = urllib.request.Request(f"http://127.0.0.1:{member.port}/v3/kv/put",
+    request = urllib.request.Request(f"http://127.0.0.1:{member.client_port}/v3/kv/put",
                                      data=json.dumps(body).encode())
     with urllib.request.urlopen(request, timeout=PATIENCE_S):
         pass
@@ -262,7 +259,7 @@ def under_attack(attack, member, twin, failures):
     limit = LIMITS.get(attack)
     hits = member.limit_hits()
     with MemoryPeak(member) as memory, \
-            Attacker(attack, attacks.Target(member.port, member.tls_port)) as attacker:
+            Attacker(attack, attacks.Target(member.client_port, member.tls_port)) as attacker:
         for _ in range(5 if STRICT else 0):  # without the pauses, in which the member could recover
             window(ATTACK_S)
         delay = Comparison(lambda: window(PAIRED_S), lambda: calm_p99(twin, attacker))
@@ -324,7 +321,7 @@ def overload(member, twin, failures):
 def new_member(binary, failures):
     failed_before = len(failures)
     with tempfile.TemporaryDirectory(prefix="stele-hostile-") as directory:
-        member = Member(binary, directory)
+        member = AttackedMember(binary, directory)
         try:
             for i in range(24):
                 put(member, b"large/%d" % (i % 3), os.urandom(1_000_000))

@@ -11,7 +11,8 @@ import unittest
 
 from attacks import (END_HEADERS, HEADERS, PREFACE, PUT, RANGE, RESET, SETTINGS, WATCH, WIDE,
                      WINDOW_UPDATE, ALL_KEYS, Target, call, data, frame, head, message, settings)
-from etcdctl_cluster import Cluster, free_ports
+from etcdctl_cluster import free_ports
+from members import Cluster
 from metrics_page import scrape
 from waiting import eventually
 from wire_client import WireClient, failure_of
@@ -41,7 +42,7 @@ class LimitsTest(unittest.TestCase):
         self.metrics = f"127.0.0.1:{free_ports(1)[0]}"
         cluster = Cluster(SERVER, f"{directory.name}/run", members=1, flags=[
             f"--listen-metrics-urls=http://{self.metrics}",
-            *[f"--{flag}={value}" for flag, value in limits.items()]])
+            *[f"--{flag}={value}" for flag, value in limits.items()]]).start()
         self.addCleanup(cluster.stop)
         return cluster
 
@@ -57,10 +58,9 @@ class LimitsTest(unittest.TestCase):
     def test_limits_of_connections(self):
         tls_port = free_ports(1)[0]
         cluster = self.start(OF_CONNECTIONS)
-        command = cluster.commands[0] + ["--auto-tls"]
-        at = command.index("--listen-client-urls") + 1
-        command[at] += f",https://127.0.0.1:{tls_port}"
-        cluster.restart_member(0, command)
+        urls = f"http://{cluster[0].address},https://127.0.0.1:{tls_port}"
+        cluster[0].flags += ["--auto-tls", f"--listen-client-urls={urls}"]
+        cluster[0].restart()
         target = Target(int(cluster.clients[0].split(":")[1]), tls_port)
         held = []
 

@@ -11,7 +11,8 @@ import threading
 import time
 import unittest
 
-from etcdctl_cluster import Cluster, PATIENCE_S, free_ports
+from etcdctl_cluster import PATIENCE_S, free_ports
+from members import Cluster
 from tls_certificates import Authority
 from tls_member import command_line
 
@@ -44,14 +45,6 @@ class Load:
 def flags_of(endpoints, authority, pair):
     return ["--endpoints", endpoints, "--cacert", authority, "--cert", pair.certificate, "--key",
             pair.key]
-
-
-def with_values(command, values):
-    """The command with other values behind some of its flags."""
-    changed = list(command)
-    for flag, value in values.items():
-        changed[changed.index(flag) + 1] = value
-    return changed
 
 
 class RotationTest(unittest.TestCase):
@@ -100,7 +93,7 @@ class RotationTest(unittest.TestCase):
                  f"--peer-cert-file={self.path('server.crt')}",
                  f"--peer-key-file={self.path('server.key')}",
                  f"--peer-trusted-ca-file={self.path('ca')}", "--peer-client-cert-auth"]
-        cluster = Cluster(SERVER, self.directory / "cluster", flags=flags, scheme="https")
+        cluster = Cluster(SERVER, self.directory / "cluster", flags=flags, scheme="https").start()
         self.addCleanup(cluster.stop)
         endpoints = ",".join(f"https://{client}" for client in cluster.clients)
         client = {"pair": self.old.issue("client-1", "client")}
@@ -124,7 +117,7 @@ class RotationTest(unittest.TestCase):
         self.await_requests(loads)
 
         # The links between members follow when they are made anew.
-        cluster.restart_member(0, cluster.commands[0])
+        cluster[0].restart()
         self.await_requests(loads)
         for load in loads:
             load.stop()
@@ -141,11 +134,11 @@ class RotationTest(unittest.TestCase):
         ca = self.old.certificate
         certificates = [f"--{side}{flag}" for side in ("", "peer-") for flag in (
             f"cert-file={pair.certificate}", f"key-file={pair.key}", f"trusted-ca-file={ca}")]
-        cluster = Cluster(SERVER, self.directory / "cluster")
+        cluster = Cluster(SERVER, self.directory / "cluster").start()
         self.addCleanup(cluster.stop)
-        ports = free_ports(2 * cluster.size)
-        secure_clients = [f"https://127.0.0.1:{port}" for port in ports[:cluster.size]]
-        secure_peers = [f"https://127.0.0.1:{port}" for port in ports[cluster.size:]]
+        ports = free_ports(2 * len(cluster))
+        secure_clients = [f"https://127.0.0.1:{port}" for port in ports[:len(cluster)]]
+        secure_peers = [f"https://127.0.0.1:{port}" for port in ports[len(cluster):]]
         flags = {"words": ["--endpoints", ",".join(cluster.clients)]}
         loads = []
         for program in ("etcdctl", self.stele):
@@ -155,12 +148,10 @@ class RotationTest(unittest.TestCase):
         self.await_requests(loads)
 
         # Both ways to every port.
-        for member in range(cluster.size):
-            clients = f"http://{cluster.clients[member]},{secure_clients[member]}"
-            command = with_values(cluster.commands[member], {
-                "--listen-client-urls": clients, "--advertise-client-urls": clients,
-                "--listen-peer-urls": f"{cluster.peer_urls[member]},{secure_peers[member]}"})
-            cluster.restart_member(member, command + certificates)
+        for member, client, peer in zip(cluster, secure_clients, secure_peers):
+            member.client_url = f"http://{member.address},{client}"
+            member.flags = [*certificates, f"--listen-peer-urls={member.peer_url},{peer}"]
+            member.restart()
             self.await_requests(loads)
         flags["words"] = flags_of(",".join(secure_clients), ca, pair)
         self.await_requests(loads)
@@ -173,15 +164,11 @@ class RotationTest(unittest.TestCase):
             self.assertEqual(code, 0, text)
             self.await_requests(loads)
         # The plain ports are closed.
-        for member in range(cluster.size):
-            initial = ",".join(f"m{i}={url}" for i, url in enumerate(secure_peers))
-            command = with_values(cluster.commands[member], {
-                "--listen-client-urls": secure_clients[member],
-                "--advertise-client-urls": secure_clients[member],
-                "--listen-peer-urls": secure_peers[member],
-                "--initial-advertise-peer-urls": secure_peers[member], "--initial-cluster": initial})
-            cluster.restart_member(
-                member, [*command, "--client-cert-auth", "--peer-client-cert-auth"])
+        for member, client, peer in zip(cluster, secure_clients, secure_peers):
+            member.initial_cluster = ",".join(f"m{i}={url}" for i, url in enumerate(secure_peers))
+            member.client_url, member.peer_url = client, peer
+            member.flags = [*certificates, "--client-cert-auth", "--peer-client-cert-auth"]
+            member.restart()
             self.await_requests(loads)
         for load in loads:
             load.stop()

@@ -11,7 +11,8 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import Cluster, PATIENCE_S
+from etcdctl_cluster import PATIENCE_S
+from members import Cluster
 from raw_grpc import RawConnection
 from tls_certificates import HERE, Authority
 from tls_member import TlsMember, command_line, curl
@@ -185,7 +186,7 @@ class TlsTest(unittest.TestCase):
             self.assertEqual(connection.goaway, 11)  # ENHANCE_YOUR_CALM
 
     def members_in_tls(self, flags):
-        cluster = Cluster(SERVER, self.directory / f"cluster-{len(flags)}", flags=flags, scheme="https")
+        cluster = Cluster(SERVER, self.directory / f"cluster-{len(flags)}", flags=flags, scheme="https").start()
         self.addCleanup(cluster.stop)
         return ["--endpoints", ",".join(f"https://{client}" for client in cluster.clients)], cluster
 
@@ -196,15 +197,15 @@ class TlsTest(unittest.TestCase):
         self.assertEqual(command_line("etcdctl", [*words, "put", "k", "v"])[1], "OK\n")
         code, text = command_line("etcdctl", [*words, "endpoint", "health"])
         self.assertEqual((code, text.count("is healthy")), (0, 3), text)
-        cluster.kill_member(0)
+        cluster[0].end()
         code, text = command_line(self.stele, [*words, "put", "k", "w"])
         self.assertEqual(code, 0, text)
-        cluster.start_member(0)
+        cluster[0].start()
         deadline = time.monotonic() + PATIENCE_S
         while command_line(self.stele, [*words, "endpoint", "health"])[0] != 0:
             self.assertLess(time.monotonic(), deadline)
         # Who has no certificate of theirs hears nothing from the peer port.
-        port = cluster.peer_urls[0]
+        port = cluster[0].peer_url
         self.assertEqual(curl(port + "/version", *self.curl_words("alice"))[0], 0)
         self.assertNotEqual(curl(port + "/version", *self.curl_words("strange"))[0], 0)
 

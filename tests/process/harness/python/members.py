@@ -6,13 +6,13 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-import time
 import unittest
 
 from etcdctl_cluster import PATIENCE_S, free_ports
 from gateway_client import GatewayClient, b64
 from member_process import MemberProcess
 from metrics_page import scrape
+from waiting import eventually
 
 # The log is released early, so that a member that is behind gets a snapshot.
 EARLY_SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"]
@@ -30,20 +30,28 @@ class Member(MemberProcess):
         self.data_dir = root / name
         self.initial_cluster = f"{name}={self.peer_url}"
         self.state = "new"
+        self.client_url = None  # http:// and the address, if it is not set
         self.client = GatewayClient(self.address)
+        self.environment = {"STELE_DISK_RESERVE_BYTES": "0"}  # not a flag, which etcd would refuse
 
-    def start(self, *more_flags, environment=None):
-        command = [
+    def command(self, *more_flags):
+        """A later flag overrides an earlier one."""
+        client_url = self.client_url or f"http://{self.address}"
+        return [
             self.binary, f"--name={self.name}", f"--data-dir={self.data_dir}",
-            f"--listen-client-urls=http://{self.address}",
-            f"--advertise-client-urls=http://{self.address}",
+            f"--listen-client-urls={client_url}", f"--advertise-client-urls={client_url}",
             f"--listen-peer-urls={self.peer_url}",
             f"--initial-advertise-peer-urls={self.peer_url}",
             f"--initial-cluster={self.initial_cluster}", f"--initial-cluster-state={self.state}",
             *self.flags, *more_flags]
-        # Not a flag, which etcd would refuse.
-        return self.launch(
-            command, env={**os.environ, "STELE_DISK_RESERVE_BYTES": "0", **(environment or {})})
+
+    def start(self, *more_flags, environment=None):
+        return self.launch(self.command(*more_flags),
+                           env={**os.environ, **self.environment, **(environment or {})})
+
+    def restart(self):
+        self.stop()
+        return self.start().ready()
 
     def wipe(self):
         self.end()
@@ -59,12 +67,15 @@ class Member(MemberProcess):
 
     def call(self, path, **request):
         """Repeats the call until it succeeds."""
-        deadline = time.monotonic() + PATIENCE_S
-        while (response := self.try_call(path, **request)) is None:
-            assert self.process.poll() is None and time.monotonic() < deadline, \
-                f"{self.name}: {path} failed\n{self.log()[-3000:]}"
-            time.sleep(0.02)
-        return response
+        def failure():
+            return self.never(f"answered {path}")
+
+        def responses():
+            if (response := self.try_call(path, **request)) is not None:
+                return [response]
+            assert not self.has_exited(), failure()
+            return []
+        return eventually(responses, failure)[0]
 
     def fill(self, prefix, count, value="value"):
         """Returns the revision after the last put."""
@@ -99,12 +110,53 @@ def as_one_cluster(members):
     return members
 
 
-def start_all(members):
+def start_all(members, reads=True):
+    """Returns when they are ready. After a read, each also knows the others' names and URLs."""
     for member in members:
         member.start()
     for member in members:
-        member.count("nothing")
+        if reads:
+            member.count("nothing")
         member.ready()  # it answers reads before it has finished a repair or a join
+
+
+class Cluster(list):
+    """The founding members of a cluster, which a test can change before it calls start().
+
+    The directory is emptied, unless clusters share it and draw from one iterator of `names`."""
+
+    def __init__(self, binary, directory, members=3, flags=(), scheme="http", names=None,
+                 has_reserve=True):
+        self.directory, self.scheme = pathlib.Path(directory), scheme
+        if names is None:
+            shutil.rmtree(self.directory, ignore_errors=True)
+            self.directory.mkdir()
+        super().__init__(as_one_cluster([
+            Member(binary, self.directory, next(names) if names else f"m{i}", flags, scheme)
+            for i in range(members)]))
+        for member in self:
+            if scheme != "http":
+                member.client_url = f"{scheme}://{member.address}"
+            if has_reserve:
+                del member.environment["STELE_DISK_RESERVE_BYTES"]
+
+    @property
+    def clients(self):
+        return [member.address for member in self]
+
+    def start(self):
+        """Returns when every member is ready."""
+        try:
+            start_all(self, reads=len(self) > 1 and self.scheme == "http")
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def stop(self):
+        """Kills the members."""
+        for member in self:
+            member.end()
 
 
 class MembersTest(unittest.TestCase):
@@ -119,16 +171,14 @@ class MembersTest(unittest.TestCase):
 
     def prepare(self, count, flags=(), binary=None):
         """Members that will bootstrap one cluster."""
-        members = [Member(binary or self.server, self.root, next(self.names), flags)
-                   for _ in range(count)]
+        members = Cluster(binary or self.server, self.root, count, flags, names=self.names,
+                          has_reserve=False)
         for member in members:
             self.addCleanup(member.end)
-        return as_one_cluster(members)
+        return members
 
     def bootstrap(self, count, flags=(), binary=None):
-        members = self.prepare(count, flags, binary)
-        start_all(members)
-        return members
+        return self.prepare(count, flags, binary).start()
 
     def add(self, members, member=None):
         """Adds a member, a new one by default, to the running `members` and starts it."""

@@ -5,36 +5,34 @@ import pathlib
 import subprocess
 
 from etcdctl_cluster import PATIENCE_S, free_ports
-from member_process import MemberProcess
+from members import Member
 
 
-class TlsMember(MemberProcess):
+class TlsMember(Member):
     """A member alone. The listeners are client, http, metrics and peer; all are `scheme`.
     With `sections`, YAML text, the flags go into a file in front of them."""
 
     def __init__(self, binary, directory, flags, scheme="https", sections=""):
         self.directory = pathlib.Path(directory)
         self.directory.mkdir()
-        self.urls = {name: f"{scheme}://127.0.0.1:{port}"
-                     for name, port in zip(("client", "http", "metrics", "peer"), free_ports(4))}
-        super().__init__(self.directory / "log")
-        command = [binary, "--name=m", f"--data-dir={self.directory}/data",
-                   f"--listen-client-urls={self.urls['client']}",
-                   f"--advertise-client-urls={self.urls['client']}",
-                   f"--listen-client-http-urls={self.urls['http']}",
-                   f"--listen-metrics-urls={self.urls['metrics']}",
-                   f"--listen-peer-urls={self.urls['peer']}",
-                   f"--initial-advertise-peer-urls={self.urls['peer']}",
-                   f"--initial-cluster=m={self.urls['peer']}", *flags]
+        super().__init__(binary, self.directory, "m", flags, scheme)
+        self.data_dir = self.directory / "data"
+        self.client_url, http, metrics = (f"{scheme}://127.0.0.1:{port}"
+                                          for port in (self.client_port, *free_ports(2)))
+        self.urls = {"client": self.client_url, "http": http, "metrics": metrics,
+                     "peer": self.peer_url}
+        self.flags[:0] = [f"--listen-client-http-urls={http}", f"--listen-metrics-urls={metrics}"]
+        command = self.command()
         if sections:
             file = self.directory / "steled.yaml"
-            file.write_text("".join(f"{flag[2:].replace('=', ': ', 1)}\n" for flag in command[1:]) + sections)
+            file.write_text("".join(f"{flag[2:].replace('=', ': ', 1)}\n" for flag in command[1:])
+                            + sections)
             command = [binary, f"--config-file={file}"]
         self.launch(command)
 
-    await_log = MemberProcess.wait_for_log
-    await_ready = MemberProcess.ready
-    stop = MemberProcess.end
+    await_log = Member.wait_for_log
+    await_ready = Member.ready
+    stop = Member.end
 
 
 def curl(url, *words, stdin=b""):
