@@ -9,7 +9,7 @@ import statistics
 from network_case import SETTINGS, NetworkCase, Place, attachment, fleet_lab, job, lab_case, on_host
 
 IPERF = fleet_lab.DOCKER_ROOT / "usr/bin/iperf3"
-ROUNDS = 7
+ROUNDS = 21  # single rounds give 46 to 80 %
 SECONDS = 2
 
 
@@ -45,7 +45,7 @@ class Throughput(NetworkCase):
             rounds = [(gigabits(first, second, second.host.address),
                        gigabits(client, server, virtual)) for _ in range(ROUNDS)]
             direct, across = map(statistics.median, zip(*rounds))
-            shares[mode] = across / direct
+            shares[mode] = statistics.median(b / a for a, b in rounds)
             print(f"{mode}: {across:.2f} Gbit/s, {shares[mode]:.0%} of {direct:.2f} between hosts;",
                   "rounds:", *(f"{b / a:.0%}" for a, b in rounds), flush=True)
         self.assertGreaterEqual(shares["vxlan"], 0.5)

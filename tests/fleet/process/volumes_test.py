@@ -6,13 +6,18 @@ import stat
 import subprocess
 import time
 
-from lab_case import STORE, fleet_lab, main, serves
+from lab_case import STORE, fleet_lab, get, main, serves
+from metrics_page import MetricsPage
 from volume_case import VolumeCase, wait_until
 
 
 def service(name, mounts, more=""):
     return (f"  {name}: {{image: '{fleet_lab.IMAGE}', volumes: {mounts}, "
             f"deploy: {{update_config: {{monitor: 1s}}}}, {more}}}\n")
+
+
+def lease_renewals():
+    return MetricsPage(get(STORE, "/metrics")[1]).value("etcd_debugging_lease_renewed_total")
 
 
 def fill(top):
@@ -145,7 +150,10 @@ class VolumesTest(VolumeCase):
         self.fleet("hosts")
         self.assertEqual(self.volumes("shop")[0]["state"], "unknown")
         self.assertIn("does not follow", self.fleet("volumes", "rm", "shop/data", "--yes", code=1))
-        time.sleep(5)
+        # An agent renews its lease in the same step in which it would remove containers.
+        goal, earliest = lease_renewals() + 2 * len(self.hosts), time.monotonic() + 5
+        wait_until("the agents have taken more steps",
+                   lambda: time.monotonic() > earliest and lease_renewals() >= goal)
         self.assertEqual(self.containers(), before)
         for host in self.hosts:
             self.assertTrue(serves(f"{host.address}:8081") and serves(f"{host.address}:8082"))

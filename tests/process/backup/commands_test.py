@@ -131,7 +131,8 @@ class EnableTest(ArchiveCase):
         uploads = len(s3.puts)
         time.sleep(1)  # five intervals
         self.assertEqual(len(s3.puts), uploads, "an idle cluster uploads nothing")
-        self.assertLess(self.status(member)["lag_ms"], 3000)
+        # A lag that counted from the last write would now be above one second for ever.
+        member.wait_until("reported no lag", lambda: self.status(member)["lag_ms"] < 1000)
 
         self.assert_restore_fails("the archive is encrypted")
         (self.root / "other").write_text("x" * 32)

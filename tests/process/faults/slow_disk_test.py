@@ -33,6 +33,10 @@ def is_ready(member):
     return member.client.request("GET", "/readyz").status == 200
 
 
+def reads_started(member):
+    return member.metric("grpc_server_started_total", grpc_method="Range")
+
+
 def tables(member):
     return set(member.data_dir.glob("member/store/*/*.sst"))
 
@@ -205,7 +209,8 @@ class SlowDiskTest(MembersTest):
         leader, stalled, third = self.cluster(PATIENT)
         holder = self.hold_a_lock(stalled)
         self.hang_the_boot_record(stalled, third, thread="apply")
-        time.sleep(11)  # a holder reads its key every ten seconds
+        before = reads_started(stalled)  # a holder reads its key every ten seconds
+        stalled.wait_until("got the holder's read", lambda: reads_started(stalled) > before)
         self.revoke_the_lock(holder, stalled, leader)
 
     def test_a_member_that_cannot_apply_fails_its_probes_without_a_read(self):

@@ -12,6 +12,7 @@ import urllib.request
 from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
 from moving_case import EVERYTHING, PATIENCE_S, Member, enable_auth, end_all, main, write_history
+from secure_members import Repeater
 from tls_certificates import Authority
 from wire_client import WireClient, failure_of
 
@@ -105,7 +106,8 @@ class CopyTest(RestoreCase):
         source = self.etcd_cluster(1)
         lease = source[0].call("Lease", "LeaseGrant", TTL=6).ID
         source[0].put(b"leased", lease=lease)
-        (member,) = self.follow(source)
+        with Repeater(lambda _: list(source[0].client.stream("Lease", "LeaseKeepAlive", ID=lease))):
+            (member,) = self.follow(source)
         end_all(source)
         self.await_problem([member], "cannot reach the source")
         self.assertEqual(failure_of(lambda: member.client.put(b"k")), REFUSED)

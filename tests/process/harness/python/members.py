@@ -92,8 +92,8 @@ class Member(MemberProcess):
         status = self.call("maintenance/status")
         return status.get("leader") == status["header"]["member_id"]
 
-    def metric(self, name):
-        return scrape(self.address).value(name)
+    def metric(self, name, **labels):
+        return scrape(self.address).value(name, **labels)
 
     def wait_until_synced(self):
         """A member serves what a majority has synced, so its own WAL may still lack that."""
