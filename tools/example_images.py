@@ -84,7 +84,7 @@ def files_for(programs: Sequence[str]) -> dict[str, pathlib.Path]:
     if not files:
         return files
     listing = run(["ldd", *(str(path.resolve()) for path in files.values())],
-                  {**os.environ, "LD_LIBRARY_PATH": str(ROOT / LIBRARIES)})
+                  {**os.environ, "LD_LIBRARY_PATH": str(ROOT / LIBRARIES), "LD_PRELOAD": ""})
     if missing := re.findall(r"(\S+) => not found", listing):
         raise RuntimeError(f"add the packages of {', '.join(missing)} to tools/unpack_example")
     for name, path in re.findall(r"^\t(\S+) => (\S+)", listing, re.M):

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # ./dev test: builds everything and runs ctest. Sourced by ./dev.
 
-long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core asan tsan" }' tools/long_parts.txt; }
+long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core stalls asan tsan" }' tools/long_parts.txt; }
 
 # long_part_options PART: ctest's options for that part, one a line.
 long_part_options() {
@@ -18,8 +18,19 @@ bootstrap_long_tests() {
   tools/prepare_long_tests "$@"
 }
 
+# with_stalls COMMAND...: runs the command with tests/stalls preloaded.
+with_stalls() (
+  # Some tests run programs as other users, who may be unable to read the build directory.
+  library=$(mktemp --tmpdir stele-stalls-XXXXXX.so) || exit
+  trap 'rm -f "$library"' EXIT
+  cp "build/$preset/lib/libstele_stalls.so" "$library" && chmod 755 "$library" || exit
+  export STALLS_SEED=${STALLS_SEED:-$RANDOM}
+  say "Injecting stalls with STALLS_SEED=$STALLS_SEED"
+  LD_PRELOAD=$library "$@"
+)
+
 run_tests() {
-  local arguments=() report start code=0 tier=default excluded='' part=
+  local arguments=() runner=(ctest) report start code=0 tier=default excluded='' part=
   while [[ $# -gt 0 ]]; do
     case $1 in
       --preset) preset=${2:-}; shift 2 || fail "--preset needs a name" ;;
@@ -32,8 +43,11 @@ run_tests() {
         shift
         [[ " $(long_parts) " == *" $part "* ]] ||
           fail "the long tier has no part '$part'; its parts are: $(long_parts)"
-        [[ $part == ?san ]] ||
+        if [[ $part == stalls ]]; then
+          tier=default runner=(with_stalls ctest)
+        elif [[ $part != ?san ]]; then
           mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part")
+        fi
         ;;
       # With two of these options, ctest would exclude only the tests that match both.
       -LE | --label-exclude) excluded+="|${2:-}"; shift 2 || fail "$1 needs a pattern" ;;
@@ -61,8 +75,8 @@ run_tests() {
   start=$SECONDS
   say "Testing the $tier tier in build/$preset"
   # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
-  ctest --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) -LE "$excluded" \
-    --output-on-failure --output-junit "$report" --test-output-truncation middle \
+  "${runner[@]}" --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) \
+    -LE "$excluded" --output-on-failure --output-junit "$report" --test-output-truncation middle \
     --test-output-size-passed 1000000 "${arguments[@]}" || code=$?
   if [[ $preset == tsan ]]; then preset=release build && sanitizer_part tsan || code=$?; fi
   say "Tested in $((SECONDS - start)) s"
