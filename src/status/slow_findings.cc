@@ -19,7 +19,9 @@ constexpr std::int64_t kFailingAfterUs = 7'000'000;
 constexpr std::int64_t kSlowRoundTripUs = 50'000;
 constexpr int kCpuWaitPercentMax = 50;
 constexpr int kCpuUsePercentMax = 90;
-constexpr char kHungDiskFix[] = "on its host, look for I/O errors with dmesg; if the disk does not recover, replace the member (membership.md)";
+constexpr char kHungDiskFix[] =
+    "on its host, look for I/O errors with dmesg; if the disk does not recover, replace the member "
+    "(membership.md)";
 
 std::string LatencyText(std::int64_t us) {
   return us < 1'000'000 ? absl::StrCat(us / 1000, " ms")
@@ -31,20 +33,21 @@ std::optional<Finding> AboutDisk(const std::string& name, const stelepb::ReportR
   if (HasHungDisk(report) ||
       timings.wal_pending_us() >= std::max(kStalledSyncUs, 2 * timings.wal_sync_us())) {
     return Found(HasHungDisk(report) ? Kind("disk-hung") : Kind("slow-disk"), name,
-        absl::StrCat("the disk of ", name, " is stalled: a WAL sync has not returned for ",
-                     LatencyText(timings.wal_pending_us())),
-        kHungDiskFix);
+                 absl::StrCat("the disk of ", name, " is stalled: a WAL sync has not returned for ",
+                              LatencyText(timings.wal_pending_us())),
+                 kHungDiskFix);
   }
   if (timings.wal_sync_us() < kSlowSyncUs) return std::nullopt;
   return Found("slow-disk", name,
-                 absl::StrCat("the disk of ", name, " is slow: a WAL sync takes ",
-                              LatencyText(timings.wal_sync_us())),
-                 "on its host, look for other writers with iostat -x 1, or give it a faster disk");
+               absl::StrCat("the disk of ", name, " is slow: a WAL sync takes ",
+                            LatencyText(timings.wal_sync_us())),
+               "on its host, look for other writers with iostat -x 1, or give it a faster disk");
 }
 
 std::optional<Finding> AboutApply(const std::string& name, const stelepb::TimingReport& timings) {
   if (timings.apply_stall_us() < kFailingAfterUs) return std::nullopt;
-  return Found("apply-stalled", name,
+  return Found(
+      "apply-stalled", name,
       absl::StrCat(name, " has applied no entry for ", LatencyText(timings.apply_stall_us()),
                    ", so its clients' requests fail"),
       "check the disk of its data directory, and look for a large delete in its log");
@@ -52,19 +55,24 @@ std::optional<Finding> AboutApply(const std::string& name, const stelepb::Timing
 
 std::optional<Finding> AboutFlush(const std::string& name, const stelepb::TimingReport& timings) {
   if (timings.flush_stall_us() < kFailingAfterUs) return std::nullopt;
-  return Found("disk-hung", name, absl::StrCat("a flush of the store of ", name, " has made no progress for ", LatencyText(timings.flush_stall_us())), kHungDiskFix);
+  return Found("disk-hung", name,
+               absl::StrCat("a flush of the store of ", name, " has made no progress for ",
+                            LatencyText(timings.flush_stall_us())),
+               kHungDiskFix);
 }
 
 std::optional<Finding> AboutCpu(const std::string& name, const stelepb::TimingReport& timings) {
   const std::string start = absl::StrCat("the CPU of ", name, " is overloaded: a thread ");
   if (timings.cpu_wait_percent() >= kCpuWaitPercentMax) {
-    return Found("slow-cpu", name,
+    return Found(
+        "slow-cpu", name,
         absl::StrCat(start, "waits for a core ", timings.cpu_wait_percent(), "% of the time"),
         "on its host, look for other busy programs with top, or raise its CPU limit");
   }
   if (timings.cpu_use_percent() < kCpuUsePercentMax) return std::nullopt;
-  return Found("slow-cpu", name, absl::StrCat(start, "is busy ", timings.cpu_use_percent(), "% of the time"),
-                 "find the busiest clients with stele top");
+  return Found("slow-cpu", name,
+               absl::StrCat(start, "is busy ", timings.cpu_use_percent(), "% of the time"),
+               "find the busiest clients with stele top");
 }
 
 struct MeasuredLink {
@@ -103,10 +111,11 @@ std::vector<MeasuredLink> MeasuredLinks(const Survey& survey) {
 
 void AddNetworkFindings(const Survey& survey, std::vector<Finding>* findings) {
   const auto note = [findings](const std::string& where, const MeasuredLink& link) {
-    findings->push_back(Found("slow-network", "",
-                         absl::StrCat("the network ", where, " is slow: a round trip takes ",
-                                      LatencyText(link.round_trip_us)),
-                         "unless the hosts are that far apart, check the route with ping or mtr"));
+    findings->push_back(
+        Found("slow-network", "",
+              absl::StrCat("the network ", where, " is slow: a round trip takes ",
+                           LatencyText(link.round_trip_us)),
+              "unless the hosts are that far apart, check the route with ping or mtr"));
   };
   const std::vector<MeasuredLink> links = MeasuredLinks(survey);
   if (links.size() > 2 && links.front().is_slow()) {
@@ -147,9 +156,9 @@ std::vector<Finding> SlowFindings(const Survey& survey) {
     if (timings.write_delay_us() == 0) continue;
     findings.push_back(
         Found("slow-watchers", name,
-         absl::StrCat(name, " delays writes by ", LatencyText(timings.write_delay_us()),
-                      " so that its watchers can keep up"),
-         "find the busiest clients with stele top and stele watchers"));
+              absl::StrCat(name, " delays writes by ", LatencyText(timings.write_delay_us()),
+                           " so that its watchers can keep up"),
+              "find the busiest clients with stele top and stele watchers"));
   }
   AddNetworkFindings(survey, &findings);
   return findings;

@@ -24,26 +24,29 @@ std::string NameOfId(const Survey& survey, std::uint64_t id) {
 Finding SilenceFinding(const Survey& survey, const SpareReport& spares,
                        const SpareReport::SilentVoter& voter) {
   const std::string name = NameOfId(survey, voter.id());
-  const std::string silence = absl::StrCat(name, " has been silent for ",
-                                           RoundedTime(voter.silent_ms()), "; ");
+  const std::string silence =
+      absl::StrCat(name, " has been silent for ", RoundedTime(voter.silent_ms()), "; ");
   switch (voter.obstacle()) {
     case SpareReport::NONE:
       return Found("voter-silent", name,
-              absl::StrCat(silence, NameOfId(survey, voter.spare_id()), " replaces it in ",
-                           RoundedTime(voter.replaced_in_ms())),
-              "wait; to keep it: stele cluster hold --for 1h");
+                   absl::StrCat(silence, NameOfId(survey, voter.spare_id()), " replaces it in ",
+                                RoundedTime(voter.replaced_in_ms())),
+                   "wait; to keep it: stele cluster hold --for 1h");
     case SpareReport::HOLD:
-      return Found("voter-silent", name,
+      return Found(
+          "voter-silent", name,
           absl::StrCat(silence, "replacement is on hold for ", RoundedTime(spares.hold_left_ms())),
           "to replace it now: stele cluster hold --for 0");
     case SpareReport::REBOOT_LOCK:
-      return Found("voter-silent", name, silence + "it is not replaced while its host holds the reboot lock",
-              "if the host is lost, release its lock: stele reboot-lock unlock ID");
+      return Found("voter-silent", name,
+                   silence + "it is not replaced while its host holds the reboot lock",
+                   "if the host is lost, release its lock: stele reboot-lock unlock ID");
     case SpareReport::NO_SPARE:
       return Found("no-spare", name, silence + "there is no healthy spare to replace it",
-              "start it, or add a member");
+                   "start it, or add a member");
     default:
-      return Found("voter-silent", name, silence + "replacement is off", "stele cluster set --replace-after 10m");
+      return Found("voter-silent", name, silence + "replacement is off",
+                   "stele cluster set --replace-after 10m");
   }
 }
 
@@ -65,12 +68,14 @@ std::vector<Finding> SpareFindings(const Survey& survey) {
   }
   if (spares->replace_after_ms() == 0 || !findings.empty()) return findings;
   if (spares->healthy_spares().empty()) {
-    findings.push_back(Found("no-spare", "", "there is no healthy spare, so a lost voter would not be replaced",
-                        "add a member: stele member invite, or stele member add"));
+    findings.push_back(Found("no-spare", "",
+                             "there is no healthy spare, so a lost voter would not be replaced",
+                             "add a member: stele member invite, or stele member add"));
   }
   if (spares->hold_left_ms() > 0) {
-    findings.push_back(Found("replacement-hold", "", "replacement is on hold for " + RoundedTime(spares->hold_left_ms()),
-                        "to end that: stele cluster hold --for 0"));
+    findings.push_back(Found("replacement-hold", "",
+                             "replacement is on hold for " + RoundedTime(spares->hold_left_ms()),
+                             "to end that: stele cluster hold --for 0"));
   }
   return findings;
 }
@@ -84,11 +89,13 @@ std::vector<Finding> IssuedCertificateFindings(const Survey& survey) {
     expiring = std::max(expiring, member.report->expiring_client_certificates());
   }
   std::vector<Finding> findings;
-  if (rotates) findings.push_back(Found("ca-rotation", "", "the CAs are being rotated", "stele cert status"));
+  if (rotates)
+    findings.push_back(Found("ca-rotation", "", "the CAs are being rotated", "stele cert status"));
   if (expiring > 0) {
     findings.push_back(
-        Found("client-certificates", "", absl::StrCat("client certificates that have expired or will soon: ", expiring),
-         "stele cert status; then stele cert renew DIR, or stele cert forget USER"));
+        Found("client-certificates", "",
+              absl::StrCat("client certificates that have expired or will soon: ", expiring),
+              "stele cert status; then stele cert renew DIR, or stele cert forget USER"));
   }
   return findings;
 }
