@@ -14,7 +14,7 @@ import unittest
 WRITER = """import os
 file = os.memfd_create("data")
 for _ in range(20000):
-    assert os.pwrite(file, b"x", 0) == 1
+    os.fsync(file)
 """
 
 
