@@ -88,6 +88,9 @@ class Member(MemberProcess):
                              count_only=True)
         return int(response.get("count", 0))
 
+    def is_healthy(self):
+        return self.client.request("GET", "/health").status == 200
+
     def leads(self):
         status = self.call("maintenance/status")
         return status.get("leader") == status["header"]["member_id"]
@@ -110,13 +113,12 @@ def as_one_cluster(members):
     return members
 
 
-def start_all(members, reads=True):
-    """Returns when they are ready. After a read, each also knows the others' names and URLs."""
+def start_all(members):
+    """Starts some members of a cluster, and returns when they serve reads."""
     for member in members:
         member.start()
     for member in members:
-        if reads:
-            member.count("nothing")
+        member.count("nothing")
         member.ready()  # it answers reads before it has finished a repair or a join
 
 
@@ -147,7 +149,14 @@ class Cluster(list):
     def start(self):
         """Returns when every member is ready."""
         try:
-            start_all(self, reads=len(self) > 1 and self.scheme == "http")
+            for member in self:
+                member.start()
+            for member in self:
+                member.ready()
+            # The health check is a read that is not counted as a request. After it, a member
+            # knows the others' names and client URLs.
+            for member in self if len(self) > 1 and self.scheme == "http" else ():
+                member.wait_until("was healthy", member.is_healthy)
         except BaseException:
             self.stop()
             raise
