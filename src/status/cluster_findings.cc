@@ -4,9 +4,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "src/base/finalization.h"
 #include "src/status/backup_findings.h"
 #include "src/status/follow_findings.h"
@@ -34,6 +36,18 @@ std::string Size(std::int64_t bytes) {
 
 bool AwaitsFinalization(const MemberState& member) {
   return member.report && member.report->upgrade() == Report::REVERSIBLE;
+}
+
+// The flag that selects one of MemberState::refusing_quotas. A name that a shell might interpret is
+// left to the operator.
+std::string QuotaSelector(const std::string& quota) {
+  const std::vector<std::string> parts = absl::StrSplit(quota, '"');
+  const bool is_plain =
+      parts.size() == 3 && !parts[1].empty() && std::ranges::all_of(parts[1], [](char c) {
+        return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("/._-", c);
+      });
+  return absl::StrCat(absl::EndsWith(parts[0], " user ") ? "--for-user=" : "--prefix=",
+                      is_plain ? parts[1] : "NAME");
 }
 
 class Findings {
@@ -95,9 +109,26 @@ class Findings {
   void AddAll(const std::vector<Finding>& more) {
     findings_.insert(findings_.end(), more.begin(), more.end());
   }
-  static std::string MakeRoom(const std::string& then) {
-    return absl::StrCat("delete keys, or drop history: stele compaction REVISION && ",
-                        "stele defrag --cluster", then);
+
+  // The command that drops all history, or "" if there is none to drop.
+  std::string Compaction() const {
+    std::int64_t revision = 0;
+    std::int64_t compacted = 0;
+    for (const MemberState& member : survey_.members) {
+      if (!member.report) continue;
+      revision = std::max(revision, member.report->header().revision());
+      compacted = std::max(compacted, member.report->compact_revision());
+    }
+    return revision > compacted ? absl::StrCat("stele compaction --physical ", revision) : "";
+  }
+
+  // The rest must also run if someone else has compacted meanwhile, hence the semicolon.
+  std::string MakeRoom() const {
+    const std::string compaction = Compaction();
+    return absl::StrCat("delete keys and look here again, or ",
+                        compaction.empty() ? "reclaim what is compacted: "
+                                           : "drop all history: " + compaction + "; ",
+                        "stele defrag --cluster");
   }
 
   void CheckAlarm(const etcdserverpb::AlarmMember& alarm) {
@@ -108,7 +139,7 @@ class Findings {
     if (alarm.alarm() == etcdserverpb::NOSPACE) {
       Add("nospace-alarm", name,
           absl::StrCat("writes are rejected: ", name, " has reached its quota (NOSPACE)"),
-          MakeRoom(" && stele alarm disarm"));
+          MakeRoom() + " && stele alarm disarm");
     } else {
       Add("corrupt-alarm", name,
           absl::StrCat("writes are rejected: the data of ", name, " differs (CORRUPT)"),
@@ -124,7 +155,7 @@ class Findings {
         (absl::StrContains(error, endpoint) ? ": " : " at " + endpoint + ": ") + error;
     if (member.endpoint.empty()) {
       Add("member-unstarted", NameOf(member), NameOf(member) + " was added but has never started",
-          "start it, or: " + remove);
+          survey_.has_quorum ? "start it, or: " + remove : "start it");
     } else if (IsConnectedToLeader(survey_, member)) {
       Add("member-unreachable", NameOf(member),
           absl::StrCat(NameOf(member), " is connected to the cluster but does not answer", where),
@@ -179,17 +210,20 @@ class Findings {
   void CheckSpace(const MemberState& member) {
     const Report& report = *member.report;
     if (report.disk_level() != Report::ENOUGH) {
+      // With an exhausted disk it refuses a compaction. Otherwise it then defragments by itself.
+      const std::string compaction = report.disk_level() == Report::SHORT ? Compaction() : "";
       Add("disk-full", NameOf(member),
           absl::StrCat(NameOf(member), " rejects writes: its disk has only ",
                        Size(report.disk_free_bytes()), " free"),
-          "free disk space on its host, or " + MakeRoom(""));
+          absl::StrCat("free disk space on its host",
+                       compaction.empty() ? "" : ", or drop all history: ", compaction));
     }
     const auto quota = static_cast<double>(report.quota_bytes());
     if (quota > 0 && static_cast<double>(BytesInUse(report)) > kQuotaShareMax * quota) {
       Add("store-quota", NameOf(member),
           absl::StrCat(NameOf(member), " uses ", Size(BytesInUse(report)), " of its quota of ",
                        Size(report.quota_bytes())),
-          "raise --quota-backend-bytes, or " + MakeRoom(""));
+          "raise --quota-backend-bytes, or " + MakeRoom());
     }
   }
 
@@ -201,7 +235,8 @@ class Findings {
     }
     for (const std::string& name : names) {
       Add("quota-refusing", name, name + " has refused requests in the last five minutes",
-          "see its use with stele quota list, and raise it with stele quota set");
+          absl::StrCat("see its limits with stele quota list, and raise one: stele quota set ",
+                       QuotaSelector(name), " --LIMIT VALUE"));
     }
   }
 

@@ -13,7 +13,8 @@ namespace {
 using stelepb::FollowPlan;
 using stelepb::FollowReport;
 
-std::string FollowFix(const FollowPlan& plan, const std::string& problem) {
+std::string FollowFix(const FollowReport& report, const std::string& problem) {
+  const FollowPlan& plan = report.plan();
   if (absl::StrContains(problem, "without --follow")) {
     return "restart the member with --follow and the client URLs of the other cluster";
   }
@@ -34,9 +35,10 @@ std::string FollowFix(const FollowPlan& plan, const std::string& problem) {
     return "to take the other cluster's data, save a snapshot and start all members with empty "
            "data directories and --follow. To give that data up: stele follow promote --force";
   }
-  return absl::StrContains(problem, "cannot reach")
-             ? "repair the source or the network; only if it is lost: stele follow promote --force"
-             : "see Problems in following.md";
+  if (!absl::StrContains(problem, "cannot reach")) return "see Problems in following.md";
+  return absl::StrCat(
+      "repair the source or the network",
+      report.has_copy() ? "; only if it is lost: stele follow promote --force" : "");
 }
 
 }  // namespace
@@ -63,7 +65,7 @@ std::optional<FollowReport> FollowOf(const Survey& survey) {
 std::vector<Finding> FollowFindings(const FollowReport& report) {
   std::vector<Finding> findings;
   for (const std::string& problem : report.problems()) {
-    findings.push_back(Found("follow", "", problem, FollowFix(report.plan(), problem)));
+    findings.push_back(Found("follow", "", problem, FollowFix(report, problem)));
   }
   if (!report.has_copy()) {
     findings.push_back(Found("follow-copy", "",

@@ -4,8 +4,19 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/status/follow_findings.h"
 
 namespace stele::status {
+namespace {
+
+// Such a cluster forwards changes of authentication, which would lock out its source's clients.
+bool FollowsAnother(const Survey& survey) {
+  const auto follow = FollowOf(survey);
+  return follow && follow->plan().phase() != stelepb::FollowPlan::ALONE &&
+         follow->plan().phase() != stelepb::FollowPlan::PROMOTED;
+}
+
+}  // namespace
 
 bool LacksProtection(const Survey& survey) {
   return std::ranges::any_of(survey.members, [](const MemberState& member) {
@@ -21,9 +32,12 @@ std::vector<Finding> ProtectionFindings(const Survey& survey) {
                   "the members' logs say which; on a member's host: journalctl -u stele")};
   }
   if (survey.unadopted->empty()) {
-    return {Found("unprotected", "",
-                  "authentication is off, so every client certificate can do anything",
-                  "stele cluster auth on; to leave it off on purpose: stele cluster auth off")};
+    return {Found(
+        "unprotected", "", "authentication is off, so every client certificate can do anything",
+        FollowsAnother(survey)
+            ? "this cluster has the users of the one that it follows: turn it on there when all "
+              "clients have credentials, or here after the promotion"
+            : "stele cluster auth on; to leave it off on purpose: stele cluster auth off")};
   }
   return {
       Found("unprotected", "",

@@ -36,11 +36,12 @@ Finding SilenceFinding(const Survey& survey, const SpareReport& spares,
       return Found(
           "voter-silent", name,
           absl::StrCat(silence, "replacement is on hold for ", RoundedTime(spares.hold_left_ms())),
-          "to replace it now: stele cluster hold --for 0");
+          "to end the hold: stele cluster hold --for 0");
     case SpareReport::REBOOT_LOCK:
       return Found("voter-silent", name,
                    silence + "it is not replaced while its host holds the reboot lock",
-                   "if the host is lost, release its lock: stele reboot-lock unlock ID");
+                   "if the host is lost, find its lock with stele reboot-lock status, then: stele "
+                   "reboot-lock unlock ID --group GROUP");
     case SpareReport::NO_SPARE:
       return Found("no-spare", name, silence + "there is no healthy spare to replace it",
                    "start it, or add a member");
@@ -68,9 +69,13 @@ std::vector<Finding> SpareFindings(const Survey& survey) {
   }
   if (spares->replace_after_ms() == 0 || !findings.empty()) return findings;
   if (spares->healthy_spares().empty()) {
-    findings.push_back(Found("no-spare", "",
-                             "there is no healthy spare, so a lost voter would not be replaced",
-                             "add a member: stele member invite, or stele member add"));
+    const bool is_managed = std::ranges::any_of(survey.members, [](const MemberState& member) {
+      return member.report && member.report->renews_certificates();
+    });
+    findings.push_back(
+        Found("no-spare", "", "there is no healthy spare, so a lost voter would not be replaced",
+              is_managed ? "add a member: stele member invite"
+                         : "add a member: stele member add NAME --learner --peer-urls URL"));
   }
   if (spares->hold_left_ms() > 0) {
     findings.push_back(Found("replacement-hold", "",

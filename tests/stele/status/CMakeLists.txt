@@ -6,3 +6,5 @@ stele_python_test(stele_status_slow_host_test slow_member_test.py TIMEOUT 360 WE
   ARGS NetworkAndCpuTest)
 stele_add_test(stele_finding_kinds_test TIMEOUT 60
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/finding_kinds_test.py)
+stele_python_test(stele_status_fixes_test fixes_test.py TIMEOUT 900 SHARDS 2
+  SHORT_ARGS CoverageTest StoreTest MembershipTest SecurityTest)
