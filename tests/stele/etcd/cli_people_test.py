@@ -21,6 +21,7 @@ import types
 import unittest
 
 from test_server import Server, clean_environment, free_ports, server_programs
+from waiting import eventually
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
 from relay import Relay
@@ -82,10 +83,7 @@ class CommandLine(unittest.TestCase):
         return done.stdout
 
     def wait_for(self, condition):
-        deadline = time.monotonic() + SECONDS_MAX
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.02)
+        eventually(condition, limit=SECONDS_MAX)
 
     def start(self, server, *words):
         process = subprocess.Popen([STELE, "--endpoints", server.endpoint, *words],
