@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 
 namespace stele::status {
 namespace {
@@ -94,8 +95,9 @@ std::vector<Finding> IssuedCertificateFindings(const Survey& survey) {
     expiring = std::max(expiring, member.report->expiring_client_certificates());
   }
   std::vector<Finding> findings;
-  if (rotates)
+  if (rotates) {
     findings.push_back(Found("ca-rotation", "", "the CAs are being rotated", "stele cert status"));
+  }
   if (expiring > 0) {
     findings.push_back(
         Found("client-certificates", "",
