@@ -3,7 +3,6 @@
 
 #include <vector>
 
-#include "src/status/survey.h"
 #include "src/status/finding.h"
 #include "src/status/survey.h"
 
