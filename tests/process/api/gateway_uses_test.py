@@ -10,13 +10,13 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
-from etcdctl_cluster import Cluster
 from gateway_client import PATIENCE_S, GatewayClient, RawConnection, b64, split_json
+from members import Cluster
 from tls_certificates import Authority
 from tls_member import TlsMember, curl
+from waiting import eventually
 
 try:
     import etcd3gw
@@ -27,15 +27,6 @@ except ImportError:
 SERVER = sys.argv[sys.argv.index("--server") + 1]
 
 
-def eventually(fact):
-    deadline = time.monotonic() + PATIENCE_S
-    while not fact():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.01)
-    return True
-
-
 class GatewayUsesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -44,7 +35,7 @@ class GatewayUsesTest(unittest.TestCase):
 
     def start(self, flags=()):
         cluster = Cluster(SERVER, f"{self.directory.name}/run", members=1,
-                          flags=["--bcrypt-cost=4", *flags])
+                          flags=["--bcrypt-cost=4", *flags]).start()
         self.addCleanup(cluster.stop)
         return GatewayClient(cluster.clients[0])
 
@@ -53,7 +44,7 @@ class OneMemberTest(GatewayUsesTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/one", members=1)
+        cls.cluster = Cluster(SERVER, f"{cls.directory.name}/one", members=1).start()
         cls.addClassCleanup(cls.cluster.stop)
         cls.address = cls.cluster.clients[0]
         cls.gateway = GatewayClient(cls.address)
@@ -185,13 +176,13 @@ class OneMemberTest(GatewayUsesTest):
             return float(line.split()[1])
 
         # A watcher of the case before may still be on its way out.
-        self.assertTrue(eventually(lambda: watchers() == 0))
+        eventually(lambda: watchers() == 0)
         stream = self.gateway.stream("/v3/watch", {"create_request": {"key": b64("gone")}})
         next(stream)
         self.assertEqual(watchers(), 1)
         stream.response.close()
         stream.close()
-        self.assertTrue(eventually(lambda: watchers() == 0))
+        eventually(lambda: watchers() == 0)
 
     def test_a_waiter_that_goes_away_leaves_the_queue(self):
         name = b64("queue")
@@ -207,8 +198,8 @@ class OneMemberTest(GatewayUsesTest):
             body = json.dumps({"name": name, "lease": 502}).encode()
             raw.send(b"POST /v3/lock/lock HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s"
                      % (len(body), body))
-            self.assertTrue(eventually(lambda: waiting() == "2"))
-        self.assertTrue(eventually(lambda: waiting() == "1"))
+            eventually(lambda: waiting() == "2")
+        eventually(lambda: waiting() == "1")
         self.assertEqual(self.gateway.post("/v3/lock/unlock", {"key": held}).status, 200)
 
     def test_http2(self):
@@ -317,16 +308,16 @@ class FlagsTest(GatewayUsesTest):
 
 class EndTest(GatewayUsesTest):
     def test_a_stopping_member_says_so(self):
-        cluster = Cluster(SERVER, f"{self.directory.name}/end", members=1)
+        cluster = Cluster(SERVER, f"{self.directory.name}/end", members=1).start()
         self.addCleanup(cluster.stop)
         stream = GatewayClient(cluster.clients[0]).stream(
             "/v3/watch", {"create_request": {"key": b64("a")}})
         self.addCleanup(stream.close)
         next(stream)
-        cluster.processes[0].terminate()
+        cluster[0].process.terminate()
         self.assertEqual(next(stream)["error"]["message"], "etcdserver: server stopped")
         self.assertRaises(StopIteration, next, stream)
-        cluster.processes[0].wait(timeout=PATIENCE_S)
+        cluster[0].process.wait(timeout=PATIENCE_S)
 
 
 if __name__ == "__main__":

@@ -10,15 +10,16 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import urllib.error
 import urllib.parse
 import urllib.request
 
-from etcdctl_cluster import Cluster, PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
+from etcdctl_cluster import PATIENCE_S, dying_with_parent, etcdctl_environment, free_ports
+from members import Cluster
 from metrics_page import scrape
 from shards import ShardLoader
+from waiting import eventually
 
 SERVER = None
 CONTRIB = pathlib.Path(__file__).resolve().parents[3] / "contrib"
@@ -137,7 +138,7 @@ class ClusterTest(unittest.TestCase):
         temporary = tempfile.TemporaryDirectory(prefix="stele-monitoring-")
         self.addCleanup(temporary.cleanup)
         self.directory = pathlib.Path(temporary.name)
-        self.cluster = Cluster(SERVER, self.directory / "stele", flags=["--metrics=extensive"])
+        self.cluster = Cluster(SERVER, self.directory / "stele", flags=["--metrics=extensive"]).start()
         self.addCleanup(self.cluster.stop)
         # Something for every panel of each member: calls that succeed, and one that fails.
         for member in self.cluster.clients:
@@ -146,10 +147,7 @@ class ClusterTest(unittest.TestCase):
                                timeout=PATIENCE_S, env=etcdctl_environment([member]))
 
     def eventually(self, fact, what):
-        deadline = time.monotonic() + 2 * PATIENCE_S
-        while not fact():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.2)
+        eventually(fact, what, 2 * PATIENCE_S, 0.2)
 
     def test_every_series_is_on_the_page(self):
         there = scrape(self.cluster.clients[0]).names() | {"up"}
@@ -176,7 +174,7 @@ class ClusterTest(unittest.TestCase):
         alerts = {"SteleMembersDown", "SteleInsufficientMembers", "SteleNoLeader"}
         self.eventually(lambda: not prometheus.firing() & alerts, "no alert with all members up")
         for member in (1, 2):
-            self.cluster.kill_member(member)
+            self.cluster[member].end()
         self.eventually(lambda: alerts <= prometheus.firing(), "alerts fire")
 
 
