@@ -127,7 +127,8 @@ class MemberOutageTest(MembersTest):
         render = self.background("render", "render", "--prefix=app/", f"{template}:{rendered}")
         elect = self.background("elect", "elect", "boss", "second")
         render.wait_until("rendered", rendered.exists)
-        elect.wait_until("campaigned", lambda: healthy.count("boss") == 2)
+        # A write that is in flight when its member fails is not repeated.
+        elect.wait_until("campaigned", lambda: failing.count("boss") == 2)
         client = self.wire(failing)
         client.metadata = (("hasleader", "true"),)
         stream = client.watch(key=b"quiet")
