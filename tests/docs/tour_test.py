@@ -23,6 +23,7 @@ sys.path.insert(0, str(ROOT / "tests/process/harness/python"))
 from etcdctl_cluster import PATIENCE_S, READY, dying_with_parent  # noqa: E402
 from members import MembersTest  # noqa: E402
 from secure_members import free_address  # noqa: E402
+from waiting import eventually  # noqa: E402
 
 PRINTED_ADDRESSES = ["127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"]
 UNPACK_REFERENCES = """#!/bin/sh
@@ -89,10 +90,7 @@ class TourTest(MembersTest):
         self.wait_until(command, lambda: text in self.output(command))
 
     def wait_until(self, command, condition):
-        deadline = time.monotonic() + PATIENCE_S
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, f"{command}\n{self.output(command)}")
-            time.sleep(0.02)
+        eventually(condition, lambda: f"{command}\n{self.output(command)}", PATIENCE_S)
 
     def status(self):
         command = "stele status -w json"

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import unittest
 
+from build_options import require_fleet
 from fix_case import DECLARED, ROOT, FixCase, commands_in_the_sources, runs, starts_with
 from gateway_client import GatewayClient, b64
 from members import as_one_cluster, start_all
@@ -228,6 +229,7 @@ class SlowTest(FixCase):
     @runs("voter-silent", "stele cluster set --replace-after", "stele cluster hold --for 1h",
           "stele cluster hold --for 0", "stele reboot-lock status", "stele reboot-lock unlock")
     def test_each_obstacle_to_a_replacement(self):
+        require_fleet()  # for the reboot lock
         _, _, lost = self.cluster(3)
         self.succeed("stele cluster set --voters=3 --replace-after=1h")
         flags = self.invited_flags(self.await_fix("no-spare"))
