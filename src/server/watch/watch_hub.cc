@@ -179,7 +179,9 @@ bool WatchHub::HandleInputs() {
   if (inputs_.empty()) return false;
   const std::size_t end = std::min(inputs_.size(), next_input_ + options_.pass_inputs);
   while (next_input_ < end) {
+    const std::int64_t compacted = std::max<std::int64_t>(compact_revision_, 0);
     std::visit([this](auto& input) { Handle(input); }, inputs_[next_input_++]);
+    if (compact_revision_ > compacted) TellProgressAfterCompaction();
   }
   return true;
 }
@@ -398,6 +400,18 @@ void WatchHub::EndStream(WatchStream* stream, const absl::Status& status) {
 void WatchHub::ArmProgress(WatchStream* stream, absl::Time now) {
   stream->progress_at = now + options_.progress_interval * (1.0 + 0.1 * surroundings_.random());
   progress_due_.emplace(stream->progress_at, stream->id);
+}
+
+// A client that resumed a quiet watch from its last response would find that revision compacted.
+void WatchHub::TellProgressAfterCompaction() {
+  for (const auto& [due, stream_id] : progress_due_) {
+    WatchStream* const stream = table_.FindStream(stream_id);
+    for (const auto& [id, watcher] : stream->watchers) {
+      if (watcher->progress_notify && HasReached(*watcher) && HasRoom(stream)) {
+        WriteControl(stream, published_revision_, {.watch_id = id});
+      }
+    }
+  }
 }
 
 bool WatchHub::TellProgress() {

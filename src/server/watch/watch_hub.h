@@ -171,6 +171,7 @@ class WatchHub : public Pump {
   void EndDoneStreams();
   void ArmProgress(WatchStream* stream, absl::Time now);
   bool TellProgress();
+  void TellProgressAfterCompaction();
   bool HasReached(const Watcher& watcher) const;
   bool MayReadHistory();
 

@@ -202,6 +202,32 @@ class MemberOutageTest(MembersTest):
         self.cluster(leads=True)
         self.expect_clients_to_go_on(self.frozen(), None)
 
+    def test_a_quiet_watch_outlives_a_restart_just_after_a_compaction(self):
+        (member,) = self.bootstrap(1)
+        self.endpoints = f"--endpoints={member.address}"
+        member.fill("quiet", 1, "before")
+        watch = self.background("watch", "watch", "quiet/0", "--rev=1").wait_for_log("before")
+        member.call("kv/compaction", revision=member.fill("busy", 5))
+        member.stop()
+        member.start().fill("quiet", 1, "after")
+        watch.wait_for_log("\nafter\n")
+
+    def test_a_user_with_a_password_is_told_of_the_outage(self):
+        failing, healthy, _ = self.cluster(leads=False)
+        for words in "user add root:secret", "user grant-role root root", "auth enable":
+            self.assertEqual(self.stele(self.endpoints, *words.split()).returncode, 0)
+        with self.blocked_apply():
+            failing.wait_for_log("out of service")
+            # The test's own limit ends long before this timeout.
+            status = self.stele(self.endpoints, "--user=root:secret", "--command-timeout=10m",
+                                "status").stdout
+            self.assertRegex(status, r"\Adegraded, cannot lose a member\n")
+            self.assertIn(f"{failing.name} is out of service", status)
+            client = self.wire(failing)
+            token = healthy.call("auth/authenticate", name="root", password="secret")["token"]
+            client.metadata = (("token", token),)
+            self.assertEqual(failure_of(lambda: client.call("Lease", "LeaseLeases")), REFUSED)
+
     def expect_bounded_memory(self, fault):
         failing, healthy, _ = self.members
         client, process = self.wire(healthy), psutil.Process(failing.process.pid)
