@@ -54,6 +54,12 @@ bool CallAttempts::Retry(absl::Status* status) {
 
 bool CallAttempts::RetryAfterRefusal(absl::Status* status) {
   const bool is_first = refused_by_.insert(connection_.endpoint).second;
+  // These ask about the members as they are now, so waiting for one to return is of no use.
+  if ((kind_ == CallKind::kLocalRead || kind_ == CallKind::kSnapshot) &&
+      refused_by_.size() >= connections_.endpoint_count()) {
+    *status = At(OutOfServiceError(), connection_.endpoint);
+    return false;
+  }
   if (is_first && !limit_.IsOver()) return true;
   const absl::Duration pause = RetryPause(++pauses_);
   if (limit_.Left() >= pause + kLastAttemptMin) {

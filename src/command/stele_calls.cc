@@ -61,11 +61,11 @@ absl::StatusOr<stelepb::FollowResponse> Follow(const Caller& caller,
 }
 
 absl::StatusOr<stelepb::ReportResponse> Report(const Caller& caller) {
-  return CallStele(caller, &Stub::Report, stelepb::ReportRequest());
+  return CallStele(caller, &Stub::Report, stelepb::ReportRequest(), CallKind::kLocalRead);
 }
 
 absl::StatusOr<stelepb::ActivityResponse> Activity(const Caller& caller) {
-  return CallStele(caller, &Stub::Activity, stelepb::ActivityRequest());
+  return CallStele(caller, &Stub::Activity, stelepb::ActivityRequest(), CallKind::kLocalRead);
 }
 
 absl::StatusOr<etcdserverpb::RangeResponse> RangeArchive(
@@ -79,12 +79,12 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(
 }
 
 absl::StatusOr<stelepb::QuotasResponse> Quotas(const Caller& caller) {
-  return CallStele(caller, &Stub::Quotas, stelepb::QuotasRequest());
+  return CallStele(caller, &Stub::Quotas, stelepb::QuotasRequest(), CallKind::kLocalRead);
 }
 
 absl::StatusOr<stelepb::WatchersResponse> Watchers(const Caller& caller,
                                                    const stelepb::WatchersRequest& request) {
-  return CallStele(caller, &Stub::Watchers, request);
+  return CallStele(caller, &Stub::Watchers, request, CallKind::kLocalRead);
 }
 
 }  // namespace stele::client

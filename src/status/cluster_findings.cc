@@ -156,6 +156,10 @@ class Findings {
     if (member.endpoint.empty()) {
       Add("member-unstarted", NameOf(member), NameOf(member) + " was added but has never started",
           survey_.has_quorum ? "start it, or: " + remove : "start it");
+    } else if (member.refusal == Refusal::kOutOfService) {
+      Add("out-of-service", NameOf(member),
+          NameOf(member) + " is out of service, and so takes no login",
+          "its log names the cause; on its host: journalctl -u stele");
     } else if (IsConnectedToLeader(survey_, member)) {
       Add("member-unreachable", NameOf(member),
           absl::StrCat(NameOf(member), " is connected to the cluster but does not answer", where),

@@ -11,7 +11,7 @@
 namespace stele::status {
 
 // Why a member that is running did not serve this client.
-enum class Refusal : std::uint8_t { kNone, kLogin, kTls };
+enum class Refusal : std::uint8_t { kNone, kLogin, kTls, kOutOfService };
 
 struct MemberState {
   std::uint64_t id = 0;

@@ -12,9 +12,11 @@ namespace stele::status {
 namespace {
 
 bool Votes(const Survey& survey, const MemberState& member) {
-  if (member.is_learner) return false;
+  if (member.is_learner || member.refusal == Refusal::kOutOfService) return false;
   if (!member.report) return IsConnectedToLeader(survey, member);
   if (HasHungDisk(*member.report)) return false;
+  // It may still vote, but the cluster cannot rely on it to take entries.
+  if (survey.has_quorum && !member.report->out_of_service().empty()) return false;
   return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
 }
 
@@ -27,6 +29,11 @@ Verdict JudgeWithoutMembers(const Survey& survey) {
   if (survey.refusal == Refusal::kLogin) {
     return unavailable("access-refused", "the login was refused",
                        "give a valid user and password with --user; the cluster may be healthy");
+  }
+  if (survey.refusal == Refusal::kOutOfService) {
+    return unavailable("no-quorum", "the members that answer are out of service",
+                       "start the other members, and give all endpoints; for the cause, on a "
+                       "member's host: journalctl -u stele");
   }
   if (survey.refusal == Refusal::kTls) {
     return unavailable("access-refused", "the TLS handshake failed",
@@ -42,7 +49,9 @@ Verdict JudgeWithoutMembers(const Survey& survey) {
 std::string RoleOf(const Survey& survey, const MemberState& member) {
   if (!member.report) {
     if (member.endpoint.empty()) return "not started";
-    return IsConnectedToLeader(survey, member) ? "unreachable" : "down";
+    const bool runs =
+        member.refusal == Refusal::kOutOfService || IsConnectedToLeader(survey, member);
+    return runs ? "unreachable" : "down";
   }
   if (member.is_learner) return SparesOf(survey) == nullptr ? "learner" : "spare";
   if (member.report->leader() == 0) return "no leader";
@@ -75,6 +84,14 @@ Verdict Judge(const Survey& survey, absl::Time now) {
     verdict.health = Health::kUnavailable;
     verdict.headline = "unavailable, requests cannot be passed on to the followed cluster";
     return verdict;
+  }
+  if (voting < majority) {
+    verdict.findings.insert(
+        verdict.findings.begin(),
+        Found("no-quorum", "",
+              absl::StrCat("only ", voting, " of ", voters,
+                           " voters are in service, so writes may fail although reads work"),
+              "start or repair the others"));
   }
   const bool has_problem = std::ranges::any_of(verdict.findings, &Finding::is_problem);
   verdict.health = has_problem ? Health::kDegraded : Health::kHealthy;

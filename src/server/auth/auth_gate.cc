@@ -6,6 +6,7 @@
 #include "absl/strings/string_view.h"
 #include "proto/rpc.pb.h"
 #include "src/storage/auth/auth_errors.h"
+#include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {
 namespace {
@@ -48,6 +49,12 @@ void AuthGate::Check(const std::string& path, const std::shared_ptr<Call>& call,
   const MethodRow* const row = FindMethodRow(path);
   const Verdict verdict = Judge(row, *call, request, *reader_->Serializable());
   const bool is_final = verdict.status.ok() || !verdict.may_be_stale || IsSerializable(request);
+  // Another member may know the token or the permission.
+  const bool needs_cluster =
+      !is_final || (verdict.may_be_stale && absl::IsUnauthenticated(verdict.status));
+  if (needs_cluster && options_.facts != nullptr && options_.facts->service().refuses_requests()) {
+    return done(storage::NotServingError());
+  }
   if (is_final) return done(verdict.status);
   reader_->Linearizable([this, row, call, &request,
                          done = std::move(done)](absl::StatusOr<Reader::View> view) mutable {

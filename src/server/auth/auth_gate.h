@@ -25,6 +25,7 @@ class AuthGate final : public CallGuard {
   struct Options {
     // A certificate's common name is a user's name, if no token was sent (--client-cert-auth).
     bool trust_common_names = false;
+    const NodeFacts* facts = nullptr;  // null if the member is never out of service
   };
 
   // All outlive the gate. `signer` is null where tokens are simple.

@@ -28,6 +28,9 @@ absl::Status AwaitSetting(const BlockingReplica& replica, const stelepb::Setting
 }  // namespace
 
 absl::StatusOr<Reader::View> BlockingReplica::Read() const {
+  if (const ServiceState state = facts->service(); state.refuses_requests()) {
+    return absl::UnavailableError(OutageText(state.outage));
+  }
   return AwaitResult<absl::StatusOr<Reader::View>>(
       host, [this](auto deliver) { reader->Linearizable(std::move(deliver)); });
 }

@@ -171,6 +171,7 @@ void Security::MakeAuth(Replica* replica) {
                                          replica_->at_start().last.index);
   AuthGate::Options options;
   options.trust_common_names = options_.client_cert_auth;
+  options.facts = replica_;
   gate_keeper_ =
       std::make_unique<AuthGate>(options, &replica_->reads(), tokens_.get(), token_signer_.get());
   gate_keeper_->OnAuthState(replica_->View()->auth());

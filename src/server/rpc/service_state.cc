@@ -14,8 +14,8 @@ constexpr int kOutageAfter = 5;
 // A hung WAL delays no client until the member ignores its peers, after ten. The requests in flight
 // must finish before that.
 constexpr int kWalOutageAfter = 9;
-// For an apply that is not blocked. A large delete delays all members alike.
-constexpr int kStoreLagMax = 30;
+// For an apply that seems busy. By then, requests time out whatever the cause is.
+constexpr int kStoreLagMax = 10;
 constexpr int kLagToReturn = 2;
 
 Outage OutageOf(const ServiceState& before, const ServiceSigns& signs, absl::Duration unit) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/cluster.pb.h"
+#include "src/client/retry.h"
 #include "src/command/session.h"
 #include "src/pki/setting_names.h"
 #include "src/status/protection_findings.h"
@@ -32,6 +33,7 @@ stelepb::ReportResponse ReportOfStatus(const etcdserverpb::StatusResponse& statu
 }
 
 Refusal RefusalOf(const absl::Status& status) {
+  if (status.message() == client::OutOfServiceError().message()) return Refusal::kOutOfService;
   if (absl::StartsWith(status.message(), "TLS handshake")) return Refusal::kTls;
   // etcd reports a wrong password and a missing user as invalid arguments.
   const bool is_login = absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status) ||
@@ -71,6 +73,7 @@ MemberState AskMember(const client::Caller& caller, const std::string& endpoint)
   } else {
     member.error = cli::ShortReason(report.status());
     member.refusal = RefusalOf(report.status());
+    if (member.refusal == Refusal::kOutOfService) member.error = "out of service";
   }
   return member;
 }
@@ -227,6 +230,7 @@ Survey Surveyor::Run() {
       state.endpoint = member.clienturls(0);
       const auto tried = std::ranges::find(asked, state.endpoint, &MemberState::endpoint);
       state.error = tried->report ? "another member answers there" : tried->error;
+      state.refusal = tried->refusal;
     }
     state.id = member.id();
     state.name = member.name();

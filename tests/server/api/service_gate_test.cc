@@ -23,7 +23,7 @@ TEST(ServiceStateTest, EachLastingCauseIsAnOutage) {
   EXPECT_EQ(OutageAt({.apply_blocked = Seconds(5)}), Outage::kApply);
   EXPECT_EQ(OutageAt(LeaderlessFor(Seconds(5))), Outage::kNoLeader);
   EXPECT_EQ(OutageAt({.log_lag = Seconds(5)}), Outage::kBehind);
-  EXPECT_EQ(OutageAt({.store_lag = Seconds(30)}), Outage::kBehind);
+  EXPECT_EQ(OutageAt({.store_lag = Seconds(10)}), Outage::kBehind);
   EXPECT_EQ(DecideService({}, {.no_source = Seconds(5)}, Seconds(1)),
             (ServiceState{Outage::kNoSource, Outage::kNoSource, true}));
 }
@@ -31,7 +31,7 @@ TEST(ServiceStateTest, EachLastingCauseIsAnOutage) {
 TEST(ServiceStateTest, AnElectionASlowSyncAndALargeDeleteAreNone) {
   EXPECT_EQ(OutageAt(LeaderlessFor(Seconds(4)), Outage::kNone, Seconds(0.1)), Outage::kNone);
   EXPECT_EQ(OutageAt(LeaderlessFor(Seconds(20)), Outage::kNone, Seconds(5)), Outage::kNone);
-  EXPECT_EQ(DecideService({}, {.wal_job = Seconds(8), .store_lag = Seconds(20)}, Seconds(1)),
+  EXPECT_EQ(DecideService({}, {.wal_job = Seconds(8), .store_lag = Seconds(9)}, Seconds(1)),
             ServiceState());
 }
 

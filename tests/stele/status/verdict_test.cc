@@ -105,7 +105,10 @@ TEST_F(VerdictTest, NamesStayText) {
 
 TEST_F(VerdictTest, ReportsAnOutageAndUnconfirmedData) {
   Second().set_out_of_service("a cause");
-  Expect("degraded, can lose 1 member", "m2 is out of service: a cause");
+  Expect("degraded, cannot lose a member", "m2 is out of service: a cause");
+  Survey worse = survey_;
+  worse.members[2].report.reset();
+  EXPECT_EQ(Judge(worse, now_).findings.at(0).kind, "no-quorum");
   Second().clear_out_of_service();
   Second().set_unconfirmed_checks(60);
   Expect("degraded, can lose 1 member", "no majority has confirmed the data of m2");
