@@ -136,6 +136,10 @@ void Protection::Warn(const storage::ReadView& view) {
     spdlog::warn(
         "the cluster is not protected by managed TLS until all members have been restarted with "
         "--adopt; `stele status` names those that are left");
+  } else if (LacksProtection(view, is_managed) && !storage::ServesAlone(view.follow().plan())) {
+    spdlog::warn(
+        "authentication is off, as in the followed cluster, so every client certificate can do "
+        "anything");
   } else if (LacksProtection(view, is_managed)) {
     spdlog::warn(
         "authentication is off although the cluster was started with --init, so every client "
