@@ -65,6 +65,19 @@ tests:
   - eval_time: 80m
     alertname: SteleInsufficientMembers
     exp_alerts: []
+- name: SteleInsufficientMembers, when the lost target is no voter
+  interval: 1m
+  input_series:
+  - series: up{instance="a:2379",job="stele"}
+    values: 1x20
+  - series: up{instance="b:2379",job="stele"}
+    values: '0x20'
+  - series: etcd_server_has_leader{instance="a:2379",job="stele"}
+    values: 1x20
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SteleInsufficientMembers
+    exp_alerts: []
 - name: SteleNoLeader, with its cause
   interval: 1m
   input_series:

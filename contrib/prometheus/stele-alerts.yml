@@ -15,6 +15,7 @@ groups:
         expr: >-
           sum by (job) (up{job=~".*(stele|etcd).*"} == bool 1)
           < ((count by (job) (up{job=~".*(stele|etcd).*"}) + 1) / 2)
+          unless max by (job) (etcd_server_has_leader) == 1
         for: 1m
         labels:
           severity: critical

@@ -112,7 +112,8 @@ absl::Status BlockingConnection::StartTls(const TlsFiles& tls, const std::string
   // An HTTP server waits for the end of a request line, or closes the connection.
   if (BIO_number_read(SSL_get_rbio(ssl_.get())) == 0) {
     return absl::UnauthenticatedError(
-        "the server sent nothing; it is stalled, or does not use TLS on this port");
+        "the server sent nothing; it is stalled, waits for a quorum, or does not use TLS on this "
+        "port");
   }
   return check.verdict.ok() ? failure : check.verdict;
 }

@@ -76,6 +76,9 @@ std::string CauseOf(const std::shared_ptr<grpc::Channel>& channel) {
   return failed.error_message();
 }
 
+constexpr char kTlsAdvice[] =
+    " (the server may require TLS; after `steled --init`, run `. DATA_DIR/pki/root/env`)";
+
 // Why TLS with a server that accepts connections fails; empty if it does not. gRPC reports little
 // more than a closed socket, so this makes a handshake of its own.
 std::string TlsCauseOf(const Endpoint& endpoint, const TlsFiles& tls) {
@@ -286,7 +289,10 @@ absl::Status Connections::ConnectFailure() const {
                             !absl::StrContains(chain, "DNS resolution failed");
     const std::string tls_cause = may_be_tls ? TlsCauseOf(endpoint, *tls_) : "";
     if (tls_cause.empty()) {
-      unreachable.push_back(absl::StrCat(endpoint.text, ": ", cause));
+      const bool may_need_tls = !UsesTls(options_.tls, endpoint) &&
+                                (cause == "Socket closed" || cause == "Connection reset by peer");
+      unreachable.push_back(
+          absl::StrCat(endpoint.text, ": ", cause, may_need_tls ? kTlsAdvice : ""));
     } else {
       problems.push_back(
           absl::StrCat("TLS handshake with ", endpoint.text, " failed: ", tls_cause));

@@ -139,7 +139,7 @@ class Findings {
     if (alarm.alarm() == etcdserverpb::NOSPACE) {
       Add("nospace-alarm", name,
           absl::StrCat("writes are rejected: ", name, " has reached its quota (NOSPACE)"),
-          MakeRoom() + " && stele alarm disarm");
+          MakeRoom() + "; stele alarm disarm");
     } else {
       Add("corrupt-alarm", name,
           absl::StrCat("writes are rejected: the data of ", name, " differs (CORRUPT)"),
@@ -163,7 +163,8 @@ class Findings {
     } else if (IsConnectedToLeader(survey_, member)) {
       Add("member-unreachable", NameOf(member),
           absl::StrCat(NameOf(member), " is connected to the cluster but does not answer", where),
-          "name an address that this host can reach with --endpoints");
+          "its own problems are not shown; name an address that this host can reach with "
+          "--endpoints");
     } else if (absl::StrContains(error, "user name is empty")) {
       Add("access-refused", NameOf(member),
           absl::StrCat(NameOf(member), " runs, but wants a login", where),

@@ -41,7 +41,8 @@ Verdict JudgeWithoutMembers(const Survey& survey) {
   }
   return unavailable(
       "no-answer", "no member answers",
-      "check --endpoints and your credentials; on a member's host: systemctl status stele");
+      "check --endpoints and your credentials, and start a majority, because a member that starts "
+      "answers only then; on a member's host: systemctl status stele");
 }
 
 }  // namespace
@@ -75,7 +76,8 @@ Verdict Judge(const Survey& survey, absl::Time now) {
         Found("no-quorum", "", "the cluster cannot commit writes",
               voting >= majority
                   ? "check the network between the members; on their hosts: journalctl -u stele"
-                  : "start the other members; only if they are permanently lost: steled "
+                  : "start the other members; only if they are permanently lost, stop one survivor "
+                    "and add a flag to its usual ones for one start: steled FLAGS "
                     "--force-new-cluster (membership.md)"));
     return verdict;
   }

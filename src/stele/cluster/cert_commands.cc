@@ -79,8 +79,11 @@ class IssueCommand {
                      "\nUse it with:   . ", pki::ShellWord(files_.environment()),
                      "\nRenew it with: stele cert renew ", pki::ShellWord(files_.directory), "\n"));
     if (roles->empty()) {
-      cli::Warn(absl::StrCat(user, " has no role yet: run `stele user grant-role ",
-                             pki::ShellWord(user), " ROLE`"));
+      cli::Warn(
+          absl::StrCat(user,
+                       " has no role yet: run `stele role add ROLE`, `stele role grant-permission "
+                       "ROLE readwrite --prefix PREFIX` and `stele user grant-role ",
+                       pki::ShellWord(user), " ROLE`"));
     }
     if (const auto auth = caller.client->AuthStatus(caller.options);
         auth.ok() && !auth->enabled()) {

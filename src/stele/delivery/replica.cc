@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "src/client/boot_time.h"
 #include "src/stele/delivery/rollout_store.h"
+#include "src/stele/supervisor/grant_advice.h"
 #include "src/stele/supervisor/queue_claim.h"
 #include "src/stele/values/secrets.h"
 
@@ -77,8 +78,10 @@ absl::StatusOr<Snapshot> Replica::Start() {
     }
   }
   if (!record_.failure().ok()) {
-    return absl::PermissionDeniedError("the user needs permission to write the prefix " +
-                                       RolloutPrefix(options_.rollout));
+    const std::string prefix = RolloutPrefix(options_.rollout);
+    return supervisor::WithGrantAdvice(
+        absl::PermissionDeniedError("the user needs permission to write the prefix " + prefix),
+        "readwrite", prefix);
   }
   JoinRoster();
   Log(absl::StrCat("replica ", id_, " starts with revision ", running_.revision));

@@ -109,7 +109,7 @@ class RolloutWait {
     if (!result.ok()) {
       return cli::Failure(cli::kExitError,
                           "the rollout failed, and the store still has the change; correct the "
-                          "keys, or use `stele undo`");
+                          "keys, or use `stele undo` with the revision of the change");
     }
     if (!reports.empty() && reports.size() == seen_.size()) return result;
     return cli::Failure(cli::kExitError,

@@ -8,6 +8,7 @@
 #include "src/stele/delivery/layers.h"
 #include "src/stele/history/key_diff.h"
 #include "src/stele/status/queues.h"
+#include "src/stele/supervisor/grant_advice.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {
@@ -45,8 +46,10 @@ absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const st
                             kv->version(), kv->lease()});
   }
   if (absl::IsPermissionDenied(reader.status())) {
-    return absl::PermissionDeniedError("the user needs permission to read the prefix " +
-                                       text::Quoted(prefix));
+    return supervisor::WithGrantAdvice(
+        absl::PermissionDeniedError("the user needs permission to read the prefix " +
+                                    text::Quoted(prefix)),
+        "read", prefix);
   }
   if (!reader.status().ok()) return reader.status();
   keys.revision = reader.revision();

@@ -9,6 +9,7 @@
 #include "src/command/go_text.h"
 #include "src/command/interrupt.h"
 #include "src/stele/etcd/kv_requests.h"
+#include "src/stele/supervisor/grant_advice.h"
 #include "src/stele/supervisor/queue_claim.h"
 #include "src/stele/supervisor/supervisor.h"
 #include "src/text/time_text.h"
@@ -99,7 +100,8 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
       if (flags.options.policy.role == supervisor::Role::kElect) return absl::OkStatus();
       return Failure(kExitError, "context canceled");
     case supervisor::Cause::kNotAcquired:
-      return CallFailure(session, outcome.status);
+      return CallFailure(session,
+                         supervisor::WithGrantAdvice(outcome.status, "readwrite", name + "/"));
     case supervisor::Cause::kLost:
       return Failure(kExitError, loss);
     default:
@@ -132,7 +134,9 @@ absl::Status Listen(Session& session, const std::string& name) {
   while (true) {
     auto leader = observer.Next();
     if (!leader.ok()) {
-      return interrupt.raised() ? absl::OkStatus() : CallFailure(session, leader.status());
+      return interrupt.raised() ? absl::OkStatus()
+                                : CallFailure(session, supervisor::WithGrantAdvice(
+                                                           leader.status(), "read", name + "/"));
     }
     etcdserverpb::RangeResponse shown;
     *shown.mutable_header() = leader->header;

@@ -114,9 +114,11 @@ std::string HelpOfGroup(const std::string& group, const std::vector<Command>& co
   for (const Command& command : commands) {
     if (absl::StartsWith(command.path, absl::StrCat(group, " "))) text += SummaryLine(command);
   }
-  absl::StrAppend(&text, "\nFlags of every command (also STELE_ENDPOINTS and so on in the ",
-                  "environment):\n", FlagLines(global),
-                  "\n`stele help <command>` shows a command's own flags and examples.\n");
+  absl::StrAppend(
+      &text, "\nFlags of every command (also STELE_ENDPOINTS and so on in the ", "environment):\n",
+      FlagLines(global),
+      "\nFor a cluster made with `steled --init`, `. DATA_DIR/pki/root/env` sets them.\n"
+      "`stele help <command>` shows a command's own flags and examples.\n");
   return text;
 }
 

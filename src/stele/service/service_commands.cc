@@ -14,6 +14,7 @@
 #include "src/discovery/service.h"
 #include "src/records/client_calls.h"
 #include "src/stele/service/commands.h"
+#include "src/stele/supervisor/grant_advice.h"
 #include "src/stele/supervisor/leased_key.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/supervisor.h"
@@ -87,7 +88,9 @@ absl::StatusOr<Changes> ReadServices(cli::Session& session, const std::string& d
   const auto client = session.client();
   if (!client.ok()) return client.status();
   absl::StatusOr<Changes> snapshot = ReadSnapshot(**client, ServicePrefix(domain));
-  return snapshot.ok() ? snapshot : cli::CallFailure(session, snapshot.status());
+  if (snapshot.ok()) return snapshot;
+  return cli::CallFailure(
+      session, supervisor::WithGrantAdvice(snapshot.status(), "read", ServicePrefix(domain)));
 }
 
 absl::Status ListServices(const ServiceFlags& flags, cli::Session& session,
@@ -234,8 +237,10 @@ absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
   if (outcome.cause == supervisor::Cause::kCancelled && !options.command.empty()) {
     return cli::Failure(cli::kExitInterrupted, "interrupted before the command ran");
   }
-  const bool is_refused = outcome.cause == supervisor::Cause::kNotAcquired;
-  return is_refused ? cli::CallFailure(session, outcome.status) : outcome.status;
+  if (outcome.cause != supervisor::Cause::kNotAcquired) return outcome.status;
+  const std::string prefix = ServiceKey(flags.domain, record->service(), "");
+  return cli::CallFailure(session,
+                          supervisor::WithGrantAdvice(outcome.status, "readwrite", prefix));
 }
 
 std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(const ServiceFlags&,

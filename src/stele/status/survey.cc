@@ -34,6 +34,8 @@ stelepb::ReportResponse ReportOfStatus(const etcdserverpb::StatusResponse& statu
 
 Refusal RefusalOf(const absl::Status& status) {
   if (status.message() == client::OutOfServiceError().message()) return Refusal::kOutOfService;
+  // A member that waits for a quorum at its start accepts connections and stays silent.
+  if (absl::StrContains(status.message(), "the server sent nothing")) return Refusal::kNone;
   if (absl::StartsWith(status.message(), "TLS handshake")) return Refusal::kTls;
   // etcd reports a wrong password and a missing user as invalid arguments.
   const bool is_login = absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status) ||

@@ -15,7 +15,7 @@ from secure_members import SecureMember, SecureTest, variables_in
 from waiting import PATIENCE_S, eventually
 
 EXPORTED = {name for name, _, finder in KINDS if finder == "Member"}
-COMMAND = re.compile(r"\bsteled? [a-z-].*?(?= *(?:[;,`(]|&&|\. | and | with |$))")
+COMMAND = re.compile(r"\bsteled? [A-Za-z-].*?(?= *(?:[;,`(]|&&|\. | and | with |$))")
 DECLARED = set()  # each kind with the start of a command that some test runs for it
 
 

@@ -64,6 +64,15 @@ class StoreTest(FixCase):
             self.assertTrue(put_noise(self.first))
             self.await_end("nospace-alarm")
 
+    @runs("nospace-alarm", "stele alarm disarm")
+    def test_the_alarm_while_a_member_is_down(self):
+        self.first, _, down = sorted(self.plain(3), key=lambda member: not member.leads())
+        down.end()
+        self.first.call("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE", memberID="7")
+        fix = self.await_fix("nospace-alarm")
+        self.succeed(fix[fix.index(self.take(fix)[0]):])
+        self.await_end("nospace-alarm")
+
     @runs("quota-refusing", "stele quota list", "stele quota set")
     def test_a_quota_refuses(self):
         self.plain()
@@ -106,7 +115,7 @@ class StoreTest(FixCase):
 
 class MembershipTest(FixCase):
     @runs("member-down", "stele member remove")
-    @runs("no-quorum", "steled --force-new-cluster")
+    @runs("no-quorum", "steled FLAGS --force-new-cluster")
     def test_members_are_lost_in_turn(self):
         first, second, third = sorted(self.plain(3), key=lambda member: not member.leads())
         self.first = first
@@ -114,7 +123,7 @@ class MembershipTest(FixCase):
         self.follow(self.await_fix("member-down"))
         self.await_end("member-down")
         second.end()
-        (command,) = self.take(self.await_fix("no-quorum"))
+        (command,) = self.take(self.await_fix("no-quorum"), FLAGS="")
         first.stop()
         first.start(*command.split()[1:]).ready()
         self.await_end("no-quorum")
