@@ -146,8 +146,9 @@ class PowerCutHistory {
     raft::Term term;
     const raft::LogReadStatus read = (*log)->TermAt({noted.index()}, &term);
     const bool has_entry = read == raft::LogReadStatus::kOk;
-    if (read == raft::LogReadStatus::kCompacted || (has_entry && term.value == noted.term()))
+    if (read == raft::LogReadStatus::kCompacted || (has_entry && term.value == noted.term())) {
       return;
+    }
     ++tally_[has_entry ? "boot records that name a replaced entry" : "boot records beyond the WAL"];
     if (allows_early_records_ && !has_entry && random_.Chance(0.3)) {
       ++tally_["quarantines that release 0.4.0 has begun"];
