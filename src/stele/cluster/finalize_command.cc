@@ -54,9 +54,9 @@ class FinalizeCommand {
                           "the cluster is not finalized; check the members' versions with `stele "
                           "status`, and try again");
     }
-    cli::Session::Write(absl::StrCat("The cluster is finalized for Stele ",
-                                     text::Printable(report->version()),
-                                     ". Earlier releases cannot open its data.\n"));
+    cli::Session::Write(
+        absl::StrCat("The cluster is finalized for Stele ", text::Printable(report->version()),
+                     ". Release ", kPreviousRelease, " and earlier ones cannot open its data.\n"));
     return absl::OkStatus();
   }
 
