@@ -242,6 +242,9 @@ absl::StatusOr<std::vector<std::string>> EndpointsToAsk(Session& session, bool w
 }
 
 std::string ShortReason(const absl::Status& status) {
+  if (status.message() == client::OutOfServiceError().message()) {
+    return "context deadline exceeded: the member is out of service";
+  }
   if (absl::IsDeadlineExceeded(status)) return "context deadline exceeded";
   return std::string(status.message());
 }

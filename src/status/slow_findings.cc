@@ -140,7 +140,7 @@ void AddNetworkFindings(const Survey& survey, std::vector<Finding>* findings) {
 
 bool HasHungDisk(const stelepb::ReportResponse& report) {
   return report.timings().wal_pending_us() >=
-         (report.leader() == 0 ? kFailingAfterUs : kHungSyncUs);
+         (report.leader() == 0 || !report.out_of_service().empty() ? kFailingAfterUs : kHungSyncUs);
 }
 
 std::vector<Finding> SlowFindings(const Survey& survey) {

@@ -20,6 +20,18 @@ bool Votes(const Survey& survey, const MemberState& member) {
   return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
 }
 
+const char* QuorumFix(const Survey& survey, std::ptrdiff_t missing_voters) {
+  if (missing_voters <= 0) {
+    return "check the network between the members; on their hosts: journalctl -u stele";
+  }
+  const auto hung = std::ranges::count_if(survey.members, [](const MemberState& member) {
+    return !member.is_learner && member.report && HasHungDisk(*member.report);
+  });
+  if (hung >= missing_voters) return "repair the disks that are named below";
+  return "start the other members; only if they are permanently lost, stop one survivor and add a "
+         "flag to its usual ones for one start: steled FLAGS --force-new-cluster (membership.md)";
+}
+
 Verdict JudgeWithoutMembers(const Survey& survey) {
   const auto unavailable = [&survey](Kind kind, const std::string& cause, const std::string& fix) {
     return Verdict{.health = Health::kUnavailable,
@@ -71,14 +83,9 @@ Verdict Judge(const Survey& survey, absl::Time now) {
     verdict.health = Health::kUnavailable;
     verdict.headline = absl::StrCat("unavailable, no quorum (", voting, " of ", voters,
                                     " members are up, ", majority, " needed)");
-    verdict.findings.insert(
-        verdict.findings.begin(),
-        Found("no-quorum", "", "the cluster cannot commit writes",
-              voting >= majority
-                  ? "check the network between the members; on their hosts: journalctl -u stele"
-                  : "start the other members; only if they are permanently lost, stop one survivor "
-                    "and add a flag to its usual ones for one start: steled FLAGS "
-                    "--force-new-cluster (membership.md)"));
+    verdict.findings.insert(verdict.findings.begin(),
+                            Found("no-quorum", "", "the cluster cannot commit writes",
+                                  QuorumFix(survey, majority - voting)));
     return verdict;
   }
   verdict.can_lose = static_cast<int>(std::max<std::ptrdiff_t>(0, voting - majority));

@@ -114,5 +114,15 @@ TEST_F(VerdictTest, ReportsAnOutageAndUnconfirmedData) {
   Expect("degraded, can lose 1 member", "no majority has confirmed the data of m2");
 }
 
+TEST_F(VerdictTest, BlamesTheDiskOfASingleMemberThatHangs) {
+  survey_.has_quorum = false;
+  survey_.members.resize(1);
+  survey_.members[0].report->set_out_of_service("a cause");
+  survey_.members[0].report->mutable_timings()->set_wal_pending_us(9'000'000);
+  const Verdict verdict = Judge(survey_, now_);
+  EXPECT_THAT(verdict.findings.at(0).fix, ::testing::HasSubstr("disks"));
+  EXPECT_EQ(verdict.findings.at(1).kind, "disk-hung");
+}
+
 }  // namespace
 }  // namespace stele::status
