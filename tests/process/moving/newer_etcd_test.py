@@ -32,11 +32,16 @@ class DirectoryTest(MovingTest):
             2, ["--snapshot-count=10", "--strict-reconfig-check=false", *LAGGING_DATABASE])
         first = members[0]
 
-        def add_learner(port):
-            return first.call("Cluster", "MemberAdd", peerURLs=[f"http://127.0.0.1:{port}"],
-                              isLearner=True).member.ID
+        def change(method, **fields):
+            # etcd drops a change that comes before its leader has finished with the last one.
+            first.put(b"between changes")
+            return first.call("Cluster", method, **fields)
 
-        first.call("Cluster", "MemberRemove", ID=add_learner(1))
+        def add_learner(port):
+            return change("MemberAdd", peerURLs=[f"http://127.0.0.1:{port}"],
+                          isLearner=True).member.ID
+
+        change("MemberRemove", ID=add_learner(1))
         learner = add_learner(2)
         # The branch is not taken, so only the WAL grows.
         while any(len(wal_files(member)) < 2 for member in members):
