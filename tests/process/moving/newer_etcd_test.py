@@ -34,7 +34,7 @@ class DirectoryTest(MovingTest):
 
         def change(method, **fields):
             # etcd drops a change that comes before its leader has finished with the last one.
-            first.put(b"between changes")
+            first.call("KV", "Range", key=b"k")
             return first.call("Cluster", method, **fields)
 
         def add_learner(port):
