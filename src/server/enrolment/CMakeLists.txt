@@ -1,6 +1,6 @@
 # --init and --join: the member's own certificates, the join port, and the rotation of CAs.
 stele_library(stele_enrolment
-  SOURCES authority_sync.cc blocking_replica.cc initial_auth.cc join_service.cc member_pki.cc
+  SOURCES authority_sync.cc initial_auth.cc join_service.cc member_pki.cc
           adoption.cc former_flags.cc join_calls.cc obtain_authorities.cc protection.cc
           rotation.cc secure_start.cc used_directory.cc
   LIBS stele_pki stele_recovery)

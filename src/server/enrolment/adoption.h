@@ -3,7 +3,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "src/server/enrolment/blocking_replica.h"
+#include "src/server/replication/blocking_replica.h"
 
 namespace stele::server {
 

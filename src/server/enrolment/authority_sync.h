@@ -9,9 +9,9 @@
 #include "absl/time/time.h"
 #include "src/pki/authorities.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/enrolment/blocking_replica.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/peer/peer_network.h"
+#include "src/server/replication/blocking_replica.h"
 
 namespace stele::server {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/server/enrolment/blocking_replica.h"
+#include "src/server/replication/blocking_replica.h"
 
 namespace stele::server {
 

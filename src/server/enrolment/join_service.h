@@ -7,8 +7,8 @@
 #include "absl/status/statusor.h"
 #include "proto/cluster.pb.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/enrolment/blocking_replica.h"
 #include "src/server/enrolment/member_pki.h"
+#include "src/server/replication/blocking_replica.h"
 #include "src/server/runtime/task_pump.h"
 #include "src/server/runtime/thread_runner.h"
 

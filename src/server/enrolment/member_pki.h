@@ -19,7 +19,7 @@
 #include "proto/cluster.pb.h"
 #include "src/pki/address.h"
 #include "src/pki/certificate.h"
-#include "src/server/enrolment/repeating_task.h"
+#include "src/server/runtime/repeating_task.h"
 
 namespace stele::server {
 

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "src/server/enrolment/blocking_replica.h"
 #include "src/server/enrolment/member_pki.h"
-#include "src/server/enrolment/repeating_task.h"
+#include "src/server/replication/blocking_replica.h"
+#include "src/server/runtime/repeating_task.h"
 
 namespace stele::server {
 

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "src/server/enrolment/blocking_replica.h"
 #include "src/server/follow/board.h"
 #include "src/server/follow/source.h"
 #include "src/server/follow/view_waits.h"
+#include "src/server/replication/blocking_replica.h"
 
 namespace stele::server {
 

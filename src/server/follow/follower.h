@@ -9,7 +9,6 @@
 #include <mutex>
 #include <vector>
 
-#include "src/server/enrolment/repeating_task.h"
 #include "src/server/follow/follow_member.h"
 #include "src/server/follow/forwarder.h"
 #include "src/server/follow/shipper.h"
@@ -17,6 +16,7 @@
 #include "src/server/follow/source_leases.h"
 #include "src/server/follow/source_poll.h"
 #include "src/server/follow/switchover.h"
+#include "src/server/runtime/repeating_task.h"
 
 namespace stele::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/enrolment/blocking_replica.h"
+#include "src/server/replication/blocking_replica.h"
 
 #include <algorithm>
 
