@@ -14,7 +14,7 @@
 #include "src/server/rpc/headers.h"
 #include "src/server/rpc/parse_request.h"
 #include "src/storage/auth/auth_errors.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {

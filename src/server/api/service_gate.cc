@@ -4,7 +4,7 @@
 #include "proto/rpc.pb.h"
 #include "proto/stele.pb.h"
 #include "src/server/api/validate.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -6,7 +6,7 @@
 #include "absl/strings/string_view.h"
 #include "proto/rpc.pb.h"
 #include "src/storage/auth/auth_errors.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -12,7 +12,7 @@
 #include "src/raft/raft_log.h"
 #include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/errors.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 namespace {

@@ -1,6 +1,6 @@
 #include "src/server/rpc/errors.h"
 
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 

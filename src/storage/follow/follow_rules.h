@@ -22,11 +22,6 @@ inline bool HasReadableKeys(const stelepb::FollowState& state) {
   return !state.copy().is_missing() && !state.copy().has_load();
 }
 
-// The request had no effect. With this text, Go's client tries another endpoint, even for a write.
-inline absl::Status NotServingError() {
-  return absl::UnavailableError("there is no connection available");
-}
-
 inline absl::Status IncompleteCopyError() {
   return absl::FailedPreconditionError(
       "stele: the copy of the followed cluster is not complete; see `stele follow status`");

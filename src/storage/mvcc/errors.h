@@ -22,4 +22,9 @@ absl::Status NoSpaceError();
 absl::Status TxnAnswerTooLargeError();  // ours: etcd has no bound
 absl::Status CorruptError();
 
+// The request had no effect. With this text, Go's client tries another endpoint, even for a write.
+inline absl::Status NotServingError() {
+  return absl::UnavailableError("there is no connection available");
+}
+
 }  // namespace stele::storage

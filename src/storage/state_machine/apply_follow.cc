@@ -6,6 +6,7 @@
 #include "src/base/quota_names.h"
 #include "src/storage/follow/follow_rules.h"
 #include "src/storage/follow/piece_loader.h"
+#include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/apply_pass.h"
 
 namespace stele::storage {
