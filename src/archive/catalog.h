@@ -49,6 +49,9 @@ struct Point {
   enum class Kind : std::uint8_t { kLatest, kRevision, kTime, kIndex };
   Kind kind = Kind::kLatest;
   std::int64_t value = 0;
+  // A following cluster skips revisions when it loads a snapshot. With this, replay ends after such
+  // a load if the snapshot has the revision's change, and otherwise before it.
+  bool is_for_history = false;
 };
 
 // Names are relative to the archive's folder.

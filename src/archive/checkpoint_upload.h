@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@ struct LocalCheckpoint {
   Checkpoint checkpoint;
   storage::StateDigest digest;
   std::vector<std::string> members;
+  std::optional<std::int64_t> confirmed_ms;  // of a following cluster (source_time.h)
 };
 
 // The chunks of table files that were read before, by file name. Valid for one store only.

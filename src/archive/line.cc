@@ -26,6 +26,7 @@ absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point, Li
   }
   const bool is_revision = point.kind == Point::Kind::kRevision;
   const bool lists = purpose == Line::Purpose::kListChanges;
+  point.is_for_history = lists && is_revision;
   // A checkpoint has the history since its own last compaction.
   for (const Checkpoint& checkpoint : catalog.checkpoints) {
     if (is_revision && purpose != Line::Purpose::kRestore &&

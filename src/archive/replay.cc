@@ -36,10 +36,24 @@ EntryHead HeadOf(const raft::Entry& entry, std::int64_t closed_ms) {
   return {std::min(head.time_ms(), closed_ms), head.apply_rule()};
 }
 
+// Whether the entry begins to load a snapshot in which the revision is compacted.
+bool SkipsHistoryOf(std::int64_t revision, const raft::Entry& entry) {
+  constexpr std::size_t kLoadBytesMax = 128;
+  const std::string_view data = entry.data.view();
+  stelepb::Command command;
+  return entry.type == raft::EntryType::kNormal && data.size() <= kLoadBytesMax &&
+         command.ParseFromArray(data.data(), static_cast<int>(data.size())) &&
+         command.follow().load().from_revision() > 1 &&
+         command.follow().load().compact_revision() >= revision;
+}
+
 // How many of the entries can be applied without passing the point.
 std::size_t CountUpTo(const Point& point, const Position& now,
                       std::span<const raft::Entry> entries) {
-  const std::size_t most = std::min(entries.size(), kBatchEntriesMax);
+  std::size_t most = std::min(entries.size(), kBatchEntriesMax);
+  for (std::size_t i = 0; point.is_for_history && i < most; ++i) {
+    if (SkipsHistoryOf(point.value, entries[i])) most = i;
+  }
   // An entry adds one revision at most, or ApplyPrefix stops after it.
   const std::int64_t at =
       point.kind == Point::Kind::kRevision ? now.revision : static_cast<std::int64_t>(now.index);
@@ -168,7 +182,8 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
     if (!is_reached.ok()) return WithLastGoodPoint(is_reached.status(), verified_);
     if (*is_reached) break;
   }
-  if (goal.kind == Point::Kind::kRevision && position().revision > std::max(goal.value, first)) {
+  if (goal.kind == Point::Kind::kRevision && !goal.is_for_history &&
+      position().revision > std::max(goal.value, first)) {
     return absl::OutOfRangeError(absl::StrCat(
         "the cluster never had revision ", goal.value,
         ", because it skipped it while following another; the next one is ", position().revision));

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/source_time.h"
 
 namespace stele::archive {
 namespace {
@@ -101,9 +102,10 @@ ScanRange RangeAfter(const std::vector<Position>& marks, std::size_t next, std::
   return {marks[next].index, marks[last].index};
 }
 
-// Moves `index` over the entries of the range. Returns whether it met a later change of keys.
-bool ScanEntries(const SegmentContent& content, std::int64_t time_ms, ScanRange range,
-                 std::uint64_t* index) {
+// Moves `index` over the entries of the range. Returns whether it met a later change of keys. Fails
+// if a following cluster was behind at the time; it records that before its next mark.
+absl::StatusOr<bool> ScanEntries(const SegmentContent& content, std::int64_t time_ms,
+                                 ScanRange range, std::uint64_t* index) {
   stelepb::Command command;
   for (const raft::Entry& entry : content.entries) {
     if (entry.id.index.value <= *index || entry.id.index.value > range.last) continue;
@@ -118,6 +120,10 @@ bool ScanEntries(const SegmentContent& content, std::int64_t time_ms, ScanRange 
       }
       // The store dates only the changes of keys, and must find the same revision.
       if (command.time_ms() > time_ms) {
+        for (const auto& span : command.follow().plan().plan().unconfirmed()) {
+          if (entry.id.index.value > range.marked) break;
+          if (absl::Status known = CheckOutside(span, time_ms); !known.ok()) return known;
+        }
         if (command.has_put() || command.has_txn() || command.has_delete_range() ||
             command.has_lease_revoke()) {
           return true;
@@ -210,7 +216,8 @@ absl::StatusOr<std::uint64_t> IndexAt(const Archive& archive, const Catalog& cat
   }
   for (std::uint64_t next = index + 1; next <= range.last;) {
     if (tail != nullptr && next > newest.index) {
-      ScanEntries(*tail, time_ms, range, &index);
+      if (const auto met = ScanEntries(*tail, time_ms, range, &index); !met.ok())
+        return met.status();
       break;
     }
     absl::StatusOr<SegmentContent> content = outside("in a gap");
@@ -220,7 +227,9 @@ absl::StatusOr<std::uint64_t> IndexAt(const Archive& archive, const Catalog& cat
     const bool is_lost = absl::IsOutOfRange(content.status()) || absl::IsDataLoss(content.status());
     if (is_lost && next > range.marked) break;
     if (!content.ok()) return content.status();
-    if (ScanEntries(*content, time_ms, range, &index)) break;
+    const absl::StatusOr<bool> has_met = ScanEntries(*content, time_ms, range, &index);
+    if (!has_met.ok()) return has_met.status();
+    if (*has_met) break;
     next = content->entries.back().id.index.value + 1;
   }
   return index;

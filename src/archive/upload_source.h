@@ -21,6 +21,7 @@ class UploadSource {
     bool is_finalized = false;
     // The newest change has no time in the store, or one in the future.
     bool has_wrong_time = false;
+    std::optional<std::int64_t> confirmed_ms = {};  // of a following cluster (source_time.h)
   };
 
   virtual ~UploadSource() = default;

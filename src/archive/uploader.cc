@@ -275,6 +275,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   const absl::StatusOr<UploadSource::State> state = source_.Confirm();
   if (!state.ok()) return state.status();
   NoteClock(*state);
+  const std::int64_t end_ms = MarkTime(cut_ms, state->confirmed_ms);
   const std::uint64_t first = progress_.index() + 1;
   absl::StatusOr<std::vector<raft::Entry>> entries = std::vector<raft::Entry>();
   if (first <= state->position.index) {
@@ -302,7 +303,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
     Segment segment{{.index = entries->back().id.index.value}, first};
     SegmentContent content{*std::move(entries), source_.NowMs(), std::nullopt};
     if (reaches_end) {
-      segment.last = {state->position.index, cut_ms, state->position.revision};
+      segment.last = {state->position.index, end_ms, state->position.revision};
       content.digest = state->digest;
     }
     if (absl::Status sent = archive_->Put(segment, content); !sent.ok()) return sent;
@@ -315,8 +316,18 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   }
   if (!reaches_end) return true;
   cut_ms_ = cut_ms;
-  if (IsRestorable()) covered_ms_ = cut_ms;
+  end_ms_ = end_ms;
+  if (IsRestorable()) covered_ms_ = end_ms;
   return false;
+}
+
+// The time of a following cluster stands still while its source confirms nothing. After a restart,
+// the archive may know a later confirmation than the store.
+std::int64_t Uploader::MarkTime(std::int64_t now_ms,
+                                std::optional<std::int64_t> confirmed_ms) const {
+  if (confirmed_ms.value_or(0) == 0) return now_ms;
+  const std::int64_t quiet_ms = catalog_.quiet.empty() ? 0 : catalog_.quiet.rbegin()->time_ms;
+  return std::min(now_ms, std::max({*confirmed_ms, progress_.newest_time_ms(), quiet_ms}));
 }
 
 void Uploader::NoteClock(const UploadSource::State& state) {
@@ -332,21 +343,21 @@ void Uploader::NoteClock(const UploadSource::State& state) {
 
 // Without this, a restore could not tell a quiet cluster from a backup that had stopped.
 absl::Status Uploader::MarkQuiet(bool hurries) {
-  const Position now{progress_.index(), cut_ms_, progress_.newest_revision()};
+  const Position now{progress_.index(), end_ms_, progress_.newest_revision()};
   std::int64_t marked_ms = progress_.newest_time_ms();
   std::optional<Position> former;
   if (!catalog_.quiet.empty() && catalog_.quiet.rbegin()->index == now.index) {
     former = *catalog_.quiet.rbegin();
     marked_ms = former->time_ms;
   }
-  if (!is_connected_ || cut_ms_ - marked_ms < (hurries ? 1 : kQuietPeriodMs)) {
+  if (!is_connected_ || end_ms_ - marked_ms < (hurries ? 1 : kQuietPeriodMs)) {
     return absl::OkStatus();
   }
   absl::Status status = CheckMarker();
   if (status.ok()) status = archive_->Write(QuietName(now), {}, /*compresses=*/false);
   if (!status.ok()) return status;
   // The last mark before a pause or a jump of the clock stays.
-  if (former && cut_ms_ - marked_ms < 2 * kQuietPeriodMs + config_.interval_ms()) {
+  if (former && end_ms_ - marked_ms < 2 * kQuietPeriodMs + config_.interval_ms()) {
     upkeep_.QueueRemoval(QuietName(*former));
     catalog_.quiet.erase(*former);
   }
@@ -425,6 +436,7 @@ absl::Status Uploader::BeginCheckpoint() {
   upkeep_.KeepChunks();
   absl::StatusOr<LocalCheckpoint> local = source_.MakeCheckpoint();
   if (!local.ok()) return local.status();
+  local->checkpoint.at.time_ms = MarkTime(local->checkpoint.at.time_ms, local->confirmed_ms);
   upload_ = std::make_unique<CheckpointUpload>(source_.files(), *std::move(local), &known_files_);
   bytes_since_checkpoint_ = 0;
   has_backlog_ = true;

@@ -57,6 +57,7 @@ class Uploader {
   absl::Status Open();
   absl::Status BeginArchive(Origin::Cause cause);
   absl::Status Guard();
+  std::int64_t MarkTime(std::int64_t now_ms, std::optional<std::int64_t> confirmed_ms) const;
   absl::Status MarkQuiet(bool hurries);
   void NoteClock(const UploadSource::State& state);
   absl::Status TakeProof();
@@ -95,6 +96,7 @@ class Uploader {
   bool has_backlog_ = false;
   bool may_expire_ = true;
   std::int64_t cut_ms_ = 0;  // when the log was last uploaded to its end
+  std::int64_t end_ms_ = 0;  // the time of that end
   std::int64_t audited_ms_ = 0;
   std::int64_t covered_ms_ = 0;
   std::int64_t failing_since_ms_ = 0;

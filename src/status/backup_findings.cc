@@ -1,5 +1,6 @@
 #include "src/status/backup_findings.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/text/printable.h"
@@ -41,7 +42,9 @@ std::vector<Finding> BackupFindings(const stelepb::BackupReport& report) {
   std::vector<Finding> findings;
   if (const std::string lag = BackupProblem(report); !lag.empty()) {
     findings.push_back(Found("backup-lag", "", lag,
-                             "repair the storage or the access to it; uploads then resume"));
+                             absl::StrContains(lag, "followed cluster")
+                                 ? "let this cluster reach its source; uploads then resume"
+                                 : "repair the storage or the access to it; uploads then resume"));
   }
   for (const std::string& problem : report.problems()) {
     findings.push_back(

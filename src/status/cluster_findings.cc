@@ -110,8 +110,15 @@ class Findings {
     findings_.insert(findings_.end(), more.begin(), more.end());
   }
 
+  // Deletions and compactions would then be the source's.
+  bool Follows() const {
+    const auto follow = FollowOf(survey_);
+    return follow && ChangesSource(follow->plan()) && !follow->plan().keeps_source();
+  }
+
   // The command that drops all history, or "" if there is none to drop.
   std::string Compaction() const {
+    if (Follows()) return "";
     std::int64_t revision = 0;
     std::int64_t compacted = 0;
     for (const MemberState& member : survey_.members) {
@@ -124,6 +131,9 @@ class Findings {
 
   // The rest must also run if someone else has compacted meanwhile, hence the semicolon.
   std::string MakeRoom() const {
+    if (Follows())
+      return "raise --quota-backend-bytes, or reclaim what the source has compacted: stele defrag "
+             "--cluster";
     const std::string compaction = Compaction();
     return absl::StrCat("delete keys and look here again, or ",
                         compaction.empty() ? "reclaim what is compacted: "

@@ -21,6 +21,14 @@ std::string FollowFix(const FollowReport& report, const std::string& problem) {
   if (absl::StrContains(problem, "refuses this member")) {
     return "correct the member's --follow-user, --follow-password-file or certificates";
   }
+  if (absl::StrContains(problem, "revision of its own")) {
+    return "etcd is frozen and keeps those writes. To stay here, copy them and run: stele follow "
+           "finish. To use etcd instead, see following.md";
+  }
+  if (absl::StrContains(problem, "most members of the source")) {
+    return "replace that member of the source, then start all members here with empty data "
+           "directories and --follow";
+  }
   if (plan.phase() == FollowPlan::PROMOTED) {
     return "see following.md; to forget the former source: stele follow finish";
   }
@@ -60,6 +68,11 @@ std::optional<FollowReport> FollowOf(const Survey& survey) {
     found->add_problems(absl::StrCat(absl::StrJoin(members, ", "), ": ", problem));
   }
   return found;
+}
+
+bool ChangesSource(const FollowPlan& plan) {
+  return plan.phase() == FollowPlan::FOLLOWING || plan.phase() == FollowPlan::FREEZING ||
+         (plan.keeps_source() && plan.halt().empty());
 }
 
 std::vector<Finding> FollowFindings(const FollowReport& report) {

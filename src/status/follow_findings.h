@@ -15,4 +15,7 @@ std::optional<stelepb::FollowReport> FollowOf(const Survey& survey);
 
 std::vector<Finding> FollowFindings(const stelepb::FollowReport& report);
 
+// Whether changes of keys and users reach another cluster too.
+bool ChangesSource(const stelepb::FollowPlan& plan);
+
 }  // namespace stele::status

@@ -12,8 +12,7 @@ namespace {
 // Such a cluster forwards changes of authentication, which would lock out its source's clients.
 bool FollowsAnother(const Survey& survey) {
   const auto follow = FollowOf(survey);
-  return follow && follow->plan().phase() != stelepb::FollowPlan::ALONE &&
-         follow->plan().phase() != stelepb::FollowPlan::PROMOTED;
+  return follow && ChangesSource(follow->plan());
 }
 
 }  // namespace
@@ -35,8 +34,8 @@ std::vector<Finding> ProtectionFindings(const Survey& survey) {
     return {Found(
         "unprotected", "", "authentication is off, so every client certificate can do anything",
         FollowsAnother(survey)
-            ? "this cluster has the users of the one that it follows: turn it on there when all "
-              "clients have credentials, or here after the promotion"
+            ? "this cluster has the users of its source, so turn it on only after the move; to "
+              "leave it off until then: stele cluster auth off"
             : "stele cluster auth on; to leave it off on purpose: stele cluster auth off")};
   }
   return {

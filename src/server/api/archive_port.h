@@ -18,7 +18,8 @@ class ArchivePort {
   virtual absl::Status History(const storage::ReadView& live,
                                const stelepb::HistoryRequest& request,
                                stelepb::HistoryResponse* response) = 0;
-  virtual absl::Status RevisionAt(const storage::ReadView& live, std::int64_t time_ms,
+  virtual absl::Status RevisionAt(const storage::ReadView& live,
+                                  const stelepb::RevisionAtRequest& request,
                                   stelepb::RevisionAtResponse* response) = 0;
   virtual absl::Status Range(const storage::ReadView& live,
                              const etcdserverpb::RangeRequest& request,

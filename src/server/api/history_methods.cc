@@ -81,9 +81,8 @@ void AddHistoryMethods(const ClientPorts& ports, ArchivePort* archive, MethodRow
   AddSlowRead<stelepb::RevisionAtRequest, stelepb::RevisionAtResponse>(
       "/stelepb.Stele/RevisionAt", ports, rows,
       [archive](const storage::ReadView& view, const auto& request, auto* response) {
-        return archive == nullptr || !request.use_archive()
-                   ? view.RevisionAt(request.time_ms(), response)
-                   : archive->RevisionAt(view, request.time_ms(), response);
+        return archive == nullptr ? view.RevisionAt(request.time_ms(), response)
+                                  : archive->RevisionAt(view, request, response);
       });
   AddSlowRead<etcdserverpb::RangeRequest, etcdserverpb::RangeResponse>(
       "/stelepb.Stele/RangeArchive", ports, rows,

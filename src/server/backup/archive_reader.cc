@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/archive/restore.h"
+#include "src/archive/source_time.h"
 #include "src/base/archive_wait.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/check_method.h"
@@ -121,6 +122,21 @@ absl::StatusOr<Reader::View> ArchiveReader::Find(const PastStores::Question& que
 absl::Status ArchiveReader::History(const storage::ReadView& live,
                                     const stelepb::HistoryRequest& request,
                                     stelepb::HistoryResponse* response) {
+  absl::Status status = ListChanges(live, request, response);
+  const auto add = [note = response->mutable_archive_note()](const std::string& sentence) {
+    absl::StrAppend(note, note->empty() || sentence.empty() ? "" : " ", sentence);
+  };
+  add(archive::LateChangesNote(live.follow().plan(), *response));
+  const absl::Status current =
+      archive::CheckConfirmed(live, *member_.source_seen_ms, member_.host->UnixMilliseconds());
+  if (!current.ok() && request.page().empty())
+    add(absl::StrCat("Warning: ", current.message(), "."));
+  return status;
+}
+
+absl::Status ArchiveReader::ListChanges(const storage::ReadView& live,
+                                        const stelepb::HistoryRequest& request,
+                                        stelepb::HistoryResponse* response) {
   const std::int64_t oldest = live.compact_revision() > 0 ? OldestArchived(live) : 0;
   const auto has_older = [&](const storage::ReadView& view) {
     return oldest > 0 && oldest < view.compact_revision() && AsksForCompacted(view, request);
@@ -147,11 +163,14 @@ absl::Status ArchiveReader::History(const storage::ReadView& live,
   return status;
 }
 
-absl::Status ArchiveReader::RevisionAt(const storage::ReadView& live, std::int64_t time_ms,
+absl::Status ArchiveReader::RevisionAt(const storage::ReadView& live,
+                                       const stelepb::RevisionAtRequest& request,
                                        stelepb::RevisionAtResponse* response) {
-  absl::Status status = live.RevisionAt(time_ms, response);
-  if (!status.ok() || OldestArchived(live) == 0) return status;
+  const std::int64_t time_ms = request.time_ms();
   const std::int64_t now_ms = member_.host->UnixMilliseconds();
+  absl::Status status = live.RevisionAt(time_ms, response);
+  status.Update(archive::CheckConfirmed(live, *member_.source_seen_ms, std::min(time_ms, now_ms)));
+  if (!status.ok() || !request.use_archive() || OldestArchived(live) == 0) return status;
   const stelepb::BackupProgress progress = BackupSettings::Of(live).progress;
   // The store's times never fall, so one wrong clock spoils those of later writes too.
   const bool is_doubtful = time_ms <= progress.doubtful_until_ms() || HasWrongTime(live, now_ms);

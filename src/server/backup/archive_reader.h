@@ -16,7 +16,7 @@ class ArchiveReader final : public ArchivePort {
 
   absl::Status History(const storage::ReadView& live, const stelepb::HistoryRequest& request,
                        stelepb::HistoryResponse* response) override;
-  absl::Status RevisionAt(const storage::ReadView& live, std::int64_t time_ms,
+  absl::Status RevisionAt(const storage::ReadView& live, const stelepb::RevisionAtRequest& request,
                           stelepb::RevisionAtResponse* response) override;
   absl::Status Range(const storage::ReadView& live, const etcdserverpb::RangeRequest& request,
                      etcdserverpb::RangeResponse* response) override;
@@ -26,6 +26,8 @@ class ArchiveReader final : public ArchivePort {
   void Stop();
 
  private:
+  absl::Status ListChanges(const storage::ReadView& live, const stelepb::HistoryRequest& request,
+                           stelepb::HistoryResponse* response);
   absl::StatusOr<Reader::View> Find(const PastStores::Question& question);
 
   const BackupMember& member_;

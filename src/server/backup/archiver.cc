@@ -12,6 +12,7 @@
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/archive/losses.h"
+#include "src/archive/source_time.h"
 #include "src/archive/succession.h"
 #include "src/base/sha256.h"
 #include "src/server/backup/leader_source.h"
@@ -283,8 +284,14 @@ void Archiver::Report(stelepb::BackupReport* report) const {
       settings.is_progress_current && !lost.empty()) {
     report->add_problems(lost);
   }
+  const absl::Status current = archive::CheckConfirmed(
+      *member_.reader->Serializable(), *member_.source_seen_ms, member_.host->UnixMilliseconds());
+  if (error_.empty() && !current.ok()) {
+    report->set_error(absl::StrCat(current.message(), "; see `stele follow status`"));
+  }
   // Until its first attempt has ended, a new leader of an idle cluster would report hours.
-  const bool is_known = covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !error_.empty());
+  const bool is_known =
+      covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !report->error().empty());
   const std::int64_t since_ms = is_known ? covered_ms_ : leads_since_ms_;
   report->set_lag_ms(std::abs(member_.host->UnixMilliseconds() - since_ms));
 }

@@ -1,6 +1,7 @@
 // What continuous backup uses of its member.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -36,6 +37,8 @@ struct BackupMember {
   bool is_forced = false;  // by --force-new-cluster
   // As archive::PackAuthorities; empty without managed TLS.
   std::function<std::string(const storage::ReadView&)> authorities;
+  // For archive::ConfirmedMs.
+  const std::atomic<std::int64_t>* source_seen_ms = nullptr;
 };
 
 }  // namespace stele::server

@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/archive/source_time.h"
 #include "src/archive/time_search.h"
 #include "src/raft/raft_log.h"
 #include "src/server/rpc/setting_port.h"
@@ -40,6 +41,7 @@ bool LeaderSource::Leads() const {
 }
 
 absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
+  const std::int64_t seen_ms = *member_.source_seen_ms;
   const absl::StatusOr<Reader::View> view =
       Await<Reader::View>([this](auto done) { member_.reader->Linearizable(std::move(done)); });
   if (!Leads()) return absl::AbortedError("this member no longer leads");
@@ -49,7 +51,8 @@ absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
                (*view)->digest(),
                (*view)->history_id(),
                storage::IsFinalized(**view),
-               HasWrongTime(**view, NowMs())};
+               HasWrongTime(**view, NowMs()),
+               archive::ConfirmedMs(**view, seen_ms)};
 }
 
 absl::StatusOr<std::vector<raft::Entry>> LeaderSource::Entries(std::uint64_t first,
@@ -85,11 +88,16 @@ absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
   }
   const std::string dir = absl::StrCat(member_.store_dir, "/archive-", NewId());
   absl::StatusOr<archive::LocalCheckpoint> made = Await<archive::LocalCheckpoint>([&](auto done) {
-    member_.apply->MakeSnapshot(dir, [done, dir](const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
+    member_.apply->MakeSnapshot(dir, [done, dir, seen_ms = member_.source_seen_ms->load()](
+                                         const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
       if (!copy.ok()) return done(copy.status());
       const Reader::View& view = copy->view;
+      if (view->follow().copy().has_load()) {
+        return done(absl::UnavailableError("a snapshot of the followed cluster is being loaded"));
+      }
       archive::LocalCheckpoint local;
       local.dir = dir;
+      local.confirmed_ms = archive::ConfirmedMs(*view, seen_ms);
       local.checkpoint = {{copy->last.index.value, copy->unix_ms, view->current_revision()},
                           std::max<std::int64_t>(view->compact_revision(), 0)};
       local.digest = view->digest();

@@ -201,6 +201,8 @@ absl::StatusOr<std::shared_ptr<PastStores::Store>> PastStores::StoreAt(
   const archive::Archive& archive = plan.from->archive;
   const auto found = std::ranges::find_if(stores_, [&](const std::shared_ptr<Store>& store) {
     return store->archive_id == archive.id() && store->replay->start() == plan.starts.front() &&
+           (plan.point.kind != Point::Kind::kRevision ||
+            store->replay->View()->follow().copy().history_from() < plan.point.value) &&
            (plan.point.kind != Point::Kind::kIndex ||
             std::cmp_less_equal(store->replay->position().index, plan.point.value));
   });

@@ -142,6 +142,9 @@ absl::Status CheckFollow(const Options& options) {
   if (options.follow_user.empty() != options.follow_password_file.empty()) {
     return Invalid("--follow-user: give both this and --follow-password-file, or neither");
   }
+  if (options.follow_read_only && options.follow.empty()) {
+    return Invalid("--follow-read-only: needs --follow");
+  }
   if (options.follow_check_interval < absl::Seconds(1)) {
     return Invalid("--follow-check-interval: must be at least 1s");
   }

@@ -57,6 +57,8 @@ struct Options {
   std::string follow_user;
   std::string follow_password_file;
   absl::Duration follow_check_interval;
+  bool follow_read_only = false;
+  bool follow_admit_anyone = false;
   std::int64_t heartbeat_interval_ms = 0;
   std::int64_t election_timeout_ms = 0;
   std::uint64_t snapshot_count = 0;

@@ -20,6 +20,11 @@ FlagGroup FollowFlags() {
                 "A user of the followed cluster with the root role."),
           Works("follow-password-file", FlagKind::kText, "", &Options::follow_password_file,
                 "A file with the password of --follow-user."),
+          Works("follow-read-only", FlagKind::kBool, "false", &Options::follow_read_only,
+                "Only observe the followed cluster: refuse writes, lease renewals and promotions."),
+          Works("follow-admit-anyone", FlagKind::kBool, "false", &Options::follow_admit_anyone,
+                "Serve clients without credentials although the followed cluster requires a "
+                "certificate. They can then read and change all of its data."),
           Works("follow-check-interval", FlagKind::kDuration, "10m",
                 &Options::follow_check_interval,
                 "How often the hashes of both clusters are compared. Each comparison makes every "

@@ -4,8 +4,10 @@ stele_library(stele_follow
           forwarded_call.cc forwarder.cc mirror.cc proposal_window.cc revision_txn.cc shipper.cc
           source_clients.cc source_leases.cc source_poll.cc source_users.cc switch_rules.cc
           key_comparison.cc source_revocations.cc switchover.cc view_waits.cc
+          access_guard.cc fallback.cc kept_history.cc source_gate.cc source_metrics.cc
+          source_rules.cc source_watch.cc
           etcd_copy.cc grpc_source.cc snapshot_download.cc source_link.cc store_copy.cc
-  LIBS stele_backup_state stele_curl stele_enrolment)
+  LIBS stele_archive stele_backup_state stele_curl stele_enrolment)
 stele_unity_group(forwarder.cc forwarded_call.cc follow_method.cc switch_rules.cc view_waits.cc)
 stele_unity_group(grpc_source.cc etcd_copy.cc snapshot_download.cc source_link.cc store_copy.cc)
 stele_optimize(1 stele_follow)

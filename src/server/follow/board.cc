@@ -22,6 +22,7 @@ void Board::ResetLag() {
   written_ = arrived_ = 0;
   written_at_ = clock_.Now();
   under_way_.clear();
+  reads_.clear();
   last_lag_ = absl::ZeroDuration();
 }
 
@@ -41,6 +42,15 @@ void Board::NoteArrived(std::int64_t revision) {
   for (; !under_way_.empty() && under_way_.front().first <= revision; under_way_.pop_front()) {
     last_lag_ = clock_.Now() - under_way_.front().second;
   }
+  for (; !reads_.empty() && reads_.front().first <= revision; reads_.pop_front()) {
+    confirmed_ms_ = reads_.front().second;
+  }
+}
+
+void Board::NoteRead(std::int64_t began_ms, std::int64_t revision) {
+  const std::lock_guard lock(mutex_);
+  if (reads_.size() == kUnderWayMax) reads_.pop_front();
+  reads_.emplace_back(revision, began_ms);
 }
 
 std::int64_t Board::written() const {

@@ -28,8 +28,9 @@ inline constexpr char kReachTask[] = "cannot reach the source";
 
 class Board {
  public:
-  // `clock` outlives this object.
-  explicit Board(const Clock* clock) : clock_(*clock) {}
+  // Both outlive this object.
+  Board(const Clock* clock, std::atomic<std::int64_t>* confirmed_ms)
+      : clock_(*clock), confirmed_ms_(*confirmed_ms) {}
 
   // Forgets the revisions, because the direction or the leader has changed.
   void ResetLag();
@@ -39,6 +40,12 @@ class Board {
   void NoteArrived(std::int64_t revision);
   std::int64_t written() const;
   std::int64_t arrived() const;
+
+  // A linearizable read of the source, which began at that Unix time, has returned the revision.
+  void NoteRead(std::int64_t began_ms, std::int64_t revision);
+  // The time of the last such read whose revision has arrived, or 0.
+  std::int64_t confirmed_ms() const { return confirmed_ms_; }
+  void set_confirmed_ms(std::int64_t time_ms) { confirmed_ms_ = time_ms; }
 
   // ApplyOutput's lists, and the revision after them.
   void NoteWrites(const std::vector<std::int64_t>& copied,
@@ -76,6 +83,7 @@ class Board {
   void SweepWrites();
 
   const Clock& clock_;
+  std::atomic<std::int64_t>& confirmed_ms_;
   std::atomic<bool> is_refused_ = false;
   mutable std::mutex mutex_;  // guards what follows
   std::int64_t written_ = 0;
@@ -83,6 +91,7 @@ class Board {
   absl::Duration written_at_ = clock_.Now();
   std::deque<std::pair<std::int64_t, absl::Duration>> under_way_;  // revisions, and since when
   absl::Duration last_lag_;
+  std::deque<std::pair<std::int64_t, std::int64_t>> reads_;  // revisions, and Unix times
   std::map<std::int64_t, absl::Duration> unclaimed_;
   std::set<std::int64_t> claims_;  // of revisions that have not arrived
   absl::Duration direct_write_at_ = -absl::InfiniteDuration();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "fmt/format.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/key_comparison.h"
@@ -57,23 +58,25 @@ MemberComparisons CompareAllHashes(const FollowMember& member) {
   return results;
 }
 
-absl::StatusOr<MemberComparisons> CompactAndCompareKeys(const FollowMember& member) {
+absl::StatusOr<MemberComparisons> CompactAndCompareKeys(const FollowMember& member,
+                                                        absl::Duration spread) {
   const absl::StatusOr<std::int64_t> compacted = FindLaterCompaction(member);
   absl::Status status = compacted.status();
   if (status.ok()) status = CatchUpWith(member, *compacted).status();
   if (status.ok()) status = CompactAsSource(member, *compacted);
   if (!status.ok()) return status;
-  return CompareKeys(member);
+  return CompareKeys(member, spread);
 }
 
 absl::Status RecordComparison(const FollowMember& member, const stelepb::FollowPlan& before,
-                              const Comparison& comparison, std::int64_t revision) {
+                              const Comparison& comparison) {
   const SourcePosition position = ReadSourcePosition(member).value_or(SourcePosition());
   return member.Amend([&](stelepb::FollowPlan* plan) {
     const bool is_equal = comparison.difference.empty();
     plan->set_difference(comparison.difference);
-    plan->set_equal_revision(is_equal ? revision : 0);
+    plan->set_equal_revision(is_equal ? comparison.revision : 0);
     plan->set_equal_time_ms(is_equal ? member.replica.host->UnixMilliseconds() : 0);
+    plan->set_confirmed_ms(member.board->confirmed_ms());
     position.RecordIn(plan);
     return plan->halt().empty() && plan->phase() == before.phase() &&
            plan->promotions() == before.promotions();
@@ -82,7 +85,38 @@ absl::Status RecordComparison(const FollowMember& member, const stelepb::FollowP
 
 }  // namespace
 
-absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member) {
+Comparison JudgeMembers(const std::vector<std::string>& endpoints, const MemberComparisons& results,
+                        bool by_hashes) {
+  Comparison comparison;
+  std::vector<std::string> equal;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    if (!results[i].ok()) continue;
+    comparison.revision = std::max(comparison.revision, results[i]->revision);
+    if (results[i]->is_equal) {
+      equal.push_back(endpoints[i]);
+    } else if (++comparison.differing_members == 1) {
+      comparison.difference = fmt::format("the {} of {} at revision {} {} from this cluster's",
+                                          by_hashes ? "hash" : "keys", endpoints[i],
+                                          results[i]->revision, by_hashes ? "differs" : "differ");
+    }
+  }
+  comparison.equal_members = static_cast<int>(equal.size());
+  if (equal.empty() || comparison.differing_members == 0) return comparison;
+  if (comparison.is_outvoted()) {
+    comparison.difference = fmt::format(
+        "the data of {} differs from that of most members of the source, and this cluster has the "
+        "same fault; replace that member before you copy the source again",
+        absl::StrJoin(equal, " and "));
+    return comparison;
+  }
+  comparison.difference += ", and from that of another member of the source";
+  if (comparison.equal_members == comparison.differing_members) {
+    comparison.difference += fmt::format(" ({}); no majority shows which is right", equal.front());
+  }
+  return comparison;
+}
+
+absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member, absl::Duration spread) {
   const stelepb::FollowPlan before = member.Plan();
   const std::vector<std::string>& endpoints = member.source->endpoints();
   if (endpoints.empty()) return absl::UnavailableError("this member was started without --follow");
@@ -90,29 +124,17 @@ absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member) {
   if (!source.ok()) return source.status();
   const bool hashes = source->is_stele || source->bytes <= kHashedEtcdBytesMax;
   const absl::StatusOr<MemberComparisons> results =
-      hashes ? CompareAllHashes(member) : CompactAndCompareKeys(member);
+      hashes ? CompareAllHashes(member) : CompactAndCompareKeys(member, spread);
   if (!results.ok()) return results.status();
-  Comparison comparison;
-  std::int64_t revision = 0;
-  absl::Status failure = absl::CancelledError("this member is no longer the leader");
-  for (std::size_t i = 0; i < results->size(); ++i) {
-    const absl::StatusOr<MemberComparison>& result = (*results)[i];
-    if (!result.ok()) {
-      if (i == 0 || !IsUnreachable(result.status())) failure = result.status();
-      continue;
+  Comparison comparison = JudgeMembers(endpoints, *results, hashes);
+  if (comparison.revision == 0) {
+    absl::Status failure = absl::CancelledError("this member is no longer the leader");
+    for (const absl::StatusOr<MemberComparison>& result : *results) {
+      if (absl::IsCancelled(failure) || !IsUnreachable(result.status())) failure = result.status();
     }
-    revision = std::max(revision, result->revision);
-    comparison.equal_members += result->is_equal ? 1 : 0;
-    if (result->is_equal || !comparison.difference.empty()) continue;
-    comparison.difference =
-        fmt::format("the {} of {} at revision {} {} from this cluster's", hashes ? "hash" : "keys",
-                    endpoints[i], result->revision, hashes ? "differs" : "differ");
+    return failure;
   }
-  if (revision == 0) return failure;
-  if (comparison.equal_members > 0 && !comparison.difference.empty()) {
-    comparison.difference += ", and from that of another member of the source";
-  }
-  const absl::Status status = RecordComparison(member, before, comparison, revision);
+  const absl::Status status = RecordComparison(member, before, comparison);
   if (!status.ok()) return status;
   return comparison;
 }

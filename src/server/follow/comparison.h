@@ -1,18 +1,31 @@
 // Compares every member of the source with the store here: by HashKV, or a large etcd by its keys.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
-#include "src/server/follow/follow_member.h"
+#include "src/server/follow/key_comparison.h"
 
 namespace stele::server {
 
 struct Comparison {
   int equal_members = 0;
-  std::string difference;  // empty if no member differs
+  int differing_members = 0;
+  std::string difference;     // empty if no member differs
+  std::int64_t revision = 0;  // 0 if no member could be compared
+
+  // The copy is the one that is wrong.
+  bool is_outvoted() const { return differing_members > equal_members; }
 };
 
+// Blames the minority. Pure.
+Comparison JudgeMembers(const std::vector<std::string>& endpoints, const MemberComparisons& results,
+                        bool by_hashes);
+
 // On the leader; blocks. Records the result in the plan. Fails if no member could be compared.
-absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member);
+// Pauses spread a comparison of keys over up to `spread`.
+absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member,
+                                             absl::Duration spread = absl::ZeroDuration());
 
 }  // namespace stele::server

@@ -121,29 +121,19 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
   return member.Propose(std::move(command));
 }
 
-absl::Status DownloadAndStage(const FollowMember& member) {
-  const absl::StatusOr<Reader::View> old = member.replica.Read();
-  if (!old.ok()) return old.status();
-  const auto copy = member.DownloadCopy("downloading the snapshot");
-  const absl::StatusOr<CopyHead> head = copy.ok() ? (*copy)->Head() : copy.status();
-  if (!head.ok()) return head.status();
-  if ((*old)->follow().copy().is_missing()) {
-    if (absl::Status status = TakeUsers(member, **old, head->users); !status.ok()) return status;
-  } else if (head->compact_revision <= (*old)->current_revision() ||
-             !head->is_compaction_finished) {
+}  // namespace
+
+absl::Status StageSnapshot(const FollowMember& member, const storage::ReadView& old,
+                           const SourceCopy& copy, const CopyHead& head) {
+  if (old.follow().copy().is_missing()) {
+    if (absl::Status status = TakeUsers(member, old, head.users); !status.ok()) return status;
+  } else if (!head.is_compaction_finished) {
     // Versions that are about to be removed would look like those of another history.
     return absl::UnavailableError("the source has not finished its compaction");
   }
-  return StageCopy(member, **old, **copy, *head);
-}
-
-}  // namespace
-
-absl::Status CopySnapshot(const FollowMember& member) {
-  spdlog::info("follow: copying a snapshot of the source");
-  const absl::Status status = DownloadAndStage(member);
+  absl::Status status = StageCopy(member, old, copy, head);
   member.board->SetActivity("");
-  return status.ok() ? DrainCopy(member) : status;
+  return status;
 }
 
 absl::Status DrainCopy(const FollowMember& member) {

@@ -6,8 +6,9 @@
 
 namespace stele::server {
 
-// On the leader. Both block.
-absl::Status CopySnapshot(const FollowMember& member);
+// On the leader. Both block. `old` was read before the download.
+absl::Status StageSnapshot(const FollowMember& member, const storage::ReadView& old,
+                           const SourceCopy& copy, const CopyHead& head);
 // Finishes a load that has begun. That does not need the source.
 absl::Status DrainCopy(const FollowMember& member);
 

@@ -7,6 +7,9 @@
 #include "absl/strings/numbers.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/server/follow/source_leases.h"
+#include "src/server/runtime/mutation.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 namespace {
@@ -29,11 +32,12 @@ absl::StatusOr<stelepb::FollowResponse> TellStele(const FollowMember& member,
 }
 
 absl::Status SetAlarm(const FollowMember& member, etcdserverpb::AlarmRequest::AlarmAction action,
-                      std::uint64_t fence, absl::Duration timeout) {
+                      std::uint64_t fence, absl::Duration timeout,
+                      etcdserverpb::AlarmType type = etcdserverpb::CORRUPT) {
   etcdserverpb::AlarmRequest request;
   request.set_action(action);
   request.set_memberid(fence);
-  request.set_alarm(etcdserverpb::CORRUPT);
+  request.set_alarm(type);
   return member
       .Call<etcdserverpb::AlarmResponse>(
           {"/etcdserverpb.Maintenance/Alarm", request.SerializeAsString(), timeout})
@@ -64,8 +68,7 @@ bool SourceState::IsFrozenByOther(const stelepb::FollowPlan& plan) const {
 }
 
 absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Duration timeout) {
-  const auto status =
-      member.Call<etcdserverpb::StatusResponse>({"/etcdserverpb.Maintenance/Status", "", timeout});
+  const auto status = member.SourceStatus(timeout);
   if (!status.ok()) return status.status();
   SourceState state;
   state.revision = status->header().revision();
@@ -101,6 +104,16 @@ absl::StatusOr<stelepb::FollowResponse> RaiseFence(const FollowMember& member, b
   return stelepb::FollowResponse();
 }
 
+absl::Status FreezeKeptSource(const FollowMember& member, const stelepb::FollowPlan& plan) {
+  // This alarm refuses puts and grants, but still allows revocations.
+  absl::Status status = SetAlarm(member, etcdserverpb::AlarmRequest::ACTIVATE, plan.fence(),
+                                 kSourceTimeout, etcdserverpb::NOSPACE);
+  if (status.ok() && !Planted(Mutation::kFreezeKeepsSessions))
+    status = RevokeForeignSessions(member);
+  if (!status.ok() && status != storage::CorruptError()) return status;
+  return RaiseFence(member, /*is_stele=*/false, plan, kSourceTimeout).status();
+}
+
 absl::Status LiftDeadFences(const FollowMember& member, const SourceState& source,
                             const stelepb::FollowPlan& plan) {
   absl::Status status;
@@ -126,9 +139,11 @@ std::int64_t KeeperMarkOf(const FollowMember& member) {
   return kKeeperMarkPrefix | static_cast<std::uint32_t>(member.replica.facts->cluster_id());
 }
 
+bool IsKeeperMark(std::int64_t lease) { return lease >> 32 == kKeeperMarkPrefix >> 32; }
+
 std::int64_t OtherKeeperOf(const FollowMember& member) {
   for (const storage::LeaseChange& lease : member.View()->Leases()) {
-    if (lease.id >> 32 == kKeeperMarkPrefix >> 32 && lease.ttl_seconds == kKeeperMarkTtlSeconds &&
+    if (IsKeeperMark(lease.id) && lease.ttl_seconds == kKeeperMarkTtlSeconds &&
         lease.id != KeeperMarkOf(member)) {
       return lease.id;
     }

@@ -30,6 +30,9 @@ absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Du
 absl::StatusOr<stelepb::FollowResponse> RaiseFence(const FollowMember& member, bool is_stele,
                                                    const stelepb::FollowPlan& plan,
                                                    absl::Duration timeout);
+// Freezes an etcd that was kept current. A frozen etcd renews leases for ever, so those that its
+// own clients have taken are revoked first.
+absl::Status FreezeKeptSource(const FollowMember& member, const stelepb::FollowPlan& plan);
 // Lifts those of the source's fences that the plan has given up.
 absl::Status LiftDeadFences(const FollowMember& member, const SourceState& source,
                             const stelepb::FollowPlan& plan);
@@ -38,6 +41,7 @@ absl::Status LiftDeadFences(const FollowMember& member, const SourceState& sourc
 std::int64_t OtherKeeperOf(const FollowMember& member);
 std::string OtherKeeperText(std::int64_t mark);
 std::int64_t KeeperMarkOf(const FollowMember& member);
+bool IsKeeperMark(std::int64_t lease);
 inline constexpr std::int64_t kKeeperMarkTtlSeconds = 3'000'000'000;
 
 // Lets a frozen Stele follow this cluster.

@@ -133,9 +133,17 @@ absl::StatusOr<std::unique_ptr<SourceCopy>> FollowMember::DownloadCopy(
     const std::string& activity) const {
   // The member that answers then has all that was acknowledged, and is the one that is asked next.
   if (const auto barrier = Barrier(); !barrier.ok()) return barrier.status();
+  const auto status = SourceStatus();
+  if (!status.ok()) return status.status();
+  const std::int64_t bytes = FollowsEtcd(Plan()) ? status->dbsize() : 0;
+  absl::Status too_full = absl::ResourceExhaustedError(fmt::format(
+      "this member's disk is too full for the source's snapshot of {} MB; a copy needs about three "
+      "times that",
+      status->dbsize() / 1'000'000 + 1));
+  if (std::cmp_less_equal(free_bytes(), bytes)) return too_full;
   auto copy = source->Copy([&](std::uint64_t done, std::uint64_t total) {
     board->SetActivity(activity, done, total);
-    if (is_disk_short()) return absl::ResourceExhaustedError("this member's disk is too full");
+    if (free_bytes() == 0) return too_full;
     return Leads() ? absl::OkStatus() : absl::CancelledError("this member is no longer the leader");
   });
   board->SetActivity("");

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "src/server/follow/board.h"
-#include "src/server/follow/source.h"
+#include "src/server/follow/source_gate.h"
 #include "src/server/follow/view_waits.h"
 #include "src/server/replication/blocking_replica.h"
 
@@ -35,14 +35,15 @@ absl::StatusOr<Response> Parsed(const absl::StatusOr<std::string>& bytes) {
 // Everything outlives this object.
 struct FollowMember {
   BlockingReplica replica;
-  Source* source;
+  SourceGate* source;
   ViewWaits* waits;
   Board* board;
   std::function<bool()> is_leader;
-  std::function<bool()> is_disk_short;
+  std::function<std::uint64_t()> free_bytes;  // 0 if the disk is short
   const std::atomic<bool>* is_stopping;
 
   absl::Duration Now() const { return replica.host->Now(); }
+  std::int64_t NowMs() const { return replica.host->UnixMilliseconds(); }
   Reader::View View() const { return replica.reader->Serializable(); }
   stelepb::FollowPlan Plan() const { return View()->follow().plan(); }
   bool Leads() const { return !*is_stopping && is_leader(); }
@@ -66,6 +67,10 @@ struct FollowMember {
   // The source's revision, and who has answered.
   absl::StatusOr<etcdserverpb::ResponseHeader> Barrier(absl::Duration timeout = kSourceTimeout,
                                                        int endpoint = kAnyEndpoint) const;
+  absl::StatusOr<etcdserverpb::StatusResponse> SourceStatus(
+      absl::Duration timeout = kSourceTimeout) const {
+    return Call<etcdserverpb::StatusResponse>({"/etcdserverpb.Maintenance/Status", "", timeout});
+  }
   // A snapshot, with its progress on the board.
   absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadCopy(const std::string& activity) const;
 };

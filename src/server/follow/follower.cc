@@ -14,6 +14,7 @@
 #include "src/server/follow/source_poll.h"
 #include "src/server/follow/source_revocations.h"
 #include "src/server/follow/source_users.h"
+#include "src/server/runtime/backoff.h"
 #include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {
@@ -85,12 +86,14 @@ Follower::Follower(const Surroundings& around)
       hand_over_(around.hand_over),
       set_source_lost_(around.set_source_lost),
       waits_(around.replica.host, around.replica.reader),
-      board_(around.replica.host),
-      member_{around.replica,   around.source,        &waits_,      &board_,
-              around.is_leader, around.is_disk_short, &is_stopping_},
+      board_(around.replica.host, around.confirmed_ms),
+      gate_(around.source, around.replica.reader, around.replica.host, around.is_read_only),
+      member_{around.replica,    &gate_,       &waits_, &board_, around.is_leader,
+              around.free_bytes, &is_stopping_},
+      access_(&member_, around.is_open),
       forwarder_({around.replica.host, around.replica.proposer, around.replica.reader,
-                  around.leases, around.source, &waits_, around.after, around.request_timeout,
-                  around.replica.facts}),
+                  around.leases, &gate_, &waits_, around.after, around.request_timeout,
+                  around.replica.facts, &fallback_}),
       switchover_(&member_, &clients_, around.quota_bytes) {
   OnPlanChanged();
 }
@@ -101,12 +104,13 @@ absl::Status Follower::Prepare() {
     if (absl::Status status = Begin(); !status.ok()) return status;
   }
   const Reader::View view = member_.View();
-  if (!view->follow().plan().awaits_users() || view->auth().enabled()) return absl::OkStatus();
+  if (!view->follow().plan().awaits_users() || view->auth().enabled()) return access_.Prepare();
   return absl::UnavailableError("clients are served once the source's snapshot is downloaded");
 }
 
 bool Follower::IsFinal(const absl::Status& status) {
-  return status == HasOwnKeysError() || status == OpenSourceError();
+  return status == HasOwnKeysError() || status == OpenSourceError() ||
+         status == MoreOpenThanSourceError();
 }
 
 absl::Status Follower::Begin() const {
@@ -143,6 +147,8 @@ void Follower::Stop() {
 void Follower::OnApplied(const storage::ApplyOutput& output) {
   if (output.follow_changed) OnPlanChanged();
   if (!is_active_) return;
+  if (output.auth_changed) access_.Enforce();
+  if (output.counts.puts > 0) fallback_.NotePut(output.current_revision);
   waits_.Check();
   if (!output.copied_writes.empty() || !output.forwarded_writes.empty()) {
     board_.NoteWrites(output.copied_writes, output.forwarded_writes, output.current_revision);
@@ -157,6 +163,7 @@ void Follower::OnApplied(const storage::ApplyOutput& output) {
 void Follower::OnPlanChanged() {
   const Reader::View view = member_.View();
   const stelepb::FollowPlan& plan = view->follow().plan();
+  access_.Enforce();
   forwarder_.OnPlan(plan);
   ReportSourceLoss();
   const std::lock_guard lock(mutex_);
@@ -165,28 +172,43 @@ void Follower::OnPlanChanged() {
   if (is_stopping_ || (plan.is_finished() && !plan.has_request()) || is_active_.exchange(true)) {
     return;
   }
-  StartTask("follow-poll", kReachTask, absl::Milliseconds(500),
+  const absl::Duration quick = absl::Milliseconds(250);
+  StartTask("follow-poll", kReachTask, 2 * quick, absl::Seconds(2),
             [this] { return PollSource(member_, hand_over_); });
-  StartTask("follow-data", kCopyTask, absl::Milliseconds(250), [this] { return MoveData(); });
-  StartTask("follow-leases", "cannot keep the leases equal", absl::Milliseconds(250),
+  StartTask("follow-data", kCopyTask, quick, absl::Seconds(8), [this] { return MoveData(); });
+  // Leases run out, and requests wait, during the pauses of these three.
+  StartTask("follow-leases", "cannot keep the leases equal", quick, absl::Seconds(1),
             [this] { return KeepLeases(); });
-  StartTask("follow-look", "cannot check the source's users", absl::Milliseconds(500),
-            [this] { return Look(); });
-  StartTask("follow-compare", "cannot compare with the source", absl::Milliseconds(500),
-            [this] { return Compare(); });
-  StartTask("follow-switch", "cannot finish the switch", absl::Milliseconds(100),
+  StartTask("follow-fallback", "cannot look at the former source", quick, absl::Seconds(1),
+            [this] { return fallback_.Run(); });
+  StartTask("follow-switch", "cannot finish the switch", absl::Milliseconds(100), quick,
             [this] { return switchover_.Run(); });
+  StartTask("follow-look", "cannot record the source's members", 2 * quick, kSourceLookInterval,
+            [this] { return Look(); });
+  StartTask("follow-users", "cannot check the source's users", kSourceLookInterval,
+            absl::Seconds(15), [this] { return KeepUsers(); });
+  StartTask("follow-compare", "cannot compare with the source", 2 * quick, check_interval_,
+            [this] { return Compare(); });
   after_(kTickInterval, [this] { Tick(); });
 }
 
 void Follower::StartTask(const char* name, const char* what, absl::Duration interval,
-                         const std::function<absl::Status()>& task) {
-  const auto run = [this, what, task] {
-    absl::Status status = is_stopping_ ? absl::OkStatus() : task();
+                         absl::Duration pause_max, const std::function<absl::Status()>& task) {
+  const auto run = [this, what, task, pause_max, backoff = Backoff(interval, pause_max),
+                    due = absl::ZeroDuration(), failed_in = std::uint64_t{0}]() mutable {
+    const absl::Duration began = member_.Now();
+    if (is_stopping_ || (began < due && failed_in == member_.View()->follow().version())) {
+      return absl::CancelledError();
+    }
+    absl::Status status = task();
     // The next round begins with the new state.
     if (is_stopping_ || absl::IsCancelled(status) || status == storage::FollowStateChangedError()) {
       return absl::CancelledError();
     }
+    if (status.ok() || member_.Now() - began > 10 * pause_max) backoff.Reset();
+    // A call that was not sent has cost the source nothing, and the connection has its own pauses.
+    due = status.ok() || IsUnreachable(status) ? began : member_.Now() + backoff.Next();
+    failed_in = member_.View()->follow().version();
     board_.SetOutcome(what, status);
     ReportSourceLoss();
     return status;
@@ -207,6 +229,7 @@ void Follower::ReportSourceLoss() {
 // It needs no thread, so that the source cannot delay it.
 void Follower::Tick() {
   waits_.Check();
+  fallback_.Tick();
   const Reader::View view = member_.View();
   const bool ships = ShipsToSource(view->follow().plan());
   const std::tuple lag_of(member_.replica.facts->raft_term(), member_.is_leader(), ships);
@@ -227,7 +250,7 @@ absl::Status Follower::MoveData() {
   const stelepb::FollowState state = member_.View()->follow();
   if (ShipsToSource(state.plan())) return shipper_.Run();
   const bool has_work = storage::TakesCopies(state.plan()) || state.copy().has_load();
-  return has_work ? MirrorSource(member_) : absl::OkStatus();
+  return has_work ? MirrorSource(member_, &behind_before_) : absl::OkStatus();
 }
 
 // Every member renews the leases of a source that is kept current, so that an election here does
@@ -243,8 +266,8 @@ absl::Status Follower::KeepLeases() {
   } else if (member_.Leads() && storage::TakesCopies(state.plan()) &&
              storage::HasReadableKeys(state) && !HoldsRequests(state.plan())) {
     status = CopySourceLeases(member_, /*rereads_ttls=*/false, kSourceTimeout);
-    // Long lists take a tenth of the time at most.
-    if (status.ok()) leases_due_ = began + std::max(absl::Seconds(1), 10 * (member_.Now() - began));
+    // Long lists take a twentieth of the time at most.
+    if (status.ok()) leases_due_ = began + std::max(absl::Seconds(1), 20 * (member_.Now() - began));
   }
   return status;
 }
@@ -252,21 +275,16 @@ absl::Status Follower::KeepLeases() {
 absl::Status Follower::Look() {
   const stelepb::FollowState state = member_.View()->follow();
   if (!member_.Leads() || !IsComparable(state) || !storage::TakesCopies(state.plan())) {
-    users_due_ = absl::ZeroDuration();
     return absl::OkStatus();
   }
   const absl::Duration began = member_.Now();
   // A switch does its own checks.
   if (state.plan().has_request() || began < look_due_) return absl::CancelledError();
   const SourceClients::Signs signs = clients_.Look(member_);
-  // Before the users, or a reused name would have its new rights with the old certificates.
-  absl::Status status = CopyRevocations(member_);
-  status.Update(CheckUsers(signs.auth_revision));
-  if (signs.unlisted) status.Update(NoteUnlisted(*signs.unlisted));
-  // Many leases, and snapshots for the users, take a fifth of the time at most.
+  // Many leases take a twentieth of the time at most.
   look_due_ =
-      began + std::max(kSourceLookInterval, (status.ok() ? 5 : 1) * (member_.Now() - began));
-  return status;
+      began + std::clamp(20 * (member_.Now() - began), kSourceLookInterval, absl::Seconds(20));
+  return signs.unlisted ? NoteUnlisted(*signs.unlisted) : absl::OkStatus();
 }
 
 absl::Status Follower::NoteUnlisted(const std::vector<std::string>& urls) const {
@@ -276,25 +294,16 @@ absl::Status Follower::NoteUnlisted(const std::vector<std::string>& urls) const 
   });
 }
 
-absl::Status Follower::CheckUsers(std::uint64_t revision_in_metrics) {
-  const auto version = ReadUsersVersion(member_, kSourceTimeout);
-  if (!version.ok()) return version.status();
-  // etcd 3.4 has no call for this. Its metrics may be unreadable, so they are copied at intervals
-  // too.
-  if (!version->has_value()) {
-    const UsersVersion here = UsersVersionOf(*member_.View());
-    const bool has_changed = revision_in_metrics > here.revision ||
-                             (!here.is_enabled && IsSourceAuthOn(member_).value_or(false));
-    if (!has_changed && member_.Now() < users_due_) return absl::OkStatus();
-    absl::Status status = RefreshUsers(member_);
-    if (status.ok()) users_due_ = member_.Now() + check_interval_;
+absl::Status Follower::KeepUsers() {
+  absl::Status status = access_.Recheck();
+  const stelepb::FollowState state = member_.View()->follow();
+  if (!member_.Leads() || !IsComparable(state) || !storage::TakesCopies(state.plan()))
     return status;
-  }
-  // A forwarded change reaches this cluster a moment after the source.
-  const auto is_equal = [wanted = **version](const storage::ReadView& view) {
-    return UsersVersionOf(view) == wanted;
-  };
-  return member_.AwaitView(is_equal, kTickInterval).ok() ? absl::OkStatus() : RefreshUsers(member_);
+  if (state.plan().has_request()) return absl::CancelledError();
+  // Before the users, or a reused name would have its new rights with the old certificates.
+  status.Update(CopyRevocations(member_));
+  status.Update(users_.Run(member_));
+  return status;
 }
 
 absl::Status Follower::Compare() {
@@ -308,16 +317,18 @@ absl::Status Follower::Compare() {
   // A new copy has cleared the last result.
   const bool is_unproven = was_decided_ && storage::TakesCopies(before) &&
                            before.equal_revision() == 0 && before.difference().empty();
+  // A kept etcd's compaction must not reach this cluster before the fallback is decided.
+  if (before.keeps_source() && fallback_.IsInDoubt()) return absl::CancelledError();
   if (before.has_request() || (member_.Now() < comparison_due_ && !is_unproven)) {
     return absl::CancelledError();
   }
-  const absl::StatusOr<Comparison> comparison = CompareWithSource(member_);
-  const bool all_differ = comparison.ok() && comparison->equal_members == 0;
-  was_decided_ = comparison.ok() && !all_differ;
+  const absl::StatusOr<Comparison> comparison = CompareWithSource(member_, check_interval_ / 2);
+  const bool is_outvoted = comparison.ok() && comparison->is_outvoted();
+  was_decided_ = comparison.ok() && !is_outvoted;
   comparison_due_ =
       member_.Now() + (was_decided_ ? check_interval_ : std::min(check_interval_, kRecheckAfter));
   if (was_decided_) differences_ = 0;
-  if (all_differ && ++differences_ >= kDifferencesToHalt) {
+  if (is_outvoted && ++differences_ >= kDifferencesToHalt) {
     return member_.Halt(before, "the clusters have different data: " + comparison->difference);
   }
   return comparison.status();

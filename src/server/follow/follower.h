@@ -9,12 +9,14 @@
 #include <mutex>
 #include <vector>
 
+#include "src/server/follow/access_guard.h"
 #include "src/server/follow/follow_member.h"
 #include "src/server/follow/forwarder.h"
 #include "src/server/follow/shipper.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
 #include "src/server/follow/source_poll.h"
+#include "src/server/follow/source_users.h"
 #include "src/server/follow/switchover.h"
 #include "src/server/runtime/repeating_task.h"
 
@@ -28,7 +30,7 @@ class Follower {
     LeaseClock* leases;
     Source* source;
     std::function<bool()> is_leader;
-    std::function<bool()> is_disk_short;
+    std::function<std::uint64_t()> free_bytes;  // 0 if the disk is short
     std::function<void(absl::Duration, std::function<void()>)> after;
     absl::Duration request_timeout;
     absl::Duration check_interval;
@@ -37,6 +39,9 @@ class Follower {
     bool has_root_password;  // --initial-root-password-file
     // Told whether changes have stopped arriving from the cluster that takes the writes.
     std::function<void(bool)> set_source_lost;
+    std::atomic<std::int64_t>* confirmed_ms;  // see Board
+    bool is_read_only;
+    bool is_open;  // see AccessGuard
   };
 
   explicit Follower(const Surroundings& around);
@@ -61,14 +66,15 @@ class Follower {
 
  private:
   absl::Status Begin() const;
+  // After failures, the task's pause doubles up to `pause_max`.
   void StartTask(const char* name, const char* what, absl::Duration interval,
-                 const std::function<absl::Status()>& task);
+                 absl::Duration pause_max, const std::function<absl::Status()>& task);
   // These run on the tasks' threads.
   absl::Status MoveData();
   absl::Status KeepLeases();
   absl::Status Look();
   absl::Status NoteUnlisted(const std::vector<std::string>& urls) const;
-  absl::Status CheckUsers(std::uint64_t revision_in_metrics);
+  absl::Status KeepUsers();
   absl::Status Compare();
   void Tick();
   void ReportSourceLoss();
@@ -82,19 +88,23 @@ class Follower {
   std::atomic<bool> is_active_ = false;
   ViewWaits waits_;
   Board board_;
+  SourceGate gate_;
   const FollowMember member_;
+  AccessGuard access_;
+  Fallback fallback_{&member_};
   Forwarder forwarder_;
   SourceClients clients_;
-  Shipper shipper_{&member_};
+  Shipper shipper_{&member_, &fallback_};
   Switchover switchover_;
   LeaseUpkeep upkeep_;
+  UsersUpkeep users_;
 
   // Each belongs to one task.
   std::tuple<std::uint64_t, bool, bool> lag_of_;  // the term, whether it leads, the direction
   absl::Duration leases_due_;
   absl::Duration leader_seen_at_ = -absl::InfiniteDuration();
   absl::Duration look_due_;
-  absl::Duration users_due_;
+  std::int64_t behind_before_ = 0;
   absl::Duration comparison_due_;
   bool was_decided_ = false;
   int differences_ = 0;

@@ -96,7 +96,9 @@ bool HasWritten(const pb::TxnResponse& response) {
 
 std::optional<SourceCall> CallOfCommand(const stelepb::Command& command, absl::Duration timeout) {
   std::optional<SourceCall> call = CallOfChange(command);
-  if (call) call->timeout = timeout;
+  if (!call) return call;
+  call->timeout = timeout;
+  call->is_for_client = true;
   return call;
 }
 

@@ -8,6 +8,7 @@
 #include "src/server/follow/source_leases.h"
 #include "src/server/follow/switch_rules.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/runtime/backoff.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/auth/request_needs.h"
 #include "src/storage/follow/follow_rules.h"
@@ -39,13 +40,13 @@ bool MayForward(const stelepb::FollowState& state) {
 }  // namespace
 
 // One request. It is routed again, until its deadline, whenever a side refuses it without effect.
-class Forwarder::Errand : public std::enable_shared_from_this<Errand> {
+class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedRequest> {
  public:
-  explicit Errand(Forwarder* forwarder)
-      : around_(forwarder->around_), began_(around_.clock->Now()) {}
-  virtual ~Errand() = default;
-  Errand(const Errand&) = delete;
-  Errand& operator=(const Errand&) = delete;
+  explicit RoutedRequest(Forwarder* forwarder)
+      : forwarder_(*forwarder), around_(forwarder->around_), began_(around_.clock->Now()) {}
+  virtual ~RoutedRequest() = default;
+  RoutedRequest(const RoutedRequest&) = delete;
+  RoutedRequest& operator=(const RoutedRequest&) = delete;
 
   void Route() {
     around_.reader->Linearizable(
@@ -65,8 +66,9 @@ class Forwarder::Errand : public std::enable_shared_from_this<Errand> {
   absl::Duration TimeLeft() const { return around_.request_timeout - Elapsed(); }
 
   void Retry() {
-    if (TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());
-    around_.after(kRetryPause, [self = shared_from_this()] { self->Route(); });
+    const absl::Duration pause = retries_.Next();
+    if (TimeLeft() <= pause) return Fail(storage::NotServingError());
+    around_.after(pause, [self = shared_from_this()] { self->Route(); });
   }
 
   void OnSourceError(const absl::Status& status, bool may_repeat) {
@@ -103,6 +105,7 @@ class Forwarder::Errand : public std::enable_shared_from_this<Errand> {
   }
   virtual void OnNotCopied() { Retry(); }
 
+  Forwarder& forwarder_;
   const Surroundings& around_;
 
  private:
@@ -120,26 +123,26 @@ class Forwarder::Errand : public std::enable_shared_from_this<Errand> {
     version_ = state.version();
     promotions_ = state.plan().promotions();
     revision_ = (*view)->current_revision();
-    if (storage::ServesAlone(state.plan())) return RunHere(*view);
+    if (storage::ServesAlone(state.plan())) {
+      return forwarder_.ServesHere(**view) ? RunHere(*view) : Retry();
+    }
     MayForward(state) && around_.facts->service().outage != Outage::kNoSource
         ? RunAtSource(*view)
         : Fail(storage::NotServingError());
   }
 
   const absl::Duration began_;
+  Backoff retries_{kRetryPause, absl::Milliseconds(200)};
   // Of the view by which it was routed.
   std::uint64_t version_ = 0;
   std::uint64_t promotions_ = 0;
   std::int64_t revision_ = 0;
 };
 
-class Forwarder::Write final : public Errand {
+class Forwarder::Write final : public RoutedRequest {
  public:
   Write(Forwarder* forwarder, stelepb::Command command, Proposer::Done done)
-      : Errand(forwarder),
-        forwarder_(*forwarder),
-        command_(std::move(command)),
-        done_(std::move(done)) {}
+      : RoutedRequest(forwarder), command_(std::move(command)), done_(std::move(done)) {}
 
   void ProposeHere() {
     stelepb::Command command = command_;
@@ -218,16 +221,16 @@ class Forwarder::Write final : public Errand {
     });
   }
 
-  Forwarder& forwarder_;
   const stelepb::Command command_;
   Proposer::Done done_;
   bool is_at_source_ = false;  // it has been applied there
   storage::CommandResult result_;
 };
 
-class Forwarder::Read final : public Errand {
+class Forwarder::Read final : public RoutedRequest {
  public:
-  Read(Forwarder* forwarder, Reader::Done done) : Errand(forwarder), done_(std::move(done)) {}
+  Read(Forwarder* forwarder, Reader::Done done)
+      : RoutedRequest(forwarder), done_(std::move(done)) {}
 
  private:
   void Fail(const absl::Status& status) override { done_(status); }
@@ -246,14 +249,10 @@ class Forwarder::Read final : public Errand {
   Reader::Done done_;
 };
 
-class Forwarder::LeaseQuestion final : public Errand {
+class Forwarder::LeaseQuestion final : public RoutedRequest {
  public:
   LeaseQuestion(Forwarder* forwarder, std::int64_t lease_id, bool renews, LeaseClock::Done done)
-      : Errand(forwarder),
-        forwarder_(*forwarder),
-        lease_id_(lease_id),
-        renews_(renews),
-        done_(std::move(done)) {}
+      : RoutedRequest(forwarder), lease_id_(lease_id), renews_(renews), done_(std::move(done)) {}
 
   void AskHere() {
     around_.leases->Ask(
@@ -267,7 +266,9 @@ class Forwarder::LeaseQuestion final : public Errand {
   void Fail(const absl::Status& status) override { done_(status); }
   void RunHere(const View& /*view*/) override { AskHere(); }
   void RunAtSource(const View& /*view*/) override {
-    around_.source->Call((renews_ ? RenewalCall : TimeToLiveCall)(lease_id_, kRepeatableTimeout),
+    SourceCall call = (renews_ ? RenewalCall : TimeToLiveCall)(lease_id_, kRepeatableTimeout);
+    call.is_for_client = true;
+    around_.source->Call(std::move(call),
                          [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
                            self->OnResponse(bytes);
                          });
@@ -283,7 +284,6 @@ class Forwarder::LeaseQuestion final : public Errand {
     done_(granted > 0 ? LeaseAnswer{true, response->ttl(), granted} : LeaseAnswer{});
   }
 
-  Forwarder& forwarder_;
   const std::int64_t lease_id_;
   const bool renews_;
   LeaseClock::Done done_;
@@ -293,6 +293,12 @@ Forwarder::Forwarder(Surroundings around) : around_(std::move(around)) {}
 
 void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
   is_plain_ = storage::ServesAlone(plan) && !plan.keeps_source();
+}
+
+bool Forwarder::ServesHere(const storage::ReadView& view) const {
+  const stelepb::FollowPlan& plan = view.follow().plan();
+  return storage::ServesAlone(plan) && (!ShipsToSource(plan) || !around_.fallback->IsInDoubt() ||
+                                        Planted(Mutation::kServesUnverified));
 }
 
 void Forwarder::NoteLease(std::int64_t lease_id) {
@@ -311,28 +317,28 @@ void Forwarder::Propose(stelepb::Command* command, Proposer::Done done) {
   }
   const auto write = std::make_shared<Write>(this, *command, std::move(done));
   // Apply refuses it if the phase has changed.
-  const bool stays_here = storage::ServesAlone(Serializable()->follow().plan()) &&
-                          !command->has_auth() && !command->has_compact();
+  const bool stays_here =
+      ServesHere(*Serializable()) && !command->has_auth() && !command->has_compact();
   stays_here ? write->ProposeHere() : write->Route();
 }
 
 void Forwarder::Linearizable(Reader::Done done) {
   if (!is_plain_) return std::make_shared<Read>(this, std::move(done))->Route();
   around_.reader->Linearizable([this, done = std::move(done)](absl::StatusOr<View> view) mutable {
-    if (!view.ok() || storage::ServesAlone((*view)->follow().plan())) return done(std::move(view));
+    if (!view.ok() || ServesHere(**view)) return done(std::move(view));
     std::make_shared<Read>(this, std::move(done))->Route();
   });
 }
 
 Reader::View Forwarder::LinearizableNow() {
   View view = around_.reader->LinearizableNow();
-  return view != nullptr && storage::ServesAlone(view->follow().plan()) ? view : nullptr;
+  return view != nullptr && ServesHere(*view) ? view : nullptr;
 }
 
 void Forwarder::Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) {
   if (is_plain_) return around_.leases->Ask(lease_id, renew, std::move(done));
   const auto question = std::make_shared<LeaseQuestion>(this, lease_id, renew, std::move(done));
-  storage::ServesAlone(Serializable()->follow().plan()) ? question->AskHere() : question->Route();
+  ServesHere(*Serializable()) ? question->AskHere() : question->Route();
 }
 
 }  // namespace stele::server

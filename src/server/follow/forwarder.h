@@ -12,6 +12,7 @@
 #include <mutex>
 #include <vector>
 
+#include "src/server/follow/fallback.h"
 #include "src/server/follow/source.h"
 #include "src/server/follow/view_waits.h"
 #include "src/server/rpc/ports.h"
@@ -31,6 +32,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
     std::function<void(absl::Duration, std::function<void()>)> after;
     absl::Duration request_timeout;
     const NodeFacts* facts;
+    const Fallback* fallback;
   };
 
   explicit Forwarder(Surroundings around);
@@ -54,11 +56,12 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   void List(ListDone done) override { around_.leases->List(std::move(done)); }
 
  private:
-  class Errand;
+  class RoutedRequest;
   class Write;
   class Read;
   class LeaseQuestion;
 
+  bool ServesHere(const storage::ReadView& view) const;
   void NoteLease(std::int64_t lease_id);
 
   const Surroundings around_;

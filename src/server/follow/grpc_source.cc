@@ -13,6 +13,7 @@
 #include "src/base/url.h"
 #include "src/curl/client.h"
 #include "src/server/enrolment/initial_auth.h"
+#include "src/server/flags/tls_options.h"
 #include "src/server/follow/snapshot_download.h"
 #include "src/server/follow/source_link.h"
 #include "src/server/rpc/errors.h"
@@ -113,8 +114,13 @@ struct UnsentCall {
 
 class GrpcSource final : public Source {
  public:
-  GrpcSource(GrpcSourceSurroundings around, std::shared_ptr<StreamLayer> tls)
-      : around_(std::move(around)), options_(*around_.options), tls_(std::move(tls)) {
+  // `anonymous_tls` has no certificate. It is null if `tls` has none either.
+  GrpcSource(GrpcSourceSurroundings around, std::shared_ptr<StreamLayer> tls,
+             std::shared_ptr<StreamLayer> anonymous_tls)
+      : around_(std::move(around)),
+        options_(*around_.options),
+        tls_(std::move(tls)),
+        anonymous_tls_(std::move(anonymous_tls)) {
     if (endpoints().empty()) return;
     loop_ = std::make_unique<EventLoop>("follow");
     for (std::size_t i = 0; i < endpoints().size(); ++i) {
@@ -149,18 +155,20 @@ class GrpcSource final : public Source {
                             absl::StrCat(around_.work_dir, "/follow-", ++downloads_), progress);
   }
 
-  absl::StatusOr<std::string> MetricsPage(int endpoint) override {
+  absl::StatusOr<std::string> MetricsPage(int endpoint, absl::Duration timeout) override {
+    const std::size_t chosen =
+        endpoint == kAnyEndpoint ? preferred_.load() : static_cast<std::size_t>(endpoint);
     const absl::StatusOr<std::unique_ptr<curl::Client>> client = curl::Client::Create();
     if (!client.ok()) return client.status();
     (*client)->Set(CURLOPT_NOPROXY, "*");
-    (*client)->Set(CURLOPT_TIMEOUT, 5L);
+    (*client)->Set(CURLOPT_TIMEOUT_MS, absl::ToInt64Milliseconds(timeout) + 1);
     if (!options_.follow_cert.empty()) {
       (*client)->Set(CURLOPT_SSLCERT, options_.follow_cert.c_str());
       (*client)->Set(CURLOPT_SSLKEY, options_.follow_key.c_str());
     }
     std::string page;
     const curl::Outcome outcome =
-        (*client)->Perform({.url = endpoints()[static_cast<std::size_t>(endpoint)] + "/metrics",
+        (*client)->Perform({.url = endpoints()[chosen] + "/metrics",
                             .ca_file = options_.follow_cacert,
                             .on_data = [&page](std::string_view data) {
                               return page.append(data).size() < kMetricsBytesMax;
@@ -168,6 +176,18 @@ class GrpcSource final : public Source {
     if (outcome.code != CURLE_OK) return absl::UnavailableError(outcome.summary);
     if (outcome.http_status == 200) return page;
     return absl::UnavailableError(absl::StrCat("HTTP status ", outcome.http_status));
+  }
+
+  bool AnswersWithoutCertificate() override {
+    if (anonymous_tls_ == nullptr) return true;
+    SourceLink::Options link = LinkOptions(preferred_);
+    if (link.connection.tls == nullptr) return true;
+    link.connection.tls = anonymous_tls_;
+    link.user.clear();
+    LinkStream stream(std::move(link), {"/etcdserverpb.Maintenance/Status", ""}, /*is_last=*/true,
+                      [] {});
+    const auto response = stream.Next(2 * kConnectTimeout);
+    return response.ok() ? response->has_value() : LacksRootRole(response.status());
   }
 
   void Stop() override {
@@ -192,6 +212,7 @@ class GrpcSource final : public Source {
       return password;
     };
     link.cluster_id = around_.cluster_id;
+    link.own_cluster_id = around_.own_cluster_id;
     return link;
   }
 
@@ -249,6 +270,7 @@ class GrpcSource final : public Source {
   const GrpcSourceSurroundings around_;
   const Options& options_;
   const std::shared_ptr<StreamLayer> tls_;
+  const std::shared_ptr<StreamLayer> anonymous_tls_;
   std::atomic<std::size_t> preferred_ = 0;
   std::atomic<int> downloads_ = 0;
   std::unique_ptr<EventLoop> loop_;  // null without endpoints; the rest belongs to its thread
@@ -260,17 +282,21 @@ class GrpcSource final : public Source {
 
 absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceSurroundings around) {
   const Options& options = *around.options;
-  std::shared_ptr<StreamLayer> tls;
-  if (std::ranges::any_of(options.follow, [](const auto& url) { return ParseUrl(url)->tls; })) {
-    const auto layer = TlsLayer::Open({.name = "connections to the followed cluster",
-                                       .certificate = {"--follow-cert", options.follow_cert},
-                                       .key = {"--follow-key", options.follow_key},
-                                       .authorities = {"--follow-cacert", options.follow_cacert}},
-                                      TlsRole::kDialer);
-    if (!layer.ok()) return layer.status();
-    tls = *layer;
+  const auto open = [&options](const std::string& certificate, const std::string& key) {
+    return TlsLayer::Open({.name = "connections to the followed cluster",
+                           .certificate = {"--follow-cert", certificate},
+                           .key = {"--follow-key", key},
+                           .authorities = {"--follow-cacert", options.follow_cacert}},
+                          TlsRole::kDialer);
+  };
+  absl::StatusOr<std::shared_ptr<TlsLayer>> tls = std::shared_ptr<TlsLayer>();
+  auto anonymous = tls;
+  if (HasTlsUrl(options.follow)) {
+    tls = open(options.follow_cert, options.follow_key);
+    if (!options.follow_cert.empty()) anonymous = open("", "");
   }
-  return std::unique_ptr<Source>(std::make_unique<GrpcSource>(std::move(around), std::move(tls)));
+  if (!tls.ok() || !anonymous.ok()) return tls.ok() ? anonymous.status() : tls.status();
+  return std::unique_ptr<Source>(std::make_unique<GrpcSource>(std::move(around), *tls, *anonymous));
 }
 
 }  // namespace stele::server

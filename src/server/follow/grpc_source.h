@@ -17,6 +17,7 @@ struct GrpcSourceSurroundings {
   storage::FileSystem* files = nullptr;
   std::string work_dir;                       // for snapshots
   std::function<std::uint64_t()> cluster_id;  // of the source; 0 if it is not known yet
+  std::uint64_t own_cluster_id = 0;
 };
 
 // Reads the files of the flags; the error begins with the flag. Without --follow, every call fails.

@@ -62,7 +62,7 @@ absl::StatusOr<bool> ComparePage(const FollowMember& member,
 }
 
 // Compares at one revision. It starts at *from, and moves that past each page that it has compared.
-absl::Status CompareKeysFrom(const FollowMember& member, std::string* from,
+absl::Status CompareKeysFrom(const FollowMember& member, absl::Duration hurry_at, std::string* from,
                              MemberComparisons* results) {
   const auto barrier = member.Barrier();
   if (!barrier.ok()) return barrier.status();
@@ -80,21 +80,28 @@ absl::Status CompareKeysFrom(const FollowMember& member, std::string* from,
     // Without an end, etcd would count all later keys for each page.
     if (has_more) range.set_range_end(ours.kvs().rbegin()->key() + '\0');
     range.set_limit(ours.kvs_size() + 1);
+    const absl::Duration asked_at = member.Now();
     const absl::StatusOr<bool> is_any_equal = ComparePage(member, range, ours, results);
     if (!is_any_equal.value_or(false)) return is_any_equal.status();
     *from = range.range_end();
+    if (has_more && member.Now() < hurry_at) {
+      // A switch makes its own comparison.
+      if (member.Plan().has_request()) return absl::CancelledError("a switch has begun");
+      member.replica.host->Sleep(std::min(19 * (member.Now() - asked_at), absl::Seconds(1)));
+    }
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member) {
+absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member, absl::Duration spread) {
+  const absl::Duration hurry_at = member.Now() + spread;
   MemberComparisons results(member.source->endpoints().size(), MemberComparison{.is_equal = true});
   std::string from = OpenBound();
   while (true) {
     const std::string began = from;
-    const absl::Status status = CompareKeysFrom(member, &from, &results);
+    const absl::Status status = CompareKeysFrom(member, hurry_at, &from, &results);
     if (status.ok()) return results;
     // If a compaction overtakes the revision, the remaining keys are compared at a later one.
     if (status != storage::CompactedError() || from == began) return status;

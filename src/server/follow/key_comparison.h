@@ -17,8 +17,9 @@ struct MemberComparison {
 // By endpoint.
 using MemberComparisons = std::vector<absl::StatusOr<MemberComparison>>;
 
-// Compares keys, values, revisions, versions and leases, but no history. Blocks.
-absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member);
+// Compares keys, values, revisions, versions and leases, but no history. Blocks. During `spread`,
+// it keeps the source busy for a twentieth of the time at most.
+absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member, absl::Duration spread);
 
 // The source's compact revision if it is later than this cluster's, or else 0. Blocks.
 absl::StatusOr<std::int64_t> FindLaterCompaction(const FollowMember& member);

@@ -1,14 +1,19 @@
 #include "src/server/follow/mirror.h"
 
+#include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/archive/source_time.h"
 #include "src/server/follow/copier.h"
 #include "src/server/follow/proposal_window.h"
 #include "src/server/follow/source_leases.h"
 #include "src/server/follow/source_poll.h"
+#include "src/server/follow/source_watch.h"
 #include "src/storage/follow/follow_rules.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -30,13 +35,14 @@ class Mirror {
         first_(start->current_revision()),
         start_(std::move(start)) {}
 
-  // RevisionDoesNotFitError if the source's history is another one.
-  absl::Status Run() {
+  // RevisionDoesNotFitError if the source's history is another one. Ends without an error when
+  // `is_too_far` holds for the number of revisions that are missing.
+  absl::Status Watch(const std::function<bool(std::int64_t)>& is_too_far) {
     // The first revision is one that the copy has, to show that the history continues it.
-    SourceWatch watch(member_.source, first_);
+    SourceWatch watch(member_, first_);
     absl::Duration silent_until = member_.Now() + kFirstResponseMax;
     absl::Status status;
-    while (status.ok() && GoesOn()) {
+    while (status.ok() && GoesOn() && !is_too_far(member_.board->written() - next_)) {
       auto response = watch.Next(kWatchWait);
       const bool has_events = response.ok() && response->has_value();
       status = has_events ? Take(&**response) : response.status();
@@ -48,12 +54,37 @@ class Mirror {
         status = absl::UnavailableError("the source's watch delivers nothing");
       }
     }
+    return Finish(status);
+  }
+
+  // The same from a snapshot in which no missing revision is compacted.
+  absl::Status Replay(const SourceCopy& copy, const CopyHead& head) {
+    LeaseTtls ttls;
+    for (const stelepb::CopiedLease& lease : head.leases) ttls[lease.id()] = lease.ttl_seconds();
+    const auto last = copy.ForEachChange([&](storage::Revision revision, mvccpb::Event* event) {
+      if (revision.main < first_) return absl::OkStatus();
+      if (!GoesOn()) return absl::CancelledError("copying has ended");
+      member_.board->SetActivity(
+          "catching up from a snapshot", static_cast<std::uint64_t>(next_ - first_),
+          static_cast<std::uint64_t>(std::max(member_.board->written(), next_) - first_));
+      const std::int64_t lease = event->kv().lease();
+      absl::Status added = Add(event);
+      if (lease != 0 && !member_.View()->Lease(lease)) {
+        new_leases_[lease] = ttls.contains(lease) ? ttls.at(lease) : kGoneLeaseTtlSeconds;
+      }
+      return added;
+    });
+    member_.board->SetActivity("");
+    return Finish(last.ok() ? ProposeRevision() : last.status());
+  }
+
+ private:
+  absl::Status Finish(const absl::Status& status) const {
     absl::Status proposed = window_.Finish();
     proposed.Update(status);
     return proposed;
   }
 
- private:
   bool GoesOn() const {
     const Reader::View view = member_.View();
     // An open watch outlives its permission, and would deliver keys that are protected by now.
@@ -108,6 +139,7 @@ class Mirror {
 
   absl::Status ProposeRevision() {
     if (!stager_) return absl::OkStatus();
+    if (absl::Status noted = OpenSpanIfLate(member_); !noted.ok()) return noted;
     stelepb::FollowCommand command;
     stelepb::FollowCommand::Revision& copied = *command.mutable_revision();
     copied.set_revision(next_++);
@@ -133,7 +165,7 @@ class Mirror {
   LeaseTtls new_leases_;
 };
 
-absl::Status CopyAgain(const FollowMember& member) {
+absl::Status NoteCompacted(const FollowMember& member) {
   const absl::Status behind = absl::OutOfRangeError(
       "it has compacted revisions that had not arrived here; a new snapshot is being copied");
   spdlog::warn("follow: {}: {}", kCopyTask, std::string(behind.message()));
@@ -143,57 +175,64 @@ absl::Status CopyAgain(const FollowMember& member) {
     plan->clear_equal_time_ms();
     return true;
   });
-  return status.ok() ? CopySnapshot(member) : status;
+  return status.ok() ? OpenSpanIfLate(member) : status;
+}
+
+// Watchers and readers here notice it only if the source has compacted what is missing.
+absl::Status CopyFromSnapshot(const FollowMember& member) {
+  absl::StatusOr<Reader::View> old = member.replica.Read();
+  if (!old.ok()) return old.status();
+  const std::int64_t began_ms = member.NowMs();
+  auto copy = member.DownloadCopy("downloading the snapshot");
+  const absl::StatusOr<CopyHead> head = copy.ok() ? (*copy)->Head() : copy.status();
+  if (!head.ok()) return head.status();
+  spdlog::info("follow: copying a snapshot of the source");
+  const bool is_first = (*old)->follow().copy().is_missing();
+  if (!is_first && head->compact_revision <= (*old)->current_revision()) {
+    return Mirror(&member, *std::move(old)).Replay(**copy, *head);
+  }
+  absl::Status status = is_first ? absl::OkStatus() : NoteCompacted(member);
+  if (status.ok()) status = StageSnapshot(member, **old, **copy, *head);
+  copy->reset();
+  old->reset();
+  if (status.ok()) status = DrainCopy(member);
+  if (status.ok() && is_first) member.board->set_confirmed_ms(began_ms);
+  return status;
+}
+
+absl::Status CopyNewRevisions(const FollowMember& member, Reader::View view,
+                              std::int64_t* behind_before) {
+  const auto source = member.SourceStatus();
+  if (!source.ok()) return source.status();
+  const auto is_too_far = [&, is_etcd = FollowsEtcd(view->follow().plan())](std::int64_t behind) {
+    if (behind < std::int64_t{kRevisionsAtOnce}) *behind_before = 0;
+    return is_etcd && CatchesUpBySnapshot(behind, source->dbsize(), *behind_before);
+  };
+  const std::int64_t behind = source->header().revision() - view->current_revision();
+  if (!is_too_far(behind)) {
+    absl::Status status = Mirror(&member, std::exchange(view, nullptr)).Watch(is_too_far);
+    const bool is_too_large = absl::StrContains(status.message(), "larger than max");
+    if (status != storage::CompactedError() && !is_too_large) return status;
+  }
+  view.reset();
+  absl::Status status = CopyFromSnapshot(member);
+  if (status.ok()) *behind_before = behind;
+  return status;
 }
 
 }  // namespace
 
-SourceWatch::SourceWatch(Source* source, std::int64_t from) {
-  etcdserverpb::WatchRequest request;
-  etcdserverpb::WatchCreateRequest& create = *request.mutable_create_request();
-  create.set_key(std::string(1, '\0'));
-  create.set_range_end(std::string(1, '\0'));
-  create.set_start_revision(from);
-  create.set_fragment(true);
-  stream_ = source->Watch(request.SerializeAsString());
-}
-
-absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> SourceWatch::Next(
-    absl::Duration patience) {
-  const absl::StatusOr<std::optional<std::string>> message = stream_->Next(patience);
-  if (!message.ok()) return message.status();
-  std::optional<etcdserverpb::WatchResponse> response(std::in_place);
-  if (!response->ParseFromString(message->value_or(""))) {
-    return absl::InternalError("a malformed response");
-  }
-  if (response->compact_revision() > 0) return storage::CompactedError();
-  if (response->canceled()) {
-    return absl::UnavailableError("the source has ended the watch: " + response->cancel_reason());
-  }
-  if (response->events().empty()) response.reset();
-  return response;
-}
-
-absl::StatusOr<bool> HasEvent(const storage::ReadView& view, const mvccpb::Event& event) {
-  etcdserverpb::RangeRequest request;
-  request.set_key(event.kv().key());
-  request.set_revision(event.kv().mod_revision());
-  etcdserverpb::RangeResponse found;
-  if (absl::Status status = view.Range(request, &found); !status.ok()) return status;
-  if (event.type() == mvccpb::Event::DELETE) return found.kvs().empty();
-  return !found.kvs().empty() && found.kvs(0).SerializeAsString() == event.kv().SerializeAsString();
-}
-
-absl::Status MirrorSource(const FollowMember& member) {
+absl::Status MirrorSource(const FollowMember& member, std::int64_t* behind_before) {
   absl::StatusOr<Reader::View> view = member.replica.Read();
   if (!view.ok()) return view.status();
   const stelepb::FollowState state = (*view)->follow();
   if (state.copy().has_load()) return DrainCopy(member);
   if (!storage::TakesCopies(state.plan())) return absl::OkStatus();
-  if (state.copy().is_missing()) return CopySnapshot(member);
+  if (state.copy().is_missing()) return CopyFromSnapshot(member);
+  member.board->set_confirmed_ms(
+      archive::ConfirmedMs(**view, member.board->confirmed_ms()).value_or(0));
   if (absl::Status verified = VerifySource(member); !verified.ok()) return verified;
-  absl::Status status = Mirror(&member, *std::move(view)).Run();
-  if (status == storage::CompactedError()) return CopyAgain(member);
+  absl::Status status = CopyNewRevisions(member, *std::move(view), behind_before);
   if (status != storage::RevisionDoesNotFitError()) return status;
   return member.Halt(state.plan(),
                      fmt::format("the source's history does not continue revision {} of the copy; "

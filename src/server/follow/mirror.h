@@ -1,9 +1,7 @@
-// Proposes each revision of the source as one command, from a watch of all keys.
+// Proposes each revision of the source as one command, from a watch or from a snapshot's history.
 #pragma once
 
 #include <cstdint>
-#include <memory>
-#include <optional>
 
 #include "src/server/follow/follow_member.h"
 
@@ -12,21 +10,7 @@ namespace stele::server {
 inline constexpr char kCopyTask[] = "cannot copy the source";
 
 // On the leader. Blocks until following ends, this member stops leading, or something fails.
-absl::Status MirrorSource(const FollowMember& member);
-
-// A watch of all keys of the source.
-class SourceWatch {
- public:
-  SourceWatch(Source* source, std::int64_t from);
-
-  // Nothing if no events came within `patience`. CompactedError if they cannot come any more.
-  absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> Next(absl::Duration patience);
-
- private:
-  std::unique_ptr<SourceStream> stream_;
-};
-
-// Whether the keys of `view`, at the event's revision, show that event.
-absl::StatusOr<bool> HasEvent(const storage::ReadView& view, const mvccpb::Event& event);
+// `behind_before` is kept from call to call, for CatchesUpBySnapshot.
+absl::Status MirrorSource(const FollowMember& member, std::int64_t* behind_before);
 
 }  // namespace stele::server

@@ -20,18 +20,11 @@ constexpr absl::Duration kShipWait = absl::Milliseconds(100);
 constexpr std::size_t kShipRevisions = 32;
 constexpr std::size_t kShipBytes = std::size_t{1} << 20U;
 
-absl::Status OwnWriteError(std::int64_t revision) {
-  return absl::DataLossError(fmt::format(
-      "the source has made a revision of its own near {}, because a client wrote to it or a lease "
-      "expired there",
-      revision));
-}
-
 }  // namespace
 
 bool Shipper::GoesOn() const {
   const Reader::View view = member_.View();
-  return member_.Leads() && ShipsToSource(view->follow().plan()) &&
+  return member_.Leads() && !fallback_.IsInDoubt() && ShipsToSource(view->follow().plan()) &&
          tenure_ ==
              std::pair(member_.replica.facts->raft_term(), view->follow().plan().promotions());
 }
@@ -67,29 +60,10 @@ absl::Status Shipper::Unfreeze() const {
 
 // An earlier leader may have missed that its last write got another revision.
 absl::Status Shipper::FindPosition() {
-  const auto barrier = member_.Barrier();
-  const auto view = barrier.ok() ? member_.replica.Read() : barrier.status();
-  if (!view.ok()) return view.status();
-  shipped_ = barrier->revision();
+  const absl::StatusOr<std::int64_t> revision = fallback_.Settle();
+  shipped_ = revision.value_or(0);
   source_leases_.clear();
-  if (shipped_ < plan_.promoted_revision()) {
-    return absl::DataLossError("the source has been restored from a backup or set up again");
-  }
-  if (shipped_ > (*view)->current_revision()) return OwnWriteError(shipped_);
-  if (shipped_ == plan_.promoted_revision() || shipped_ <= (*view)->compact_revision()) {
-    return absl::OkStatus();
-  }
-  SourceWatch watch(member_.source, shipped_);
-  for (const absl::Duration end = member_.Now() + kSourceTimeout;
-       member_.Now() < end && GoesOn();) {
-    const auto response = watch.Next(kShipWait);
-    if (!response.ok()) return response.status();
-    if (!response->has_value()) continue;
-    const mvccpb::Event& event = (*response)->events(0);
-    const absl::StatusOr<bool> has = HasEvent(**view, event);
-    return has.value_or(true) ? has.status() : OwnWriteError(shipped_);
-  }
-  return absl::OkStatus();  // etcd may have compacted a deletion
+  return revision.status();
 }
 
 absl::Status Shipper::ShipWhileLeading() {
@@ -184,7 +158,11 @@ absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
     }
     status.Update(error);
     if (!response.ok() || !(response->succeeded() || revisions[i].revoked_lease != 0)) continue;
-    if (response->header().revision() != revision) return OwnWriteError(revision);
+    if (response->header().revision() != revision) {
+      // After an absence, FindPosition decides which side goes on.
+      return fallback_.WasAway() ? absl::AbortedError("its revision has moved")
+                                 : OwnWriteError(revision);
+    }
     shipped_ = revision;
   }
   member_.board->NoteArrived(shipped_);

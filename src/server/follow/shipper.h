@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/server/follow/fallback.h"
 #include "src/server/follow/follow_member.h"
 #include "src/server/follow/revision_txn.h"
 
@@ -14,8 +15,9 @@ namespace stele::server {
 // For one thread.
 class Shipper {
  public:
-  // `member` outlives this object.
-  explicit Shipper(const FollowMember* member) : member_(*member) {}
+  // Both outlive this object.
+  Shipper(const FollowMember* member, const Fallback* fallback)
+      : member_(*member), fallback_(*fallback) {}
 
   // On the leader. Blocks until shipping ends, this member stops leading, or something fails.
   absl::Status Run();
@@ -23,14 +25,15 @@ class Shipper {
  private:
   bool GoesOn() const;
   absl::Status Unfreeze() const;
-  // DataLoss from these: the source will never be equal again.
   absl::Status FindPosition();
+  // DataLoss from these: the source will never be equal again.
   absl::Status ShipWhileLeading();
   absl::Status ShipUpTo(const storage::ReadView& view);
   absl::Status ShipSome(const storage::ReadView& view);
   absl::Status Send(const std::vector<RevisionTxn>& revisions);
 
   const FollowMember& member_;
+  const Fallback& fallback_;
   stelepb::FollowPlan plan_;                        // when this run began
   std::pair<std::uint64_t, std::uint64_t> tenure_;  // its term and promotion
   absl::Duration quiet_until_;

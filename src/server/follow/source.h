@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/server/follow/source_copy.h"
 #include "src/storage/auth/auth_errors.h"
@@ -26,7 +27,19 @@ struct SourceCall {
   std::string request;
   absl::Duration timeout = absl::Seconds(5);
   int endpoint = kAnyEndpoint;
+  bool is_for_client = false;  // a client of this cluster has asked for this change
 };
+
+// etcd counts calls by their header client-api-version. A follower puts these values there, so that
+// it can tell its own calls from those of other clients.
+inline std::string CallerLabel(std::uint64_t cluster_id, bool is_about_data) {
+  return absl::StrCat("stele-", absl::Hex(cluster_id), is_about_data ? "-data" : "-control");
+}
+inline bool IsAboutData(const std::string& path) {
+  return path.starts_with("/etcdserverpb.KV/") || path.starts_with("/etcdserverpb.Lease/");
+}
+
+inline bool FollowsEtcd(const stelepb::FollowPlan& plan) { return plan.has_source_surplus(); }
 
 // The call was not sent.
 inline absl::Status UnreachableError(const std::string& why) {
@@ -83,9 +96,11 @@ class Source {
   virtual void Call(SourceCall call, Done done) = 0;
   // Watch.Watch with this first request.
   virtual std::unique_ptr<SourceStream> Watch(std::string request) = 0;
-  // These two block.
+  // These three block.
   virtual absl::StatusOr<std::unique_ptr<SourceCopy>> Copy(const Progress& progress) = 0;
-  virtual absl::StatusOr<std::string> MetricsPage(int endpoint) = 0;
+  virtual absl::StatusOr<std::string> MetricsPage(int endpoint, absl::Duration timeout) = 0;
+  // Whether a new connection without a client certificate gets a response.
+  virtual bool AnswersWithoutCertificate() = 0;
   // Fails all calls, now and later.
   virtual void Stop() = 0;
 };

@@ -4,10 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "fmt/format.h"
-#include "src/base/absl_view.h"
 #include "src/server/follow/source_leases.h"
 
 namespace stele::server {
@@ -22,6 +19,8 @@ constexpr char kWatchStreamsMetric[] = "etcd_debugging_mvcc_watch_stream_total";
 std::vector<std::int64_t> LeasesUsedDirectly(const FollowMember& member) {
   constexpr absl::Duration kTtlPrecision = absl::Seconds(3);
   const Reader::View view = member.View();
+  // Only a promotion needs to know, and it costs a call for each lease.
+  if (member.source->is_read_only() || view->follow().plan().keeps_source()) return {};
   std::vector<SourceCall> calls;
   for (const storage::LeaseChange& lease : view->Leases()) {
     if (absl::Seconds(lease.ttl_seconds) >= kLongLease ||
@@ -46,23 +45,10 @@ std::vector<std::int64_t> LeasesUsedDirectly(const FollowMember& member) {
 
 }  // namespace
 
-double SumOfMetric(std::string_view page, std::string_view name, std::string_view label) {
-  double sum = 0;
-  for (const absl::string_view each : absl::StrSplit(ToAbsl(page), '\n')) {
-    const std::string_view line = ToStd(each);
-    double value = 0;
-    if (line.substr(0, line.find_first_of("{ ")) == name &&
-        line.find(label) != std::string_view::npos &&
-        absl::SimpleAtod(each.substr(each.rfind(' ') + 1), &value)) {
-      sum += value;
-    }
-  }
-  return sum;
-}
-
 SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Signs* signs) {
   const std::vector<std::string>& endpoints = member.source->endpoints();
-  Sample sample{.time = member.Now(), .ranges = {}};
+  Sample sample{.time = member.Now(), .calls = {}};
+  if (!member.Plan().keeps_source()) sample.watch_streams = -1;  // one is this cluster's
   std::set<std::uint64_t> members;
   std::size_t silent = 0;
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
@@ -72,7 +58,8 @@ SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Sign
       signs->lasting.push_back(fmt::format("unknown, because {} does not answer", endpoints[i]));
     }
     if (!barrier.ok() || !members.insert(barrier->member_id()).second) continue;
-    const absl::StatusOr<std::string> page = member.source->MetricsPage(static_cast<int>(i));
+    const absl::StatusOr<std::string> page =
+        member.source->MetricsPage(static_cast<int>(i), kSourceTimeout);
     if (!page.ok() || page->find(kWatchStreamsMetric) == std::string::npos) {
       signs->lasting.push_back(
           fmt::format("unknown, because {}/metrics cannot be read ({})", endpoints[i],
@@ -83,10 +70,10 @@ SourceClients::Sample SourceClients::TakeSample(const FollowMember& member, Sign
     sample.watch_streams += SumOfMetric(*page, kWatchStreamsMetric);
     sample.renewal_streams += SumOfMetric(*page, "grpc_server_started_total", renewal) -
                               SumOfMetric(*page, "grpc_server_handled_total", renewal);
-    sample.ranges[i] = SumOfMetric(*page, "grpc_server_started_total", "grpc_method=\"Range\"");
-    signs->auth_revision =
-        std::max(signs->auth_revision,
-                 static_cast<std::uint64_t>(SumOfMetric(*page, "etcd_debugging_auth_revision")));
+    sample.calls[i] = CountForeignCalls(*page, member.replica.facts->cluster_id());
+    if (!sample.calls[i].is_direct) {
+      signs->lasting.push_back(fmt::format("unknown, because {} is a proxy", endpoints[i]));
+    }
     signs->quota_bytes = SumOfMetric(*page, "etcd_server_quota_backend_bytes");
   }
   const auto listed = member.Call<etcdserverpb::MemberListResponse>(
@@ -123,20 +110,25 @@ void SourceClients::Judge(Signs* signs) const {
     least.watch_streams = std::min(least.watch_streams, samples_[i].watch_streams);
     least.renewal_streams = std::min(least.renewal_streams, samples_[i].renewal_streams);
   }
-  // One watch is this cluster's.
-  if (least.watch_streams > 1) {
-    signs->lasting.push_back(fmt::format("watch streams: {}", least.watch_streams - 1));
+  signs->has_streams = least.watch_streams > 0 || least.renewal_streams > 0;
+  if (least.watch_streams > 0) {
+    signs->lasting.push_back(fmt::format("watch streams: {}", least.watch_streams));
   }
   if (least.renewal_streams > 0) {
     signs->lasting.push_back(fmt::format("lease renewal streams: {}", least.renewal_streams));
   }
-  const auto oldest = std::ranges::find_if(
-      samples_, [&](const Sample& each) { return newest.time - each.time <= kUnusedAfter; });
-  for (const auto& [endpoint, ranges] : oldest->ranges) {
-    if (!newest.ranges.contains(endpoint) || newest.ranges.at(endpoint) <= ranges) continue;
-    signs->recent.emplace_back("reads in the last 10 s");
-    break;
+  const Sample& oldest = samples_.front();
+  signs->is_complete =
+      newest.time - oldest.time >= kUnusedAfter && oldest.calls.size() >= newest.calls.size();
+  bool has_read = false;
+  bool has_used_data = false;
+  for (const auto& [endpoint, before] : oldest.calls) {
+    if (!newest.calls.contains(endpoint)) continue;
+    has_read |= newest.calls.at(endpoint).ranges > before.ranges;
+    has_used_data |= newest.calls.at(endpoint).HasUsedDataSince(before);
   }
+  if (has_read) signs->recent.emplace_back("reads in the last 10 s");
+  if (has_used_data && !has_read) signs->recent.emplace_back("requests in the last 10 s");
 }
 
 SourceClients::Signs SourceClients::Look(const FollowMember& member) {
@@ -145,7 +137,10 @@ SourceClients::Signs SourceClients::Look(const FollowMember& member) {
   {
     const std::lock_guard lock(mutex_);
     samples_.push_back(std::move(sample));
-    while (samples_.back().time - samples_.front().time > 2 * kUnusedAfter) samples_.pop_front();
+    while (samples_.size() > kStreamSamples &&
+           samples_.back().time - samples_[1].time >= kUnusedAfter) {
+      samples_.pop_front();
+    }
     Judge(&signs);
   }
   if (member.board->SinceDirectWrite() < kUnusedAfter) {

@@ -7,18 +7,15 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "src/server/follow/follow_member.h"
+#include "src/server/follow/source_metrics.h"
 
 namespace stele::server {
 
 // The source counts as unused when no other client has read or written for so long.
 inline constexpr absl::Duration kUnusedAfter = absl::Seconds(10);
-
-// The sum of the samples with this name whose labels contain `label`. Pure.
-double SumOfMetric(std::string_view page, std::string_view name, std::string_view label = "");
 
 class SourceClients {
  public:
@@ -26,7 +23,8 @@ class SourceClients {
     std::vector<std::string> lasting;  // open streams, and what cannot be seen
     std::vector<std::string> recent;   // reads and writes, which will be forgotten
     double quota_bytes = 0;            // 0 if unknown
-    std::uint64_t auth_revision = 0;   // the same
+    bool has_streams = false;
+    bool is_complete = false;  // the samples cover kUnusedAfter
     // See FollowPlan::unlisted_urls. None if the source does not answer.
     std::optional<std::vector<std::string>> unlisted;
   };
@@ -40,7 +38,7 @@ class SourceClients {
     absl::Duration time;
     double watch_streams = 0;
     double renewal_streams = 0;
-    std::map<std::size_t, double> ranges;  // by endpoint
+    std::map<std::size_t, ForeignCalls> calls;  // by endpoint
   };
 
   Sample TakeSample(const FollowMember& member, Signs* signs);

@@ -49,18 +49,24 @@ SourceCall GrantCall(std::int64_t lease, std::int64_t ttl_seconds, absl::Duratio
 }
 
 absl::StatusOr<LeaseIds> ListSourceLeases(const FollowMember& member, absl::Duration timeout) {
-  // A member lists what it has applied.
-  const auto barrier = member.Barrier(timeout);
-  if (!barrier.ok()) return barrier.status();
-  const auto listed = member.Call<etcdserverpb::LeaseLeasesResponse>(
-      {"/etcdserverpb.Lease/LeaseLeases", "", timeout});
-  if (!listed.ok()) return listed.status();
-  if (listed->header().member_id() != barrier->member_id()) {
-    return absl::UnavailableError("another member has listed the leases");
+  // A member lists what it has applied. A proxy may pass each call to another member.
+  constexpr int kListsMax = 6;
+  std::set<std::uint64_t> current_members;
+  for (int lists = 1; lists <= kListsMax; ++lists) {
+    for (int i = 0; i < lists; ++i) {
+      const auto barrier = member.Barrier(timeout);
+      if (!barrier.ok()) return barrier.status();
+      current_members.insert(barrier->member_id());
+    }
+    const auto listed = member.Call<etcdserverpb::LeaseLeasesResponse>(
+        {"/etcdserverpb.Lease/LeaseLeases", "", timeout});
+    if (!listed.ok()) return listed.status();
+    if (!current_members.contains(listed->header().member_id())) continue;
+    LeaseIds leases;
+    for (const etcdserverpb::LeaseStatus& lease : listed->leases()) leases.insert(lease.id());
+    return leases;
   }
-  LeaseIds leases;
-  for (const etcdserverpb::LeaseStatus& lease : listed->leases()) leases.insert(lease.id());
-  return leases;
+  return absl::UnavailableError("another member has listed the leases");
 }
 
 absl::StatusOr<LeaseTtls> ReadSourceTtls(const FollowMember& member, const LeaseIds& leases,
@@ -138,6 +144,19 @@ absl::Status ShipLeasesAndCompaction(const FollowMember& member, const LeaseIds&
   return FirstFailure(
       member.CallAll({{"/etcdserverpb.KV/Compact", compaction.SerializeAsString(), timeout}}),
       storage::CompactedError());
+}
+
+absl::Status RevokeForeignSessions(const FollowMember& member) {
+  absl::StatusOr<LeaseIds> foreign = ListSourceLeases(member, kSourceTimeout);
+  if (!foreign.ok()) return foreign.status();
+  for (const storage::LeaseChange& lease : member.View()->Leases()) foreign->erase(lease.id);
+  const absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, *foreign, kSourceTimeout);
+  if (!ttls.ok()) return ttls.status();
+  std::vector<SourceCall> calls;
+  for (const auto& [id, ttl_seconds] : *ttls) {
+    if (absl::Seconds(ttl_seconds) < kLongLease) calls.push_back(RevokeCall(id, kSourceTimeout));
+  }
+  return FirstFailure(member.CallAll(std::move(calls)), storage::LeaseNotFoundError());
 }
 
 absl::Status LeaseUpkeep::Renew(const FollowMember& member, absl::Duration timeout) {

@@ -42,6 +42,9 @@ absl::Status GrantAtSource(const FollowMember& member, const LeaseTtls& leases,
 absl::Status ShipLeasesAndCompaction(const FollowMember& member, const LeaseIds& listed,
                                      const storage::ReadView& view, absl::Duration timeout);
 
+// Revokes the source's leases that this cluster lacks, except those of kLongLease or more.
+absl::Status RevokeForeignSessions(const FollowMember& member);
+
 // Keeps the source's leases from expiring, which would make a revision there. For one thread.
 class LeaseUpkeep {
  public:

@@ -13,8 +13,12 @@
 namespace stele::server {
 namespace {
 
-constexpr std::int64_t kReconnectPauseNs = 250'000'000;
 constexpr char kLoginPath[] = "/etcdserverpb.Auth/Authenticate";
+constexpr char kRenewalPath[] = "/etcdserverpb.Lease/LeaseKeepAlive";
+
+std::int64_t NextAttemptNs(Backoff* backoff) {
+  return EventLoop::SteadyNow() + absl::ToInt64Nanoseconds(backoff->Next());
+}
 
 }  // namespace
 
@@ -22,13 +26,17 @@ class SourceLink::OpenCall final : public ClientStream::Events {
  public:
   OpenCall(SourceLink* link, Listener listener) : link_(link), listener_(std::move(listener)) {}
 
-  void OnMessage(std::string_view message) override { listener_.on_message(message); }
+  void OnMessage(std::string_view message) override {
+    if (const auto stream = std::exchange(closes_on_response, {}).lock()) stream->HalfClose();
+    listener_.on_message(message);
+  }
   void OnEnd(const absl::Status& status) override {
     listener_.on_end(status);
     link_->loop_->Post([link = link_, at = position] { link->calls_.erase(at); });
   }
 
   std::list<std::unique_ptr<OpenCall>>::iterator position;
+  std::weak_ptr<GrpcClientStream> closes_on_response;
 
  private:
   SourceLink* const link_;
@@ -86,7 +94,12 @@ void SourceLink::Conclude(const absl::Status& status) {
   if (is_closing_) return;
   is_connecting_ = false;
   error_ = status;
-  retry_at_ns_ = EventLoop::SteadyNow() + kReconnectPauseNs;
+  if (status.ok()) {
+    after_loss_.Reset();
+    after_refusal_.Reset();
+  } else {
+    retry_at_ns_ = NextAttemptNs(IsRefusal(status) ? &after_refusal_ : &after_loss_);
+  }
   on_change_();
 }
 
@@ -96,17 +109,24 @@ void SourceLink::LogIn(std::function<void(const absl::Status&)> then) {
   if (awaiting_login_.size() > 1) return;
   const absl::StatusOr<std::string> password = options_.password();
   if (!password.ok()) return OnLoggedIn(AsRefusal(password.status()));
+  if (*password == failed_login_.password && EventLoop::SteadyNow() < failed_login_.retry_at_ns) {
+    return OnLoggedIn(failed_login_.status);
+  }
   etcdserverpb::AuthenticateRequest request;
   request.set_name(options_.user);
   request.set_password(*password);
-  CallOnce({kLoginPath, request.SerializeAsString()}, [this](absl::StatusOr<std::string> bytes) {
+  CallOnce({kLoginPath, request.SerializeAsString()}, [this,
+                                                       request](absl::StatusOr<std::string> bytes) {
     etcdserverpb::AuthenticateResponse response;
     if (bytes.ok() && !response.ParseFromString(*bytes)) bytes = absl::DataLossError("no token");
     token_ = response.token();
     const bool is_open = bytes.status().message() == storage::AuthNotEnabledError().message();
     const absl::Status status =
         is_open ? absl::OkStatus() : Prefix("--follow-user: ", bytes.status());
-    OnLoggedIn(absl::IsInvalidArgument(status) ? AsRefusal(status) : status);
+    if (status.ok()) after_wrong_password_.Reset();
+    if (!absl::IsInvalidArgument(status)) return OnLoggedIn(status);
+    failed_login_ = {request.password(), AsRefusal(status), NextAttemptNs(&after_wrong_password_)};
+    OnLoggedIn(failed_login_.status);
   });
 }
 
@@ -142,7 +162,9 @@ void SourceLink::CallOnce(const SourceCall& call, Source::Done done) {
 
 void SourceLink::Open(const SourceCall& call, bool is_last, Listener listener) {
   // A member without a leader then refuses at once.
-  GrpcClientConnection::Metadata metadata = {{"hasleader", "true"}};
+  GrpcClientConnection::Metadata metadata = {
+      {"hasleader", "true"},
+      {"client-api-version", CallerLabel(options_.own_cluster_id, IsAboutData(call.path))}};
   if (!token_.empty() && call.path != kLoginPath) metadata.emplace_back("token", token_);
   OpenCall& open = *calls_.emplace_front(std::make_unique<OpenCall>(this, std::move(listener)));
   open.position = calls_.begin();
@@ -151,7 +173,12 @@ void SourceLink::Open(const SourceCall& call, bool is_last, Listener listener) {
     if (stream != nullptr) stream->Cancel();
     return open.OnEnd(NoLeaderError());  // like that refusal, it is worth another attempt
   }
-  if (is_last) stream->HalfClose();
+  // etcd's grpc-proxy drops a renewal whose stream is closed before the response.
+  if (call.path == kRenewalPath) {
+    open.closes_on_response = stream;
+  } else if (is_last) {
+    stream->HalfClose();
+  }
 }
 
 }  // namespace stele::server

@@ -13,6 +13,7 @@
 
 #include "src/server/follow/source.h"
 #include "src/server/front/grpc_client_connection.h"
+#include "src/server/runtime/backoff.h"
 
 namespace stele::server {
 
@@ -25,6 +26,7 @@ class SourceLink final : private ConnectionOwner {
     std::function<absl::StatusOr<std::string>()> password;
     // The cluster that may be called; 0 for any.
     std::function<std::uint64_t()> cluster_id;
+    std::uint64_t own_cluster_id = 0;
   };
   struct Listener {
     std::function<void(std::string_view)> on_message;
@@ -37,7 +39,7 @@ class SourceLink final : private ConnectionOwner {
   SourceLink(const SourceLink&) = delete;
   SourceLink& operator=(const SourceLink&) = delete;
 
-  // Does nothing while connected, or for a moment after a failure.
+  // Does nothing while connected, or during the pause after a failure.
   void Connect();
   bool is_connecting() const { return is_connecting_; }
   // Ok, or why calls cannot be made.
@@ -66,6 +68,15 @@ class SourceLink final : private ConnectionOwner {
   bool is_closing_ = false;
   absl::Status error_ = absl::UnavailableError("not connected");
   std::int64_t retry_at_ns_ = 0;
+  Backoff after_loss_{absl::Milliseconds(250), absl::Seconds(1)};
+  Backoff after_refusal_{absl::Milliseconds(250), absl::Seconds(8)};
+  // The source hashes each password that it gets. A new one is tried without this pause.
+  Backoff after_wrong_password_{absl::Seconds(1), absl::Seconds(30)};
+  struct FailedLogin {
+    std::string password;
+    absl::Status status;
+    std::int64_t retry_at_ns = 0;
+  } failed_login_;
   std::uint64_t cluster_id_ = 0;
   std::string token_;
   std::vector<std::function<void(const absl::Status&)>> awaiting_login_;

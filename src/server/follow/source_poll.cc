@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/archive/source_time.h"
 #include "src/base/prefix.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/switch_rules.h"
@@ -52,6 +53,7 @@ absl::Status GuardFormerSource(const FollowMember& member, const SourceState& so
   }
   if (source.is_stele ? source.fences.empty() : !source.Has(plan.fence())) {
     spdlog::warn("follow: the former source accepts writes; freezing it");
+    if (plan.keeps_source()) return FreezeKeptSource(member, plan);
     return RaiseFence(member, source.is_stele, plan, kSourceTimeout).status();
   }
   if (plan.keeps_source() || source.revision <= plan.promoted_revision()) return absl::OkStatus();
@@ -61,15 +63,31 @@ absl::Status GuardFormerSource(const FollowMember& member, const SourceState& so
   });
 }
 
-absl::StatusOr<etcdserverpb::StatusResponse> ReadSourceStatus(const FollowMember& member) {
-  return member.Call<etcdserverpb::StatusResponse>(
-      {"/etcdserverpb.Maintenance/Status", "", kPollTimeout});
+void NoteRead(const FollowMember& member, std::int64_t began_ms, std::int64_t revision) {
+  const Reader::View view = member.View();
+  const stelepb::FollowState& state = view->follow();
+  if (!storage::TakesCopies(state.plan()) || !storage::HasReadableKeys(state)) return;
+  if (!state.plan().is_source_frozen_by_other()) member.board->NoteRead(began_ms, revision);
+  member.board->NoteArrived(view->current_revision());
+}
+
+absl::Status CloseSpanIfCurrent(const FollowMember& member) {
+  return member.Amend([&](FollowPlan* plan) {
+    const bool is_current =
+        member.NowMs() - member.board->confirmed_ms() < archive::kSourceLagMaxMs / 2;
+    if (!archive::HasOpenSpan(*plan) || !(is_current || storage::ServesAlone(*plan))) return false;
+    stelepb::UnconfirmedSpan& span = *plan->mutable_unconfirmed()->rbegin();
+    span.set_to_ms(member.NowMs());
+    span.set_last_revision(member.View()->current_revision());
+    plan->set_confirmed_ms(span.to_ms());
+    return true;
+  });
 }
 
 // Whether the source's log is shorter than the recorded one can be. `barrier` was read just now.
 absl::StatusOr<bool> HasNewLog(const FollowMember& member, const FollowPlan& plan,
                                const etcdserverpb::ResponseHeader& barrier) {
-  const auto status = ReadSourceStatus(member);
+  const auto status = member.SourceStatus(kPollTimeout);
   if (!status.ok()) return status.status();
   if (status->header().member_id() != barrier.member_id()) return false;
   const auto surplus = static_cast<std::int64_t>(status->raftappliedindex()) - barrier.revision();
@@ -83,8 +101,11 @@ absl::Status PollAsOther(const FollowMember& member, const FollowPlan& plan) {
   const bool follows = plan.phase() == FollowPlan::FOLLOWING;
   const bool is_asked =
       plan.is_source_silent() || plan.request().action() == stelepb::FollowRequest::FORCE;
-  const absl::Status status =
-      follows || is_asked ? member.Barrier(kPollTimeout).status() : absl::OkStatus();
+  if (!follows && !is_asked) return absl::OkStatus();
+  const std::int64_t began_ms = member.NowMs();
+  const auto barrier = member.Barrier(kPollTimeout);
+  const absl::Status& status = barrier.status();
+  if (status.ok()) NoteRead(member, began_ms, barrier->revision());
   if (is_asked && status.ok()) {
     stelepb::FollowCommand command;
     command.mutable_forwarded()->set_reached_by(member.replica.facts->member_id());
@@ -102,7 +123,9 @@ void NoteSilence(const FollowMember& member, const FollowPlan& seen, bool is_sil
     hand_over(other);
   }
   member
-      .Amend([is_silent](FollowPlan* plan) {
+      .Amend([&](FollowPlan* plan) {
+        if (plan->is_source_silent() == is_silent) return false;
+        plan->set_confirmed_ms(std::max(plan->confirmed_ms(), member.board->confirmed_ms()));
         plan->set_is_source_silent(is_silent);
         return true;
       })
@@ -154,10 +177,23 @@ absl::StatusOr<SourcePosition> ReadSourcePosition(const FollowMember& member) {
   return position;
 }
 
+absl::Status OpenSpanIfLate(const FollowMember& member) {
+  if (member.NowMs() - member.board->confirmed_ms() <= archive::kSourceLagMaxMs)
+    return absl::OkStatus();
+  return member.Amend([&](FollowPlan* plan) {
+    if (archive::HasOpenSpan(*plan)) return false;
+    const Reader::View view = member.View();
+    archive::OpenSpan(member.board->confirmed_ms(), view->current_revision() + 1,
+                      view->compact_revision(), plan);
+    return true;
+  });
+}
+
 absl::Status VerifySource(const FollowMember& member) {
   const Reader::View before = member.View();
   const FollowPlan& plan = before->follow().plan();
   if (!storage::TakesCopies(plan)) return absl::OkStatus();
+  const std::int64_t began_ms = member.NowMs();
   const auto barrier = member.Barrier(kPollTimeout);
   absl::StatusOr<bool> is_new = barrier.ok() ? HasNewLog(member, plan, *barrier) : barrier.status();
   // etcd shows a revision a moment before the index of its entry.
@@ -168,7 +204,7 @@ absl::Status VerifySource(const FollowMember& member) {
   }
   if (!is_new.ok()) return is_new.status();
   if (barrier->revision() >= before->current_revision() && !*is_new) {
-    member.board->NoteArrived(member.View()->current_revision());
+    NoteRead(member, began_ms, barrier->revision());
     member.board->NoteWritten(barrier->revision());
     return absl::OkStatus();
   }
@@ -190,6 +226,7 @@ absl::Status PollSource(const FollowMember& member, const HandOver& hand_over) {
   }
   absl::Status status =
       member.Leads() ? PollAsLeader(member, plan, hand_over) : PollAsOther(member, plan);
+  if (member.Leads()) status.Update(CloseSpanIfCurrent(member));
   if (LacksRootRole(status)) status = NeedsRootError();
   member.board->set_is_refused(IsRefusal(status));
   return status;

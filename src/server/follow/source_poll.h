@@ -14,6 +14,9 @@ absl::Status PollSource(const FollowMember& member, const HandOver& hand_over);
 // For the leader of a following cluster. Halts, and fails, if the source has gone back in time.
 absl::Status VerifySource(const FollowMember& member);
 
+// Before revisions are copied: records it if their time of arrival is not that of their write.
+absl::Status OpenSpanIfLate(const FollowMember& member);
+
 // How far the source's log has come at least. A restore begins a new log, so these then fall.
 struct SourcePosition {
   std::uint64_t cluster_id = 0;

@@ -1,28 +1,36 @@
 #include "src/server/follow/source_users.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "src/pki/setting_names.h"
+#include "src/server/follow/source_metrics.h"
 #include "src/storage/auth/auth_errors.h"
 
 namespace stele::server {
 
-absl::StatusOr<std::optional<UsersVersion>> ReadUsersVersion(const FollowMember& member,
-                                                             absl::Duration timeout) {
-  const auto status =
-      member.Call<etcdserverpb::AuthStatusResponse>({"/etcdserverpb.Auth/AuthStatus", "", timeout});
-  if (absl::IsUnimplemented(status.status())) return std::optional<UsersVersion>();
-  if (!status.ok()) return status.status();
-  return std::optional(UsersVersion{status->enabled(), status->authrevision()});
+absl::StatusOr<UsersVersion> ReadUsersVersion(const FollowMember& member, absl::Duration timeout) {
+  if (!FollowsEtcd(member.Plan())) {
+    const auto status = member.Call<etcdserverpb::AuthStatusResponse>(
+        {"/etcdserverpb.Auth/AuthStatus", "", timeout});
+    if (!status.ok()) return status.status();
+    return UsersVersion{status->enabled(), status->authrevision()};
+  }
+  const std::string page = member.source->MetricsPage(kAnyEndpoint, timeout / 2).value_or("");
+  UsersVersion version{
+      true, static_cast<std::uint64_t>(SumOfMetric(page, "etcd_debugging_auth_revision"))};
+  // Turning authentication off raises the revision, and turning it on does not.
+  if (version.Matches(*member.View())) return version;
+  const absl::StatusOr<bool> is_on = IsSourceAuthOn(member, timeout);
+  if (!is_on.ok()) return is_on.status();
+  version.is_enabled = *is_on;
+  return version;
 }
 
-absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member) {
-  const auto version = ReadUsersVersion(member, kSourceTimeout);
-  if (!version.ok()) return version.status();
-  if (version->has_value()) return (*version)->is_enabled;
+absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member, absl::Duration timeout) {
   const absl::Status login =
-      member.Call<etcdserverpb::AuthenticateResponse>({"/etcdserverpb.Auth/Authenticate", ""})
-          .status();
+      member.CallAll({{"/etcdserverpb.Auth/Authenticate", "", timeout}}).front().status();
   if (login.message() == storage::AuthNotEnabledError().message()) return false;
   if (login.message() == storage::AuthFailedError().message()) return true;
   return login.ok() ? absl::InternalError("a login without a name has succeeded") : login;
@@ -50,23 +58,38 @@ absl::Status RefreshUsers(const FollowMember& member) {
   const Reader::View before = member.View();
   const auto version = ReadUsersVersion(member, kSourceTimeout);
   if (!version.ok()) return version.status();
-  const auto users =
-      member.Call<etcdserverpb::AuthUserListResponse>({"/etcdserverpb.Auth/UserList", ""});
-  const auto roles =
-      member.Call<etcdserverpb::AuthRoleListResponse>({"/etcdserverpb.Auth/RoleList", ""});
-  if (!users.ok() || !roles.ok()) return users.ok() ? roles.status() : users.status();
-  if (users->users().empty() && roles->roles().empty() && before->auth().users().empty() &&
-      before->auth().roles().empty() &&
-      version->value_or(UsersVersionOf(*before)) == UsersVersionOf(*before)) {
+  if (version->revision != 0 && version->Matches(*before) && before->auth().users().empty() &&
+      before->auth().roles().empty()) {
     return absl::OkStatus();
   }
   const auto copy = member.DownloadCopy("downloading a snapshot for its users");
   const absl::StatusOr<CopyHead> head = copy.ok() ? (*copy)->Head() : copy.status();
   if (!head.ok()) return head.status();
-  if (head->users.revision() < version->value_or(UsersVersion()).revision) {
+  if (head->users.revision() < version->revision) {
     return absl::UnavailableError("the snapshot lacks the latest change of users");
   }
   return TakeUsers(member, *before, head->users);
+}
+
+absl::Status UsersUpkeep::Run(const FollowMember& member) {
+  const absl::Duration began = member.Now();
+  const auto barrier = member.Barrier();
+  const auto version = barrier.ok() ? ReadUsersVersion(member, kSourceTimeout) : barrier.status();
+  if (!version.ok()) return version.status();
+  const auto versions = [&] {
+    return std::tuple(version->is_enabled, version->revision, member.View()->auth().revision());
+  };
+  // A forwarded change reaches this cluster a moment after the source.
+  const auto matches = [wanted = *version](const auto& view) { return wanted.Matches(view); };
+  const bool has_changed =
+      !member.AwaitView(matches, absl::Milliseconds(200)).ok() && copied_ != versions();
+  const bool may_have_changed = version->is_enabled && version->revision == 0;
+  if (!has_changed && (!may_have_changed || began < blind_copy_due_)) return absl::OkStatus();
+  if (absl::Status status = RefreshUsers(member); !status.ok()) return status;
+  copied_ = versions();
+  blind_copy_due_ =
+      began + std::clamp(200 * (member.Now() - began), absl::Seconds(10), absl::Minutes(10));
+  return absl::OkStatus();
 }
 
 }  // namespace stele::server

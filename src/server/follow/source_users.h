@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <tuple>
 
 #include "src/server/follow/follow_member.h"
 
@@ -10,21 +10,21 @@ namespace stele::server {
 
 struct UsersVersion {
   bool is_enabled = false;
-  std::uint64_t revision = 0;
+  std::uint64_t revision = 0;  // 0 if the source does not tell
 
-  friend bool operator==(const UsersVersion&, const UsersVersion&) = default;
+  bool Matches(const storage::ReadView& view) const {
+    return is_enabled == view.auth().enabled() &&
+           (revision == 0 || revision == view.auth().revision());
+  }
 };
 
-inline UsersVersion UsersVersionOf(const storage::ReadView& view) {
-  return {view.auth().enabled(), view.auth().revision()};
-}
+// etcd's revision comes from its metrics. AuthStatus would add an entry to its Raft log, at which
+// members of 3.4 crash.
+absl::StatusOr<UsersVersion> ReadUsersVersion(const FollowMember& member, absl::Duration timeout);
 
-// Nothing from etcd 3.4, which does not tell.
-absl::StatusOr<std::optional<UsersVersion>> ReadUsersVersion(const FollowMember& member,
-                                                             absl::Duration timeout);
-
-// etcd 3.4 tells it only by refusing a login, which it logs.
-absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member);
+// Finds that out by a login without a name.
+absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member,
+                                    absl::Duration timeout = kSourceTimeout);
 
 // Replaces the users, unless they have changed here since `before`.
 absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& before,
@@ -32,5 +32,17 @@ absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& befo
 
 // Takes them from a new snapshot, unless neither side has any.
 absl::Status RefreshUsers(const FollowMember& member);
+
+// Refreshes the users when they have changed at the source. For one thread of the leader.
+class UsersUpkeep {
+ public:
+  absl::Status Run(const FollowMember& member);
+
+ private:
+  absl::Duration blind_copy_due_;
+  // The source's version and the revision here after the last copy. etcd's members can disagree on
+  // the revision, and that must not lead to one snapshot after another.
+  std::tuple<bool, std::uint64_t, std::uint64_t> copied_;
+};
 
 }  // namespace stele::server

@@ -27,6 +27,8 @@ absl::Status CheckOperatorRequest(const FollowPlan& plan, FollowRequest::Action 
     }
     return absl::OkStatus();
   }
+  if (plan.has_fallen_back())
+    return Unfit("etcd has taken over already; see `stele follow status`");
   if (!is_promoted) return Unfit("this cluster has not been promoted");
   if (action == FollowRequest::BACK && !plan.keeps_source()) {
     return Unfit(
@@ -74,6 +76,8 @@ void Promote(const SwitchAttempt& attempt, FollowPlan* plan) {
   plan->clear_difference();
   plan->clear_is_source_frozen_by_other();
   plan->clear_before();
+  plan->set_ignored_clients(plan->request().ignores_clients());
+  plan->clear_has_fallen_back();
 }
 
 void Commit(const SwitchAttempt& attempt, std::uint64_t fence, FollowPlan* plan) {
@@ -169,6 +173,34 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
   plan.set_answered_request(plan.request().id());
   plan.clear_request();
   return plan;
+}
+
+KeptVerdict JudgeKeptSource(const KeptSigns& signs, bool was_away) {
+  const bool have_returned = was_away && signs.has_clients;
+  if (have_returned && signs.lacks_nothing) return KeptVerdict::kFollow;
+  if (!signs.has_own_revisions) return KeptVerdict::kKeep;
+  return have_returned ? KeptVerdict::kStop : KeptVerdict::kFreeze;
+}
+
+void FallBack(KeptVerdict verdict, FollowPlan* plan) {
+  plan->set_phase(FollowPlan::FOLLOWING);
+  plan->set_has_fallen_back(true);
+  plan->clear_keeps_source();
+  plan->clear_difference();
+  plan->clear_equal_revision();
+  plan->clear_equal_time_ms();
+  ReplaceFence(0, plan);
+  if (verdict == KeptVerdict::kStop) {
+    plan->set_halt(
+        "clients have returned to etcd while this cluster was away, and etcd may lack the last "
+        "writes here, which `stele history --prefix ''` lists. etcd keeps serving, and this "
+        "cluster "
+        "keeps its data");
+  }
+  if (!plan->has_request()) return;
+  plan->set_refusal("clients have returned to etcd; see `stele follow status`");
+  plan->set_answered_request(plan->request().id());
+  plan->clear_request();
 }
 
 }  // namespace stele::server

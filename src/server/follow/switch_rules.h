@@ -60,4 +60,25 @@ stelepb::FollowPlan PlanAfter(SwitchStep step, stelepb::FollowPlan plan,
                               const SwitchAttempt& attempt, absl::Duration now,
                               std::uint64_t fence);
 
+// What a look at the etcd that is kept current has shown.
+struct KeptSigns {
+  bool has_own_revisions = false;
+  // They have written there, or have open streams. The expiry of a lease shows no client.
+  bool has_clients = false;
+  bool lacks_nothing = false;  // it has every revision of this cluster
+};
+
+enum class KeptVerdict : std::uint8_t {
+  kKeep,
+  kFreeze,  // this cluster goes on, and there is no way back
+  kFollow,  // the clients have returned to etcd
+  kStop,    // the same, but this cluster may have writes that etcd lacks
+};
+
+// `was_away`: this cluster was down or cut off from etcd, and has had no put since.
+KeptVerdict JudgeKeptSource(const KeptSigns& signs, bool was_away);
+
+// For kFollow and kStop. It refuses a request that is in progress.
+void FallBack(KeptVerdict verdict, stelepb::FollowPlan* plan);
+
 }  // namespace stele::server

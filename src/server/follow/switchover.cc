@@ -112,6 +112,9 @@ absl::Status Switchover::CommitStep(SwitchStep step, const stelepb::FollowPlan& 
 absl::Status Switchover::Prepare(const stelepb::FollowPlan& plan) {
   const stelepb::FollowRequest::Action action = plan.request().action();
   if (action == stelepb::FollowRequest::FINISH) return PrepareFinish(plan);
+  if (member_.source->is_read_only()) {
+    return Obstacle("this cluster only observes; restart its members without --follow-read-only");
+  }
   if (!storage::HasReadableKeys(member_.View()->follow())) {
     return Obstacle("the copy is not complete; `stele follow status` shows its progress");
   }
@@ -174,7 +177,9 @@ absl::StatusOr<double> Switchover::AwaitUnusedSource(bool ignores_clients) const
     if (ignores_clients) return signs.quota_bytes;
     // The first looks may see this cluster's own streams.
     const bool is_settled = looks >= 3;
-    if (is_settled && signs.lasting.empty() && signs.recent.empty()) return signs.quota_bytes;
+    if (is_settled && signs.lasting.empty() && signs.recent.empty() && signs.is_complete) {
+      return signs.quota_bytes;
+    }
     if ((is_settled && !signs.lasting.empty()) || member_.Now() > end || !member_.Leads()) {
       signs.recent.insert(signs.recent.end(), signs.lasting.begin(), signs.lasting.end());
       return Obstacle("other clients may be using the source (" +
@@ -271,8 +276,8 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
   const auto frozen = RaiseFence(member_, attempt_.is_source_stele, plan, TimeLeft());
   if (!frozen.ok()) return frozen.status();
   std::int64_t revision = frozen->header().revision();
-  absl::StatusOr<std::optional<UsersVersion>> users =
-      std::optional(UsersVersion{frozen->auth_enabled(), frozen->auth_revision()});
+  absl::StatusOr<UsersVersion> users =
+      UsersVersion{frozen->auth_enabled(), frozen->auth_revision()};
   if (!attempt_.is_source_stele) {
     const auto barrier = member_.Barrier(TimeLeft());
     const auto source = barrier.ok() ? ReadSourceState(member_, TimeLeft()) : barrier.status();
@@ -287,9 +292,7 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
   if (Planted(Mutation::kPromotesEarly)) revision = member_.View()->current_revision();
   const absl::StatusOr<Reader::View> view = member_.AwaitRevision(revision, TimeLeft());
   if (!view.ok()) return Obstacle("the source's last revisions did not arrive in time");
-  if (users->value_or(UsersVersionOf(**view)) != UsersVersionOf(**view)) {
-    return UsersChangedObstacle();
-  }
+  if (!users->Matches(**view)) return UsersChangedObstacle();
   LeaseTtls leases;
   for (const stelepb::CopiedLease& each : frozen->leases()) leases[each.id()] = each.ttl_seconds();
   absl::Status status = attempt_.is_source_stele
@@ -312,6 +315,7 @@ absl::Status Switchover::HandBack() {
   if (barrier->revision() != (*view)->current_revision()) {
     return Obstacle("the source has made a revision of its own");
   }
+  member_.board->set_confirmed_ms(member_.NowMs());
   attempt_.level_revision = barrier->revision();
   return absl::OkStatus();
 }

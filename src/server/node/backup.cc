@@ -28,7 +28,8 @@ Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, const Me
               .authorities =
                   [pki](const storage::ReadView& view) {
                     return pki == nullptr ? "" : archive::PackAuthorities(pki->state(), view);
-                  }} {
+                  },
+              .source_seen_ms = member->replica().source_seen_ms()} {
   archiver_.OnSettings();
 }
 

@@ -1,11 +1,27 @@
 #include "src/server/node/following.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/base/url.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
+namespace {
+
+// A Unix socket is guarded by the permissions of its file.
+bool ServesWithoutCertificate(const Options& options) {
+  const auto is_open = [&options](const std::string& text) {
+    const Url url = *ParseUrl(text);
+    return url.socket_path.empty() && (!url.tls || options.trusted_ca_file.empty());
+  };
+  return std::ranges::any_of(options.listen_client_urls, is_open) ||
+         std::ranges::any_of(options.listen_client_http_urls, is_open);
+}
+
+}  // namespace
 
 BlockingReplica BlockingReplicaOf(const Common& common, const ClusterMember& member) {
   Replica& replica = member.replica();
@@ -20,8 +36,10 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
       .leases = &member->replica().lease_keeper(),
       .source = source,
       .is_leader = [member] { return member->replica().facts().is_leader.load(); },
-      .is_disk_short =
-          [member] { return member->storage().disk_space()->level() != DiskSpace::Level::kEnough; },
+      .free_bytes =
+          [space = member->storage().disk_space()] {
+            return space->level() == DiskSpace::Level::kEnough ? space->available() : 0;
+          },
       .after =
           [member](absl::Duration delay, std::function<void()> task) {
             member->threads().peer_loop().RunAfter(delay, std::move(task));
@@ -36,7 +54,10 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
             member->replica().raft_loop().Post(TransferInput{raft::NodeId{id}});
           },
       .has_root_password = !common.options.initial_root_password_file.empty(),
-      .set_source_lost = [member](bool is_lost) { member->service().SetSourceLost(is_lost); }};
+      .set_source_lost = [member](bool is_lost) { member->service().SetSourceLost(is_lost); },
+      .confirmed_ms = member->replica().source_seen_ms(),
+      .is_read_only = common.options.follow_read_only,
+      .is_open = ServesWithoutCertificate(common.options) && !common.options.follow_admit_anyone};
 }
 
 }  // namespace stele::server

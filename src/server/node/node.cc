@@ -126,7 +126,8 @@ absl::Status Node::MakeFollower() {
     return member_->replica().View()->follow().plan().source_cluster_id();
   };
   absl::StatusOr<std::unique_ptr<Source>> source =
-      OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id});
+      OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id,
+                      member_->replica().cluster_id()});
   if (!source.ok()) return source.status();
   source_ = *std::move(source);
   follower_ =
@@ -245,7 +246,9 @@ void Node::AddClusterValues(const storage::ReadView& view, MetricValues* values)
     values->lacks_spare = spares->replace_after_ms() > 0 && spares->healthy_spares().empty();
   }
   values->replacements = member_->replacer().replacements();
-  values->lacks_protection = LacksProtection(view, pki_ != nullptr);
+  // An observer has the users of its source, and cannot add any.
+  values->lacks_protection =
+      LacksProtection(view, pki_ != nullptr && !common_.options.follow_read_only);
   if (pki_ == nullptr) return;
   const pki::Registry registry = pki::Registry::Of(view.Settings("pki/"));
   values->renews_certificates = true;

@@ -95,6 +95,8 @@ class Replica final : public NodeFacts {
   ServiceState service() const override { return service_; }
   NodeStatus Status() const override;
   std::uint64_t store_bytes() const override { return apply_loop().store_bytes(); }
+  // Following sets this time, and backup reads it (archive/source_time.h).
+  std::atomic<std::int64_t>* source_seen_ms() { return &source_seen_ms_; }
 
  private:
   std::unique_ptr<raft::RawNode> MakeRawNode() const;
@@ -115,6 +117,7 @@ class Replica final : public NodeFacts {
   std::atomic<bool> is_learner_ = false;
   std::atomic<bool> learners_are_spares_ = false;
   std::atomic<std::int64_t> apply_blocked_seconds_ = 0;
+  std::atomic<std::int64_t> source_seen_ms_ = 0;
   std::atomic<ServiceState> service_;
 };
 

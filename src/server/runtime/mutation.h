@@ -30,8 +30,10 @@ enum class Mutation : std::uint8_t {
   // CA rotation.
   kRotationByMajority,  // a step does not wait for a minority of the members
   // Following.
-  kPromotesEarly,       // a promotion does not wait for the source's last revision
-  kReadsWithoutSource,  // a linearizable read does not ask the source
+  kPromotesEarly,        // a promotion does not wait for the source's last revision
+  kReadsWithoutSource,   // a linearizable read does not ask the source
+  kServesUnverified,     // a restarted cluster serves before it has looked at the kept etcd
+  kFreezeKeepsSessions,  // the kept etcd is frozen with its own clients' leases
 };
 
 inline Mutation planted_mutation = Mutation::kNone;

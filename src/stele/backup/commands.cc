@@ -76,6 +76,14 @@ struct NowCommand {
       if (!member.report || member.report->version() != "0.3.0") continue;
       return cli::Failure(cli::kExitError, "this needs Stele 0.4.0 or later on every member");
     }
+    // On a following cluster, a read waits for the source's writes.
+    const auto read = caller.client->Range(
+        client::GetOf(client::KeyRange::One("health"), {.count_only = true}), caller.options);
+    if (!read.ok()) {
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat("cannot confirm that this cluster's data is current (",
+                                       read.status().message(), "); see `stele status`"));
+    }
     // The first write finds an index that is after every acknowledged one.
     absl::Status status = WriteConfig(caller, &*stored);
     stored->config->set_checkpoint_index(stored->version);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/source_time.h"
 #include "src/command/printer.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
@@ -126,17 +127,18 @@ class PastHistoryCommand {
         break;
       }
       if (!plan.ok()) return plan.status();
-      if (plan->point.value < newest && newest - plan->point.value < archive::kRevisionBump) {
-        cli::Warn(
-            absl::StrCat("the archive lacks revisions ", plan->point.value + 1, " to ", newest));
-      }
       const auto replay = scratch.Build(*plan, /*removes_compacted=*/false);
       if (!replay.ok()) return replay.status();
       const auto past = (*replay)->UncompactedView();
       if (!past.ok()) return past.status();
-      newest = std::min((*past)->compact_revision(), newest - 1);
+      const std::int64_t last = std::min(plan->point.value, (*past)->current_revision());
+      if (last < newest && newest - last < archive::kRevisionBump) {
+        cli::Warn(absl::StrCat("the archive lacks revisions ", last + 1, " to ", newest));
+      }
+      if ((*past)->compact_revision() >= newest) break;  // the first copy of a followed cluster
+      newest = (*past)->compact_revision();
       request.set_min_revision(std::max(after, newest) + 1);
-      request.set_max_revision(plan->point.value);
+      request.set_max_revision(last);
       if (absl::Status read = ReadPages(**past, request); !read.ok()) return read;
       stelepb::RevisionAtResponse since;
       if (request.since_ms() > 0 && (*past)->RevisionAt(request.since_ms() - 1, &since).ok() &&
@@ -152,6 +154,8 @@ class PastHistoryCommand {
       request.set_limit(limit_ <= 0 ? 1000 : limit_ - std::ssize(changes_));
       stelepb::HistoryResponse page;
       if (absl::Status read = past.ReadChangeLog(request, &page); !read.ok()) return read;
+      const std::string note = archive::LateChangesNote(past.follow().plan(), page);
+      if (!note.empty()) std::cerr << note << "\n";
       changes_.insert(changes_.end(), page.changes().begin(), page.changes().end());
       request.set_page(page.next_page());
     } while (!request.page().empty() && !IsFull());

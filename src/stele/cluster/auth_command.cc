@@ -1,5 +1,6 @@
 // stele cluster auth.
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "src/pki/setting_names.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
@@ -21,7 +22,13 @@ class ClusterAuthCommand {
     if (status.ok()) status = CheckNotAdopting(caller);
     if (!status.ok()) return status;
     const bool is_on = arguments[0] == "on";
-    status = is_on ? TurnOn(caller) : TurnOff(caller);
+    const absl::StatusOr<bool> shares_users = SharesUsersWithSource(caller);
+    if (!shares_users.ok()) return shares_users.status();
+    if (*shares_users) {
+      status = ConfirmAsAtSource(caller, is_on);
+    } else {
+      status = is_on ? TurnOn(caller) : TurnOff(caller);
+    }
     if (!status.ok()) return status;
     cli::Session::Write(is_on
                             ? "Authentication is on. Each client is limited to its user's roles.\n"
@@ -30,6 +37,19 @@ class ClusterAuthCommand {
   }
 
  private:
+  static absl::Status ConfirmAsAtSource(const client::Caller& caller, bool is_on) {
+    const auto auth = caller.client->AuthStatus(caller.options);
+    if (!auth.ok()) return auth.status();
+    if (auth->enabled() == is_on) {
+      return is_on ? absl::OkStatus() : PutSetting(caller, pki::kAuthInitializedSetting, "");
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        "this would also ",
+        is_on ? "lock out the source's clients that have no user" : "open the source",
+        ", because both clusters have the same users. Run it after the promotion and `stele follow "
+        "finish`, or change authentication at the source"));
+  }
+
   static absl::Status TurnOn(const client::Caller& caller) {
     client::Client& client = *caller.client;
     for (const absl::Status& added :

@@ -30,6 +30,7 @@ absl::StatusOr<std::vector<std::string>> PrepareUser(const client::Caller& calle
   if (absl::StrContains(user.status().message(), "user name not found")) {
     const absl::Status added = client.UserAdd(name, std::nullopt, caller.options).status();
     if (!added.ok()) return added;
+    AnnounceAtSource(caller, "the user " + name + " was added");
     user = etcdserverpb::AuthUserGetResponse();
   }
   if (!user.ok()) return user.status();
@@ -38,6 +39,7 @@ absl::StatusOr<std::vector<std::string>> PrepareUser(const client::Caller& calle
     if (std::ranges::count(held, role) > 0) continue;
     const absl::Status granted = client.UserGrantRole(name, role, caller.options).status();
     if (!granted.ok()) return granted;
+    AnnounceAtSource(caller, "the role " + role + " was granted");
     held.push_back(role);
   }
   return held;
@@ -87,9 +89,10 @@ class IssueCommand {
     }
     if (const auto auth = caller.client->AuthStatus(caller.options);
         auth.ok() && !auth->enabled()) {
-      cli::Warn(
-          "authentication is off, so this certificate can do anything; see `stele status`, or run "
-          "`stele cluster auth on`");
+      cli::Warn("authentication is off, so this certificate can do anything; see `stele status`" +
+                std::string(SharesUsersWithSource(caller).value_or(true)
+                                ? ""
+                                : ", or run `stele cluster auth on`"));
     }
     return absl::OkStatus();
   }

@@ -29,6 +29,7 @@ absl::Status PrepareAgentRole(const client::Caller& caller) {
     return absl::FailedPreconditionError(
         "authentication is off, so an agent could do anything; run `stele cluster auth on` first");
   }
+  AnnounceAtSource(caller, "agents get a user and a role");
   const auto role = client.RoleGet(pki::kAgentRole, caller.options);
   if (role.ok() && !role->perm().empty()) return absl::OkStatus();
   absl::Status status;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/pki/setting_names.h"
+#include "src/status/follow_findings.h"
 #include "src/text/printable.h"
 
 namespace stele::cluster {
@@ -33,6 +34,20 @@ absl::StatusOr<pki::Registry> ReadRegistry(const client::Caller& caller) {
         "`stele member add` and your own certificates");
   }
   return registry;
+}
+
+absl::StatusOr<bool> SharesUsersWithSource(const client::Caller& caller) {
+  const auto response = client::Follow(caller, stelepb::FollowRequest());
+  if (absl::IsUnimplemented(response.status())) return false;
+  if (!response.ok()) return response.status();
+  return status::ChangesSource(response->plan());
+}
+
+void AnnounceAtSource(const client::Caller& caller, const std::string& change) {
+  if (SharesUsersWithSource(caller).value_or(false)) {
+    cli::Warn(text::Printable(change) +
+              " in the source too, because both clusters have the same users");
+  }
 }
 
 absl::Status CheckNotAdopting(const client::Caller& caller) {

@@ -27,6 +27,11 @@ absl::Status RemoveSetting(const client::Caller& caller, const std::string& name
 absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,
                                              const pki::Registry& registry);
 
+// Whether a change of users would reach a cluster that this one follows or keeps current.
+absl::StatusOr<bool> SharesUsersWithSource(const client::Caller& caller);
+// Tells the user about such a change.
+void AnnounceAtSource(const client::Caller& caller, const std::string& change);
+
 // Fails while some members have yet to adopt managed TLS.
 absl::Status CheckNotAdopting(const client::Caller& caller);
 

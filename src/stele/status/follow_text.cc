@@ -31,6 +31,9 @@ std::string FollowState(const FollowReport& report) {
   const FollowPlan& plan = report.plan();
   const std::string source = absl::StrCat("cluster ", absl::Hex(plan.source_cluster_id()));
   if (plan.phase() == FollowPlan::DEMOTED) return "frozen by " + source;
+  if (plan.has_fallen_back() && plan.halt().empty()) {
+    return "following " + source + " again, because clients had returned to it";
+  }
   if (Follows(plan)) return (plan.halt().empty() ? "following " : "stopped following ") + source;
   std::string promoted = absl::StrCat(plan.is_forced() ? "promoted by force" : "promoted",
                                       " at revision ", plan.promoted_revision());

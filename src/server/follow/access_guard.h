@@ -1,0 +1,35 @@
+// Keeps a follower from admitting clients that its source would refuse. Users and roles are copied,
+// so what remains is a source without them that requires a client certificate.
+#pragma once
+
+#include <atomic>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+absl::Status MoreOpenThanSourceError();
+
+class AccessGuard {
+ public:
+  // `is_open`: this member serves connections without a certificate, and no flag excuses that.
+  // `member` outlives this object.
+  AccessGuard(const FollowMember* member, bool is_open) : member_(*member), is_open_(is_open) {}
+
+  // Before clients are served. Blocks.
+  absl::Status Prepare();
+  // From then on, at intervals, because the source can be secured later. Blocks.
+  absl::Status Recheck() const;
+  // Ends the process if strangers can enter now. After each change of the users or the plan.
+  void Enforce() const;
+
+ private:
+  bool IsExposed(const storage::ReadView& view) const;
+  absl::Status TrySource() const;
+
+  const FollowMember& member_;
+  const bool is_open_;
+  std::atomic<bool> is_serving_ = false;
+};
+
+}  // namespace stele::server

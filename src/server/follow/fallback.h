@@ -1,0 +1,49 @@
+// Notices that clients have returned to the etcd that this cluster keeps current, while this
+// cluster was away (docs/internals/follow.md). Any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <optional>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+// etcd's history is no longer this cluster's.
+absl::Status OwnWriteError(std::int64_t revision);
+
+class Fallback {
+ public:
+  // `member` outlives this object.
+  explicit Fallback(const FollowMember* member) : member_(*member) {}
+
+  // Whether this member must look at the kept etcd before it serves or writes to it.
+  bool IsInDoubt() const;
+  // Whether the cluster was down or cut off from etcd, and has had no put since.
+  bool WasAway() const;
+
+  // A few times a second. Returns at once.
+  void Tick();
+  void NotePut(std::int64_t revision) { put_revision_ = revision; }
+  // A few times a second; settles if there is a reason. Blocks.
+  absl::Status Run();
+  // Returns etcd's revision if it can be kept current. Otherwise the leader changes the plan, and
+  // the error is Cancelled. Blocks.
+  absl::StatusOr<std::int64_t> Settle() const;
+
+ private:
+  void OnRead(absl::Duration asked_at, const storage::ReadView& view);
+  bool HasClientStreams() const;
+
+  const FollowMember& member_;
+  std::atomic<std::int64_t> put_revision_ = 0;
+  mutable std::mutex mutex_;  // guards what follows
+  absl::Duration served_at_ = -absl::InfiniteDuration();
+  std::optional<absl::Duration> in_doubt_since_;
+  absl::Duration apart_at_ = absl::InfiniteDuration();  // unless the source answers before
+  std::int64_t away_revision_ = -1;
+};
+
+}  // namespace stele::server

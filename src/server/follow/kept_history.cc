@@ -1,0 +1,121 @@
+#include "src/server/follow/kept_history.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/server/follow/source_watch.h"
+#include "src/storage/mvcc/errors.h"
+
+namespace stele::server {
+namespace {
+
+enum class Shared : std::uint8_t { kYes, kNo, kCompacted };
+
+etcdserverpb::RangeRequest KeyAt(const std::string& key, std::int64_t revision) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(key);
+  request.set_revision(revision);
+  return request;
+}
+
+// Empty if the key does not exist.
+absl::StatusOr<std::string> VersionAtSource(const FollowMember& member, const std::string& key,
+                                            std::int64_t revision) {
+  const auto found = member.Call<etcdserverpb::TxnResponse>(RangeCall(KeyAt(key, revision)));
+  if (!found.ok()) return found.status();
+  if (found->responses_size() != 1) return absl::InternalError("a malformed response");
+  const auto& kvs = found->responses(0).response_range().kvs();
+  return kvs.empty() ? "" : kvs[0].SerializeAsString();
+}
+
+// Whether both sides made the revision with the same first change.
+absl::StatusOr<Shared> SharesRevision(const FollowMember& member, const storage::ReadView& view,
+                                      std::int64_t revision) {
+  if (revision == view.follow().plan().promoted_revision()) return Shared::kYes;
+  if (revision > view.current_revision()) return Shared::kNo;
+  if (revision < view.compact_revision()) return Shared::kCompacted;
+  const std::string_view all("\0", 1);
+  const auto part = view.ReadRevisionPart(all, all, {revision, 0}, /*with_prev_kv=*/false, 1);
+  if (!part.ok()) return part.status();
+  if (part->events.empty()) return Shared::kCompacted;
+  const mvccpb::KeyValue& kv = *part->events.front().kv;
+  const bool is_put = part->events.front().type == mvccpb::Event::PUT;
+  auto version = VersionAtSource(member, kv.key(), revision);
+  bool is_same = version.ok() && *version == (is_put ? kv.SerializeAsString() : "");
+  if (is_same && !is_put) {
+    version = VersionAtSource(member, kv.key(), revision - 1);
+    is_same = version.ok() && !version->empty();
+  }
+  if (version.ok()) return is_same ? Shared::kYes : Shared::kNo;
+  if (version.status() == storage::CompactedError()) version = VersionAtSource(member, kv.key(), 0);
+  if (!version.ok()) return version.status();
+  return *version == kv.SerializeAsString() ? Shared::kYes : Shared::kCompacted;
+}
+
+// Tells the writes of etcd's clients from this cluster's writes and from expiries, in etcd's order.
+class ClientWriteFinder {
+ public:
+  explicit ClientWriteFinder(const storage::ReadView* view) : view_(*view) {}
+
+  bool IsClientWrite(const mvccpb::Event& event) {
+    const std::int64_t revision = event.kv().mod_revision();
+    if (!last_shared_ && HasEvent(view_, event).value_or(false)) return false;
+    if (!last_shared_) last_shared_ = std::min(revision - 1, view_.current_revision());
+    if (event.type() == mvccpb::Event::PUT) return true;
+    etcdserverpb::RangeResponse before;
+    return view_.Range(KeyAt(event.kv().key(), *last_shared_), &before).ok() &&
+           (before.kvs().empty() || before.kvs(0).lease() == 0);
+  }
+
+ private:
+  const storage::ReadView& view_;
+  std::optional<std::int64_t> last_shared_;
+};
+
+// Reads no more revisions than etcd sends in one response.
+absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::ReadView& view,
+                                     std::int64_t last) {
+  constexpr std::int64_t kRevisionsRead = 1000;
+  const std::int64_t known = std::max(
+      {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
+  if (known >= last) return false;
+  ClientWriteFinder finder(&view);
+  SourceWatch watch(member, known + 1);
+  for (const absl::Duration end = member.Now() + kSourceTimeout;
+       member.Now() < end && !*member.is_stopping;) {
+    const auto response = watch.Next(absl::Milliseconds(100));
+    // Someone else has compacted it, and may have written too.
+    if (response.status() == storage::CompactedError()) return true;
+    if (!response.ok()) return response.status();
+    if (!response->has_value()) continue;
+    for (const mvccpb::Event& event : (*response)->events()) {
+      if (finder.IsClientWrite(event)) return true;
+    }
+    if ((*response)->events().rbegin()->kv().mod_revision() >= last) return false;
+  }
+  return true;  // in doubt, etcd is left to its clients
+}
+
+}  // namespace
+
+absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
+                                            const storage::ReadView& view,
+                                            std::int64_t source_revision) {
+  const absl::StatusOr<Shared> newest = SharesRevision(member, view, source_revision);
+  if (!newest.ok()) return newest.status();
+  if (*newest != Shared::kNo)
+    return KeptSigns{.lacks_nothing = source_revision == view.current_revision()};
+  const absl::StatusOr<bool> has_clients = HasClientWrites(member, view, source_revision);
+  if (!has_clients.ok()) return has_clients.status();
+  const absl::StatusOr<Shared> ours = source_revision > view.current_revision()
+                                          ? SharesRevision(member, view, view.current_revision())
+                                          : Shared::kNo;
+  if (!ours.ok()) return ours.status();
+  return KeptSigns{.has_own_revisions = true,
+                   .has_clients = *has_clients,
+                   .lacks_nothing = *ours == Shared::kYes};
+}
+
+}  // namespace stele::server

@@ -1,0 +1,16 @@
+// Compares the newest revisions of an etcd that is kept current with those of this cluster.
+#pragma once
+
+#include <cstdint>
+
+#include "src/server/follow/follow_member.h"
+#include "src/server/follow/switch_rules.h"
+
+namespace stele::server {
+
+// etcd had `source_revision` before the linearizable read that gave `view`. Blocks.
+absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
+                                            const storage::ReadView& view,
+                                            std::int64_t source_revision);
+
+}  // namespace stele::server

@@ -1,0 +1,46 @@
+#include "src/server/follow/source_watch.h"
+
+#include <string>
+
+#include "src/storage/mvcc/errors.h"
+
+namespace stele::server {
+
+SourceWatch::SourceWatch(const FollowMember& member, std::int64_t from) {
+  etcdserverpb::WatchRequest request;
+  etcdserverpb::WatchCreateRequest& create = *request.mutable_create_request();
+  create.set_key(std::string(1, '\0'));
+  create.set_range_end(std::string(1, '\0'));
+  create.set_start_revision(from);
+  // etcd's time for cutting a response into fragments grows with the square of its events.
+  create.set_fragment(!FollowsEtcd(member.Plan()));
+  stream_ = member.source->Watch(request.SerializeAsString());
+}
+
+absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> SourceWatch::Next(
+    absl::Duration patience) {
+  const absl::StatusOr<std::optional<std::string>> message = stream_->Next(patience);
+  if (!message.ok()) return message.status();
+  std::optional<etcdserverpb::WatchResponse> response(std::in_place);
+  if (!response->ParseFromString(message->value_or(""))) {
+    return absl::InternalError("a malformed response");
+  }
+  if (response->compact_revision() > 0) return storage::CompactedError();
+  if (response->canceled()) {
+    return absl::UnavailableError("the source has ended the watch: " + response->cancel_reason());
+  }
+  if (response->events().empty()) response.reset();
+  return response;
+}
+
+absl::StatusOr<bool> HasEvent(const storage::ReadView& view, const mvccpb::Event& event) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(event.kv().key());
+  request.set_revision(event.kv().mod_revision());
+  etcdserverpb::RangeResponse found;
+  if (absl::Status status = view.Range(request, &found); !status.ok()) return status;
+  if (event.type() == mvccpb::Event::DELETE) return found.kvs().empty();
+  return !found.kvs().empty() && found.kvs(0).SerializeAsString() == event.kv().SerializeAsString();
+}
+
+}  // namespace stele::server

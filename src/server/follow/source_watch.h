@@ -1,0 +1,26 @@
+// A watch of all keys of the source.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "src/server/follow/follow_member.h"
+
+namespace stele::server {
+
+class SourceWatch {
+ public:
+  SourceWatch(const FollowMember& member, std::int64_t from);
+
+  // Nothing if no events came within `patience`. CompactedError if they cannot come any more.
+  absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> Next(absl::Duration patience);
+
+ private:
+  std::unique_ptr<SourceStream> stream_;
+};
+
+// Whether the keys of `view`, at the event's revision, show that event.
+absl::StatusOr<bool> HasEvent(const storage::ReadView& view, const mvccpb::Event& event);
+
+}  // namespace stele::server
