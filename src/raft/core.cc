@@ -74,8 +74,10 @@ ProposeResult Core::Propose(Payload data) {
   if (forwarding_bytes_ > 0 && forwarding_bytes_ + bytes > config_.uncommitted_bytes_max) {
     return ProposeResult::kOverloaded;
   }
+  if (forwarding_.bound_to != BoundTerm()) FlushForwarded();
+  forwarding_.bound_to = BoundTerm();
   forwarding_bytes_ += bytes;
-  forwarding_.push_back(std::move(data));
+  forwarding_.data.push_back(std::move(data));
   return ProposeResult::kAccepted;
 }
 
@@ -90,17 +92,26 @@ ProposeResult Core::ProposeAsLeader(Payload data) {
   return ProposeResult::kAccepted;
 }
 
+Term Core::BoundTerm() const {
+  return config_.binds_proposals && (IsLeader() || binding_term_ == term_) ? term_ : Term{0};
+}
+
 void Core::FlushForwarded() {
-  if (forwarding_.empty()) return;
-  std::vector<Payload> proposals = std::exchange(forwarding_, {});
+  if (forwarding_.data.empty()) return;
+  ForwardedProposal proposals = std::exchange(forwarding_, {});
   forwarding_bytes_ = 0;
+  const bool is_outdated = proposals.bound_to != Term{0} && proposals.bound_to != term_;
   // Nobody knows how long the sync of a new term takes, and the clients may give up meanwhile.
-  if (leader_ == kNoNode || IsLeader() || !is_term_durable()) return TakeOrReturn(&proposals);
-  ForwardedProposal forwarded;
+  if (leader_ == kNoNode || IsLeader() || !is_term_durable() || is_outdated) {
+    Take(&proposals);
+    if (!proposals.data.empty()) returned_.push_back(std::move(proposals));
+    return;
+  }
+  ForwardedProposal forwarded{{}, proposals.bound_to};
   std::uint64_t bytes = 0;
-  for (Payload& data : proposals) {
+  for (Payload& data : proposals.data) {
     if (!forwarded.data.empty() && bytes + data.size() > config_.append_bytes_max) {
-      Send(leader_, std::exchange(forwarded, {}));
+      Send(leader_, std::exchange(forwarded, {{}, proposals.bound_to}));
       bytes = 0;
     }
     bytes += data.size();
@@ -110,15 +121,14 @@ void Core::FlushForwarded() {
   Send(leader_, std::move(forwarded));
 }
 
-void Core::TakeOrReturn(std::vector<Payload>* proposals) {
-  std::uint64_t returned = 0;
-  for (Payload& data : *proposals) {
-    if (IsLeader() && ProposeAsLeader(data) == ProposeResult::kAccepted) continue;
-    returned_.push_back(std::move(data));
-    ++returned;
+void Core::Take(ForwardedProposal* proposals) {
+  const bool is_in_term = proposals->bound_to == Term{0} || proposals->bound_to == term_ ||
+                          Has(Mutation::kIgnoresBoundTerm);
+  for (Payload& data : std::exchange(proposals->data, {})) {
+    if (IsLeader() && is_in_term && ProposeAsLeader(data) == ProposeResult::kAccepted) continue;
+    proposals->data.push_back(std::move(data));
   }
-  proposals->clear();
-  if (returned > 0) Trace(ProposalsReturned{returned});
+  if (!proposals->data.empty()) Trace(ProposalsReturned{proposals->data.size()});
 }
 
 // --- Reads (thesis section 6.4) ----------------------------------------------------------------
@@ -138,9 +148,29 @@ bool Core::DecidesAlone() const {
 }
 
 bool Core::CanStartReadRound() const {
-  // One round at a time: reads that arrive meanwhile share the next one. A round whose messages
+  // Reads that arrive during a round share the next one. A round whose messages
   // were lost does not block, because the heartbeat tick starts another.
-  if (!reads_.HasWaiting() || reads_.HasBatches()) return false;
+  return reads_.HasWaiting() && !reads_.HasBatches() && CanConfirmReads();
+}
+
+bool Core::CanOverlapReadRound() const {
+  constexpr std::size_t kRoundsMax = 16;
+  return reads_.HasWaiting() && reads_.HasBatches() && reads_.batches() < kRoundsMax &&
+         CanConfirmReads();
+}
+
+std::optional<Index> Core::ReadIndexWith(NodeId member, Term term) const {
+  if (!IsLeader() || term != term_ || !CanConfirmReads()) return std::nullopt;
+  const auto is_in_term = [&](NodeId id) -> std::optional<bool> {
+    return id == config_.id || id == member;
+  };
+  const bool is_quorum =
+      CountVotes(tracker_.conf(), is_in_term) == VoteResult::kWon ||
+      (Has(Mutation::kLearnerConfirmsRead) && IsLearner(tracker_.conf(), member));
+  return is_quorum ? std::optional(log_.commit_index()) : std::nullopt;
+}
+
+bool Core::CanConfirmReads() const {
   // Before its first commit a leader does not know what is committed (thesis section 6.4, step 1).
   if (!IsLeader()) return leader_ != kNoNode;
   return HasCommittedInTerm() || Has(Mutation::kReadBeforeTermCommit);
@@ -202,7 +232,7 @@ bool Core::HasReady() const {
 
 bool Core::HasOutput() const {
   return !messages_.empty() || log_.HasCommitted() || !read_states_.empty() || !returned_.empty() ||
-         replicate_due_ || !forwarding_.empty() || CanStartReadRound() ||
+         replicate_due_ || !forwarding_.data.empty() || CanStartReadRound() ||
          soft_state() != told_soft_state_;
 }
 
@@ -273,7 +303,7 @@ void Core::SendAt(Term term, NodeId to, MessageBody body) {
   if (is_ack && Has(Mutation::kAckBeforePersist)) may_overtake = true;
   if (is_vote && Has(Mutation::kVoteBeforePersist)) may_overtake = true;
   std::vector<Message>& out = may_overtake ? messages_ : messages_after_persist_;
-  out.push_back({config_.id, to, term, std::move(body)});
+  out.push_back({config_.id, to, term, std::move(body), IsLeader() && config_.binds_proposals});
 }
 
 void Core::Trace(const TraceEvent& event) const {
@@ -295,6 +325,7 @@ Status Core::GetStatus() const {
   status.applied_index = log_.applied_index();
   status.conf_state = conf_history_.current();
   if (!IsLeader()) return status;
+  status.was_chosen = chosen_term_ == term_;
   for (const Progress& member : tracker_.members()) {
     status.peers.push_back({member.id(), member.match_index(), member.next_index(), member.state(),
                             member.recently_active(), member.lately_active(),

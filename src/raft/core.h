@@ -38,8 +38,12 @@ class Core {
   ProposeResult Propose(Payload data);
   ProposeResult ProposeConfState(const ConfState& next, std::string_view context);
   ProposeResult ReadIndex(std::uint64_t request_id);
+  Term BoundTerm() const;
+  bool CanOverlapReadRound() const;
+  void StartReadRound();
+  std::optional<Index> ReadIndexWith(NodeId member, Term term) const;
   void Campaign();
-  void TransferLeader(NodeId target);
+  void TransferLeader(NodeId target, bool by_operator);
   void ReportUnreachable(NodeId peer);
   void ReportSnapshot(NodeId peer, bool installed);
 
@@ -85,8 +89,9 @@ class Core {
   void Flush();
   void FlushForwarded();
   ProposeResult ProposeAsLeader(Payload data);
-  // As leader, or it goes back to the caller. Clears `proposals`.
-  void TakeOrReturn(std::vector<Payload>* proposals);
+  // Appends those that this node can take as leader, and leaves the others.
+  void Take(ForwardedProposal* proposals);
+  bool CanConfirmReads() const;
   bool CanStartReadRound() const;
   void AnswerReads(const std::vector<ReadBatch>& batches, std::optional<Index> read_index);
   void RejectReads();
@@ -152,7 +157,6 @@ class Core {
   void FillWindow(Progress& progress);
   void Replicate();
   void BroadcastHeartbeat();
-  void StartReadRound();
   void ServeConfirmedReads();
   void MaybeCommit();
 
@@ -204,18 +208,21 @@ class Core {
   bool is_contradicted_ = false;
   NodeId transfer_target_;  // kNoNode unless leadership is being handed over
   int transfer_elapsed_ = 0;
+  bool transfers_for_operator_ = false;
+  Term chosen_term_;            // the last one that an operator has given to this node
   bool replicate_due_ = false;  // entries or commit moved: tell the members with the next Ready
 
   // Follower only.
-  std::uint64_t request_id_;         // of its newest ReadIndexRequest; starts at random per life
-  std::vector<Payload> forwarding_;  // proposals for the leader, sent with the next Ready
+  std::uint64_t request_id_;      // of its newest ReadIndexRequest; starts at random per life
+  Term binding_term_;             // the last one whose leader binds proposals
+  ForwardedProposal forwarding_;  // proposals for the leader, sent with the next Ready
   std::uint64_t forwarding_bytes_ = 0;
 
   // Output.
   std::vector<Message> messages_;
   std::vector<Message> messages_after_persist_;
   std::vector<ReadState> read_states_;
-  std::vector<Payload> returned_;
+  std::vector<ForwardedProposal> returned_;
   SoftState told_soft_state_;     // as of the last Ready
   HardState told_hard_state_;     // as of the last Ready
   HardState durable_hard_state_;  // as of the last OnPersisted

@@ -303,13 +303,15 @@ void Core::BecomeLeader() {
 
 // --- Leader transfer ---------------------------------------------------------------------------
 
-void Core::TransferLeader(NodeId target) {
+void Core::TransferLeader(NodeId target, bool by_operator) {
+  if (IsLeader() && target == config_.id && by_operator) chosen_term_ = term_;
   if (!IsLeader() || target == config_.id || target == transfer_target_) return;
   Progress* progress = tracker_.Find(target);
   if (progress == nullptr || !IsVoter(tracker_.conf(), target)) return;
   if (transfer_target_ != kNoNode) AbortTransfer();
   transfer_target_ = target;
   transfer_elapsed_ = 0;
+  transfers_for_operator_ = by_operator;
   Trace(TransferStarted{target});
   ContinueTransfer(*progress);
 }
@@ -317,7 +319,9 @@ void Core::TransferLeader(NodeId target) {
 void Core::ContinueTransfer(Progress& progress) {
   STELE_CHECK(progress.id() == transfer_target_);
   // A target that lacks entries could not win; what it lacks is on its way.
-  if (progress.match_index() == log_.last_index()) Send(transfer_target_, TimeoutNow{});
+  if (progress.match_index() == log_.last_index()) {
+    Send(transfer_target_, TimeoutNow{transfers_for_operator_});
+  }
 }
 
 void Core::AbortTransfer() {

@@ -1,7 +1,5 @@
 // Which message goes where, and what older and newer terms mean (Raft paper section 5.1).
-#include <algorithm>
-#include <cstddef>
-#include <iterator>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -29,7 +27,7 @@ void Core::Step(Message message) {
   if (!is_ours || message.from == kNoNode || message.from == config_.id) {
     return Drop(message, DropReason::kMisaddressed);
   }
-  // A proposal belongs to no term: one that an election overtook is as good as before.
+  // A proposal that an election overtook is taken or returned.
   auto* proposal = std::get_if<ForwardedProposal>(&message.body);
   if (proposal != nullptr && message.term < term_) return On(message, *proposal);
   if (!AdmitTerm(message)) return;
@@ -119,6 +117,7 @@ bool Core::FollowSender(const Message& message) {
     ResetElectionTimer();
   }
   election_elapsed_ = 0;
+  if (message.binds_proposals) binding_term_ = term_;
   return true;
 }
 
@@ -137,6 +136,9 @@ Progress* Core::ProgressOfSender(const Message& message) {
 }
 
 void Core::On(const Message& message, const ReadIndexRequest& request) {
+  if (const std::optional<Index> index = ReadIndexWith(message.from, message.term)) {
+    return Send(message.from, ReadIndexResponse{request.request_id, *index, false});
+  }
   const QueuedRead read{message.from, request.request_id};
   // Not passed on: the sender follows a leader of its own and asks again.
   if (!IsLeader() || !reads_.Add(read)) RejectRead(read);
@@ -153,30 +155,25 @@ void Core::On(const Message& message, const ReadIndexResponse& response) {
   }
 }
 
-void Core::On(const Message& message, const TimeoutNow& /*timeout_now*/) {
+void Core::On(const Message& message, const TimeoutNow& timeout_now) {
   if (message.from != leader_ || !IsPromotable()) {
     return Drop(message, DropReason::kUnexpectedRole);
   }
   StartCampaign(CampaignKind::kTransfer);
+  if (timeout_now.by_operator) chosen_term_ = term_;
 }
 
 // What this node cannot take goes back to its sender: a leader that hands leadership over may be
 // about to end, and would take it along.
 void Core::On(const Message& message, ForwardedProposal& proposal) {
+  if (!config_.binds_proposals && proposal.bound_to != Term{0}) return;
   if (message.term == kReturned) {
     // To whoever waits for them, or does not any more, even if this node leads by now.
     Trace(ProposalsReturned{proposal.data.size()});
-    std::ranges::move(proposal.data, std::back_inserter(returned_));
-    return;
+    return returned_.push_back(std::move(proposal));
   }
-  const std::size_t returned_before = returned_.size();
-  TakeOrReturn(&proposal.data);
-  const auto refused = returned_.begin() + static_cast<std::ptrdiff_t>(returned_before);
-  if (refused == returned_.end()) return;
-  SendAt(kReturned, message.from,
-         ForwardedProposal{
-             {std::make_move_iterator(refused), std::make_move_iterator(returned_.end())}});
-  returned_.erase(refused, returned_.end());
+  Take(&proposal);
+  if (!proposal.data.empty()) SendAt(kReturned, message.from, std::move(proposal));
 }
 
 }  // namespace stele::raft

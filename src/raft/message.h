@@ -69,11 +69,14 @@ struct ReadIndexResponse {
 };
 
 // Leader transfer: start an election at once (thesis section 3.10).
-struct TimeoutNow {};
+struct TimeoutNow {
+  bool by_operator = false;
+};
 
 // A follower passes proposals on to its leader.
 struct ForwardedProposal {
   std::vector<Payload> data;
+  Term bound_to = {};  // if not 0, they may become entries of this term only
 };
 
 using MessageBody = std::variant<RequestVote, VoteResponse, AppendEntries, AppendResponse,
@@ -85,6 +88,7 @@ struct Message {
   NodeId to;
   Term term;  // the sender's term; of a pre-vote, the term it would campaign in
   MessageBody body;
+  bool binds_proposals = false;  // the sender leads, and respects ForwardedProposal::bound_to
 };
 
 }  // namespace stele::raft

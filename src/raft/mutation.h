@@ -29,6 +29,8 @@ enum class Mutation : std::uint8_t {
   kRejectWithoutProgress,   // a refused append is sent again as it was
   kAppendWithGap,           // entries are left out in the middle of an append
   kForwardTwice,            // a follower passes a proposal on twice
+  kIgnoresBoundTerm,        // a leader appends a proposal that is bound to an earlier term
+  kRepeatsPastSnapshot,     // a proposal is repeated although a snapshot may have it
   kLeaderCountsUnsynced,    // a leader counts its own entries before they are durable
 
   // Reads.
@@ -36,6 +38,7 @@ enum class Mutation : std::uint8_t {
   kRoundReused,             // a read is confirmed by answers to an older round
   kReadsSurviveLeadership,  // reads of an older leadership are confirmed by a newer one
   kReadBeforeApplied,       // served as soon as it is confirmed
+  kLearnerConfirmsRead,     // a learner's request counts as a voter's
 
   // Snapshots and membership.
   kSnapshotKeepsConf,       // the config that came with a snapshot is ignored

@@ -39,13 +39,21 @@ ProposeResult RawNode::ProposeConfState(const ConfState& next, std::string_view 
 
 ProposeResult RawNode::ReadIndex(std::uint64_t request_id) { return core_->ReadIndex(request_id); }
 
+Term RawNode::BoundTerm() const { return core_->BoundTerm(); }
+bool RawNode::CanOverlapReadRound() const { return core_->CanOverlapReadRound(); }
+void RawNode::OverlapReadRound() { core_->StartReadRound(); }
+
+std::optional<Index> RawNode::ReadIndexWith(NodeId member, Term term) const {
+  return core_->ReadIndexWith(member, term);
+}
+
 void RawNode::Campaign() {
   core_->Campaign();
   core_->CheckStep();
 }
 
-void RawNode::TransferLeader(NodeId target) {
-  core_->TransferLeader(target);
+void RawNode::TransferLeader(NodeId target, bool by_operator) {
+  core_->TransferLeader(target, by_operator);
   core_->CheckStep();
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ struct Config {
   std::uint64_t pending_reads_max = 100'000;
   // Whether this committed entry may be applied before it is durable on this node. Null: none may.
   bool (*applies_unsynced)(const Entry&) = nullptr;
+  bool binds_proposals = true;          // false: as release 0.4.0, for tests
   bool check_invariants = false;        // also those whose cost grows with the log
   Mutation mutation = Mutation::kNone;  // a planted bug, for tests
 };
@@ -69,6 +71,7 @@ struct Status {
     bool is_learner = false;
   };
   std::vector<Peer> peers;  // leader only
+  bool was_chosen = false;  // an operator has given it this term
 };
 
 class RawNode {
@@ -92,6 +95,8 @@ class RawNode {
   void Step(Message message);
 
   ProposeResult Propose(Payload data);
+  // The only term of which an entry can come from a Propose now; 0 if it can be any.
+  Term BoundTerm() const;
   // At most one config change is in flight; the leader must have committed in its term; `next` must
   // be a valid successor of the newest config (conf_change.h). Not forwarded: leader only. The
   // entry carries `context` to whoever applies it.
@@ -100,9 +105,16 @@ class RawNode {
   // Asks for a linearizable read. Answered by a ReadState with this id, maybe rejected; or, when
   // there is no leader, immediately by kNoLeader.
   ProposeResult ReadIndex(std::uint64_t request_id);
+  // Whether reads wait for a round in flight, and could have one of their own.
+  bool CanOverlapReadRound() const;
+  // REQUIRES: CanOverlapReadRound()
+  void OverlapReadRound();
+  // The read index for a read that began before `member` was seen in `term`, if that needs no
+  // round.
+  std::optional<Index> ReadIndexWith(NodeId member, Term term) const;
 
   void Campaign();  // as if the election timeout had passed
-  void TransferLeader(NodeId target);
+  void TransferLeader(NodeId target, bool by_operator = false);
   // The connection to this peer broke or came back: liveness hints only, safety never rests on
   // them.
   void ReportUnreachable(NodeId peer);

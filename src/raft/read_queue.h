@@ -28,6 +28,7 @@ class ReadQueue {
 
   bool HasWaiting() const { return !waiting_.empty(); }  // not yet in a round
   bool HasBatches() const { return !batches_.empty(); }
+  std::size_t batches() const { return batches_.size(); }
   std::uint64_t size() const { return size_; }
 
   // Returns false when there are too many.

@@ -32,7 +32,7 @@ struct Ready {
   std::vector<ReadState> read_states;
   // Proposals, own and others', that reached no leader's log: there was none, or it was handing
   // leadership over. Each is there only once, so whoever proposes them again repeats nothing.
-  std::vector<Payload> returned;
+  std::vector<ForwardedProposal> returned;
   bool must_sync = false;  // false: only the commit index moved
 };
 

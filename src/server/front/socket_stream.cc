@@ -3,6 +3,7 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -57,6 +58,11 @@ bool PeerIsSilent(int fd, absl::Duration limit) {
   // A peer with a full buffer is asked ever more seldom, so silence alone proves nothing.
   return std::max(info.tcpi_retransmits, info.tcpi_probes) > 1 &&
          absl::Milliseconds(info.tcpi_last_ack_recv) > limit;
+}
+
+bool PeerHasClosed(int fd) {
+  pollfd polled{fd, POLLRDHUP, 0};
+  return ::poll(&polled, 1, 0) > 0 && (polled.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }
 
 void TuneTcpSocket(int fd, absl::Duration untaken_limit) {

@@ -36,4 +36,7 @@ std::size_t UntakenBytes(int fd);
 // sent more than once, and said nothing for `limit`. Never true for unix sockets.
 bool PeerIsSilent(int fd, absl::Duration limit);
 
+// Whether the peer has closed or reset the connection, even if some of its bytes are unread.
+bool PeerHasClosed(int fd);
+
 }  // namespace stele::server

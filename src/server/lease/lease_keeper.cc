@@ -35,8 +35,9 @@ void LeaseKeeper::Ask(std::int64_t lease_id, bool renew, Done done) {
 
 void LeaseKeeper::List(ListDone done) { inputs_.Post(Input(ListWish{std::move(done)})); }
 
-void LeaseKeeper::AnswerPeer(std::int64_t lease_id, bool renew, Done done) {
-  inputs_.Post(Input(Question{lease_id, renew, true, clock_->Now(), std::move(done)}));
+void LeaseKeeper::AnswerPeer(std::int64_t lease_id, bool renew, Done done, Reads::Witness witness) {
+  inputs_.Post(
+      Input(Question{lease_id, renew, true, clock_->Now(), std::move(done), false, witness}));
 }
 
 void LeaseKeeper::OnHandover(LeaseHandover handover) { inputs_.Post(Input(std::move(handover))); }
@@ -129,10 +130,12 @@ void LeaseKeeper::Confirm(Question question, bool is_timely_renewal) {
   if (!is_timely_renewal || !options_.confirm_renewal) {
     return reader_->Linearizable(std::move(confirmed));
   }
-  options_.confirm_renewal(shared->lease_id, std::move(confirmed),
-                           [this, shared](const std::vector<raft::NodeId>& voters) {
-                             inputs_.Post(Input(Held{shared, voters}));
-                           });
+  options_.confirm_renewal(
+      shared->lease_id, std::move(confirmed),
+      [this, shared](const std::vector<raft::NodeId>& voters) {
+        inputs_.Post(Input(Held{shared, voters}));
+      },
+      shared->witness);
 }
 
 void LeaseKeeper::Forward(Question question) {

@@ -64,7 +64,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     // so leases do not age.
     std::function<bool()> is_stalled = [] { return false; };
     // Reads::ConfirmRenewal. If it is empty, a renewal is an ordinary linearizable read.
-    std::function<void(std::int64_t lease_id, Reader::Done, Reads::OnHeld)> confirm_renewal = {};
+    std::function<void(std::int64_t lease_id, Reader::Done, Reads::OnHeld, Reads::Witness)>
+        confirm_renewal = {};
   };
 
   LeaseKeeper(const Options& options, const Clock* clock, Proposer* proposer, Reader* reader,
@@ -76,7 +77,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   // only that a lease does not exist, and does so only without `renew`.
   void Ask(std::int64_t lease_id, bool renew, Done done) override;
   void List(ListDone done) override;
-  void AnswerPeer(std::int64_t lease_id, bool renew, Done done);
+  void AnswerPeer(std::int64_t lease_id, bool renew, Done done, Reads::Witness witness = {});
   void OnHandover(LeaseHandover handover);
 
   // In apply order.
@@ -98,6 +99,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     absl::Duration since;
     Done done;
     bool awaits_revoke = false;  // the leader has said that there is nothing else to come
+    Reads::Witness witness = {};
   };
   // Whoever can answer it first takes `done`. Only the pump's thread looks inside.
   using SharedQuestion = std::shared_ptr<Question>;

@@ -214,7 +214,8 @@ void Membership::Conclude(const RequestPtr& request, const absl::Status& status,
   }
   if (verdict.successor != raft::kNoNode) {
     request->handed_over = true;
-    return HandOver(verdict.successor, [this, request](bool) { Step(request); });
+    return HandOver(verdict.successor, /*by_operator=*/false,
+                    [this, request](bool) { Step(request); });
   }
   if (absl::IsAborted(status) || status == NotLeaderError()) return Again(request);
   const absl::Duration now = around_.clock->Now();
@@ -250,9 +251,9 @@ void Membership::LeaveLead() {
 }
 
 // The core gives up after an election timeout by itself.
-void Membership::HandOver(raft::NodeId target, std::function<void(bool)> done) {
+void Membership::HandOver(raft::NodeId target, bool by_operator, std::function<void(bool)> done) {
   spdlog::info("transferring leadership to member {:x}", target.value);
-  around_.post(TransferInput{target});
+  around_.post(TransferInput{target, by_operator});
   AwaitLeader(std::make_shared<Transfer>(
       Transfer{target, around_.clock->Now() + 2 * options_.election_timeout, std::move(done)}));
 }
@@ -275,7 +276,7 @@ void Membership::MoveLeader(std::uint64_t target, absl::AnyInvocable<void(absl::
   }
   auto shared = std::make_shared<decltype(done)>(std::move(done));
   const bool posted = loop_->Post([this, target, shared] {
-    HandOver({target}, [shared](bool leads) {
+    HandOver({target}, /*by_operator=*/true, [shared](bool leads) {
       (*shared)(leads ? absl::OkStatus() : TimeoutOfTransferError());
     });
   });

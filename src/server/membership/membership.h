@@ -92,7 +92,7 @@ class Membership final : public MemberChanger {
   void Conclude(const RequestPtr& request, const absl::Status& status, const Verdict& verdict);
   absl::Duration PatienceWith(const absl::Status& refusal) const;
   void LeaveLead();
-  void HandOver(raft::NodeId target, std::function<void(bool)> done);
+  void HandOver(raft::NodeId target, bool by_operator, std::function<void(bool)> done);
   void AwaitLeader(const std::shared_ptr<Transfer>& transfer);
   void CountPromotion(const Request& request, const absl::Status& status);
   void PromoteLater();

@@ -8,8 +8,8 @@ ApplyStage::ApplyStage(Options options, Surroundings around, Outputs outputs)
     : around_(std::move(around)), outputs_(std::move(outputs)) {
   MakeWatchHub(std::move(options.watch));
   options.lease.confirm_renewal = [this](std::int64_t lease_id, Reader::Done done,
-                                         Reads::OnHeld on_held) {
-    around_.reads->ConfirmRenewal(lease_id, std::move(done), std::move(on_held));
+                                         Reads::OnHeld on_held, Reads::Witness witness) {
+    around_.reads->ConfirmRenewal(lease_id, std::move(done), std::move(on_held), witness);
   };
   lease_keeper_ = std::make_unique<LeaseKeeper>(options.lease, around_.clock, around_.proposals,
                                                 around_.reads, around_.forwarder);

@@ -176,6 +176,7 @@ absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
   lifecycle_.OnRaftRuns();
   threads_.Start();
   threads_.peer_loop().Post([this] { EverySecond(); });
+  peers_->link_monitor().Start();
   maintenance_->Start();
   return absl::OkStatus();
 }

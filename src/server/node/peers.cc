@@ -51,12 +51,15 @@ void Peers::MakeTransport(PeerNetwork* network) {
   outputs.unreachable = [this](raft::NodeId peer) {
     replica_.raft_loop().Post(UnreachableInput{peer});
   };
-  outputs.returned = [this](std::vector<raft::Payload> proposals) {
+  outputs.returned = [this](raft::ForwardedProposal proposals) {
     replica_.raft_loop().Post(ReturnedInput{std::move(proposals)});
   };
   outputs.snapshot_wanted = [this](raft::NodeId peer) { snapshot_sender_->Send(peer); };
+  outputs.term = [this] { return replica_.facts().term.load(); };
   outputs.removed = [this] { OnRemoved(); };
   transport_ = std::make_unique<PeerTransport>(network, identity_, std::move(outputs));
+  link_monitor_ = std::make_unique<LinkMonitor>(&common_, &threads_.peer_loop(), &storage_,
+                                                &replica_, transport_.get());
   AnnounceOthers();
 }
 
@@ -172,6 +175,9 @@ void Peers::MakeMethods(StateWatch* state_watch) {
   };
   outputs.received = [this](raft::NodeId from, std::size_t bytes) {
     transport_->CountReceived(from, bytes);
+  };
+  outputs.probe = [this](raft::NodeId from, const stelepb::LinkProbe& probe) {
+    link_monitor_->OnProbe(from, probe);
   };
   outputs.check_history = [this](HistoryGuard::Caller caller) {
     return history_guard_->CheckCaller(std::move(caller));

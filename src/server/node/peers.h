@@ -10,6 +10,7 @@
 #include "src/server/maintenance/state_watch.h"
 #include "src/server/membership/membership.h"
 #include "src/server/node/common.h"
+#include "src/server/node/link_monitor.h"
 #include "src/server/node/replica.h"
 #include "src/server/node/threads.h"
 #include "src/server/peer/admission_desk.h"
@@ -52,6 +53,7 @@ class Peers {
   // It is what a founder that begins alone is: whoever has been with others knows of them.
   bool KnowsOnlyItself() const;
 
+  LinkMonitor& link_monitor() const { return *link_monitor_; }
   PeerTransport& transport() const { return *transport_; }
   HistoryGuard& history_guard() const { return *history_guard_; }
   Membership& membership() const { return *membership_; }
@@ -76,6 +78,7 @@ class Peers {
   std::unique_ptr<HistoryGuard> history_guard_;
   std::unique_ptr<AdmissionDesk> admission_desk_;
   std::unique_ptr<PeerTransport> transport_;
+  std::unique_ptr<LinkMonitor> link_monitor_;
   std::unique_ptr<SnapshotSender> snapshot_sender_;
   std::unique_ptr<SnapshotReceiver> snapshot_receiver_;
   PeerGate gate_;

@@ -99,10 +99,13 @@ std::optional<raft::MessageBody> DecodeBody(const RaftMessage& wire) {
                                      raft::Index{wire.read_index_response().read_index()},
                                      wire.read_index_response().rejected()};
     case RaftMessage::kTimeoutNow:
-      return raft::TimeoutNow{};
+      return raft::TimeoutNow{wire.timeout_now().by_operator()};
     case RaftMessage::kForwardedProposal: {
-      raft::ForwardedProposal body;
-      for (const std::string& data : wire.forwarded_proposal().data()) body.data.emplace_back(data);
+      const RaftMessage::ForwardedProposal& from = wire.forwarded_proposal();
+      raft::ForwardedProposal body{{}, raft::Term{from.bound_to()}};
+      for (const std::string& data : from.bound_to() == 0 ? from.data() : from.bound_data()) {
+        body.data.emplace_back(data);
+      }
       return body;
     }
     case RaftMessage::BODY_NOT_SET:
@@ -117,54 +120,59 @@ void EncodeMessage(const raft::Message& message, stelepb::RaftMessage* wire) {
   wire->set_from(message.from.value);
   wire->set_to(message.to.value);
   wire->set_term(message.term.value);
-  std::visit(Overloaded{
-                 [&](const raft::RequestVote& body) {
-                   EncodeRequestVote(body, wire->mutable_request_vote());
-                 },
-                 [&](const raft::VoteResponse& body) {
-                   wire->mutable_vote_response()->set_granted(body.granted);
-                   wire->mutable_vote_response()->set_pre_vote(body.pre_vote);
-                 },
-                 [&](const raft::AppendEntries& body) {
-                   EncodeAppendEntries(body, wire->mutable_append_entries());
-                 },
-                 [&](const raft::AppendResponse& body) {
-                   EncodeAppendResponse(body, wire->mutable_append_response());
-                 },
-                 [&](const raft::Heartbeat& body) {
-                   wire->mutable_heartbeat()->set_leader_commit(body.leader_commit.value);
-                   wire->mutable_heartbeat()->set_round(body.round);
-                 },
-                 [&](const raft::HeartbeatResponse& body) {
-                   wire->mutable_heartbeat_response()->set_round(body.round);
-                 },
-                 [&](const raft::InstallSnapshot& body) {
-                   EncodeSnapshotMeta(body.meta, wire->mutable_install_snapshot()->mutable_meta());
-                 },
-                 [&](const raft::ReadIndexRequest& body) {
-                   wire->mutable_read_index_request()->set_request_id(body.request_id);
-                 },
-                 [&](const raft::ReadIndexResponse& body) {
-                   wire->mutable_read_index_response()->set_request_id(body.request_id);
-                   wire->mutable_read_index_response()->set_read_index(body.read_index.value);
-                   wire->mutable_read_index_response()->set_rejected(body.rejected);
-                 },
-                 [&](const raft::TimeoutNow&) { wire->mutable_timeout_now(); },
-                 [&](const raft::ForwardedProposal& body) {
-                   auto* to = wire->mutable_forwarded_proposal();
-                   for (const raft::Payload& data : body.data) {
-                     to->add_data(data.view().data(), data.size());
-                   }
-                 },
-             },
-             message.body);
+  wire->set_binds_proposals(message.binds_proposals);
+  std::visit(
+      Overloaded{
+          [&](const raft::RequestVote& body) {
+            EncodeRequestVote(body, wire->mutable_request_vote());
+          },
+          [&](const raft::VoteResponse& body) {
+            wire->mutable_vote_response()->set_granted(body.granted);
+            wire->mutable_vote_response()->set_pre_vote(body.pre_vote);
+          },
+          [&](const raft::AppendEntries& body) {
+            EncodeAppendEntries(body, wire->mutable_append_entries());
+          },
+          [&](const raft::AppendResponse& body) {
+            EncodeAppendResponse(body, wire->mutable_append_response());
+          },
+          [&](const raft::Heartbeat& body) {
+            wire->mutable_heartbeat()->set_leader_commit(body.leader_commit.value);
+            wire->mutable_heartbeat()->set_round(body.round);
+          },
+          [&](const raft::HeartbeatResponse& body) {
+            wire->mutable_heartbeat_response()->set_round(body.round);
+          },
+          [&](const raft::InstallSnapshot& body) {
+            EncodeSnapshotMeta(body.meta, wire->mutable_install_snapshot()->mutable_meta());
+          },
+          [&](const raft::ReadIndexRequest& body) {
+            wire->mutable_read_index_request()->set_request_id(body.request_id);
+          },
+          [&](const raft::ReadIndexResponse& body) {
+            wire->mutable_read_index_response()->set_request_id(body.request_id);
+            wire->mutable_read_index_response()->set_read_index(body.read_index.value);
+            wire->mutable_read_index_response()->set_rejected(body.rejected);
+          },
+          [&](const raft::TimeoutNow& body) {
+            wire->mutable_timeout_now()->set_by_operator(body.by_operator);
+          },
+          [&](const raft::ForwardedProposal& body) {
+            auto* to = wire->mutable_forwarded_proposal();
+            to->set_bound_to(body.bound_to.value);
+            for (const raft::Payload& data : body.data) {
+              (to->bound_to() == 0 ? to->add_data() : to->add_bound_data())->assign(data.view());
+            }
+          },
+      },
+      message.body);
 }
 
 std::optional<raft::Message> DecodeMessage(const stelepb::RaftMessage& wire) {
   std::optional<raft::MessageBody> body = DecodeBody(wire);
   if (!body) return std::nullopt;
   return raft::Message{raft::NodeId{wire.from()}, raft::NodeId{wire.to()}, raft::Term{wire.term()},
-                       *std::move(body)};
+                       *std::move(body), wire.binds_proposals()};
 }
 
 void EncodeConfState(const raft::ConfState& conf_state, stelepb::RaftConfState* wire) {

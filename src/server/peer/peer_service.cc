@@ -99,7 +99,8 @@ class ExchangeStream final : public CallHandler {
       messages.push_back(*std::move(message));
     }
     outputs_->received({frame.from()}, bytes.size());
-    outputs_->messages(std::move(messages));
+    if (frame.has_probe()) outputs_->probe({frame.from()}, frame.probe());
+    if (!messages.empty()) outputs_->messages(std::move(messages));
   }
 
   void OnHalfClose() override { call_->Finish(absl::OkStatus()); }
@@ -145,7 +146,8 @@ void AnswerLease(const PeerIdentity& identity, LeaseKeeper* leases, std::shared_
                        reply.set_remaining_seconds(answer->remaining_seconds);
                        reply.set_granted_seconds(answer->granted_seconds);
                        call->Reply(reply.SerializeAsString());
-                     });
+                     },
+                     {{question.member_id()}, {question.term()}});
 }
 
 void TakeLeases(const PeerIdentity& identity, LeaseKeeper* leases, Call* call,

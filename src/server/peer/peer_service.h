@@ -24,6 +24,7 @@ namespace stele::server {
 struct PeerServiceOutputs {
   std::function<void(std::vector<raft::Message>)> messages;
   std::function<void(raft::NodeId from, std::size_t bytes)> received;  // a frame
+  std::function<void(raft::NodeId from, const stelepb::LinkProbe&)> probe;
   // Refuses a caller that has another history. Any thread.
   std::function<absl::Status(HistoryGuard::Caller)> check_history;
   // Whether a frame with this history id is of another history. Any thread.

@@ -172,26 +172,34 @@ void PeerTransport::SendQueued() {
   }
   std::set<raft::NodeId> out_of_reach;
   for (auto& [to, frame] : frames) {
-    PeerLink* link = Link(to);
-    frame.set_cluster_id(identity_.cluster_id);
-    frame.set_from(identity_.self.value);
-    frame.set_to(to.value);
-    frame.set_history_id(history_id_);
-    if (link == nullptr || !link->Send(frame.SerializeAsString())) out_of_reach.insert(to);
+    if (!SendFrame(to, &frame)) out_of_reach.insert(to);
   }
   if (!out_of_reach.empty()) ReturnProposals(std::move(messages), out_of_reach);
+}
+
+bool PeerTransport::SendFrame(raft::NodeId to, stelepb::PeerFrame* frame) {
+  PeerLink* const link = Link(to);
+  frame->set_cluster_id(identity_.cluster_id);
+  frame->set_from(identity_.self.value);
+  frame->set_to(to.value);
+  frame->set_history_id(history_id_);
+  return link != nullptr && link->Send(frame->SerializeAsString());
+}
+
+void PeerTransport::SendProbe(raft::NodeId peer, stelepb::LinkProbe probe) {
+  stelepb::PeerFrame frame;
+  *frame.mutable_probe() = std::move(probe);
+  if (MeterOf(peer)->connected) SendFrame(peer, &frame);
 }
 
 // The core sends everything else again by itself.
 void PeerTransport::ReturnProposals(std::vector<raft::Message> messages,
                                     const std::set<raft::NodeId>& out_of_reach) {
-  std::vector<raft::Payload> proposals;
   for (raft::Message& message : messages) {
     auto* forwarded = std::get_if<raft::ForwardedProposal>(&message.body);
     if (forwarded == nullptr || !out_of_reach.contains(message.to)) continue;
-    std::move(forwarded->data.begin(), forwarded->data.end(), std::back_inserter(proposals));
+    outputs_.returned(std::move(*forwarded));
   }
-  if (!proposals.empty()) outputs_.returned(std::move(proposals));
 }
 
 void PeerTransport::Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
@@ -206,6 +214,8 @@ void PeerTransport::Ask(raft::NodeId leader, std::int64_t lease_id, bool renew,
     question.set_cluster_id(identity_.cluster_id);
     question.set_lease_id(lease_id);
     question.set_renew(renew);
+    question.set_member_id(identity_.self.value);
+    question.set_term(outputs_.term());
     link->Ask(
         "/stelepb.Peer/AskLease", question.SerializeAsString(), kAskTimeout,
         [shared](absl::StatusOr<std::string> bytes) {

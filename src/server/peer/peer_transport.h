@@ -31,13 +31,14 @@ class PeerTransport final : public Transport, public LeaseForwarder {
   struct Outputs {
     std::function<void(raft::NodeId)> unreachable;
     // These were to be passed on to a leader, and were certainly not. Loop's thread.
-    std::function<void(std::vector<raft::Payload>)> returned;
+    std::function<void(raft::ForwardedProposal)> returned;
     // The core wants this member to get a snapshot. Loop's thread.
     std::function<void(raft::NodeId)> snapshot_wanted;
     // Another member says that this one was removed from the cluster. Loop's thread.
     std::function<void()> removed;
     // What to say of this member's history when a stream is opened. Loop's thread.
     std::function<std::string()> introduction;
+    std::function<std::uint64_t()> term;
   };
 
   // `network` outlives the transport.
@@ -78,6 +79,9 @@ class PeerTransport final : public Transport, public LeaseForwarder {
   std::vector<PeerValues> Values() const;
   std::vector<raft::NodeId> Peers() const;
 
+  // Does nothing while the link is down. On the loop's thread.
+  void SendProbe(raft::NodeId peer, stelepb::LinkProbe probe);
+
   // Transport
   void Send(std::vector<raft::Message> messages) override;
   // LeaseForwarder
@@ -96,6 +100,7 @@ class PeerTransport final : public Transport, public LeaseForwarder {
 
  private:
   void SendQueued();
+  bool SendFrame(raft::NodeId to, stelepb::PeerFrame* frame);
   void ReturnProposals(std::vector<raft::Message> messages,
                        const std::set<raft::NodeId>& out_of_reach);
   void UpdateLink(raft::NodeId peer);

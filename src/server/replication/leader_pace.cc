@@ -13,6 +13,10 @@ constexpr int kBlockedApply = 3;  // it is known to wait for the disk, and not t
 constexpr int kFastFor = 30;      // of a successor, so that leadership does not move back and forth
 constexpr int kRetryAfter = 3;
 
+// Longer than the 10 s over which round trips are averaged, so that one bad moment moves nothing.
+constexpr absl::Duration kFasterFor = absl::Seconds(12);
+constexpr absl::Duration kReachesMoreFor = absl::Seconds(2);
+
 }  // namespace
 
 absl::Duration LeaderPace::LagOf(raft::Index index, absl::Duration now) const {
@@ -51,9 +55,31 @@ bool LeaderPace::NeedsStalledDisk(absl::Duration now, const raft::Status& status
   return has_stalled_disk && 2 * keeping_up <= voters.size();
 }
 
+void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
+                               const MayLead& may_lead, const LinkMap& links, Verdict* verdict) {
+  const auto before = std::exchange(better_since_, {});
+  if (!status.conf_state.voters_outgoing.empty()) return;
+  for (const raft::Status::Peer& peer : status.peers) {
+    if (peer.id == status.id || peer.is_learner) continue;
+    const LinkGain gain = GainOfMove(links, status.conf_state.voters, status.id, peer.id);
+    const bool is_only_faster = gain.kind == LinkGain::Kind::kFaster;
+    if (gain.kind == LinkGain::Kind::kNone || (is_only_faster && status.was_chosen)) continue;
+    const std::pair key(peer.id, gain.kind);
+    const absl::Duration since = better_since_[key] = before.contains(key) ? before.at(key) : now;
+    // Proposals wait until the successor has the whole log.
+    if (now - since < (is_only_faster ? kFasterFor : kReachesMoreFor) || gain < verdict->gain ||
+        LagOf(peer.match_index, now) > timeout_ || !may_lead(peer.id)) {
+      continue;
+    }
+    verdict->successor = peer.id;
+    verdict->gain = gain;
+  }
+  if (verdict->successor != raft::kNoNode) next_attempt_at_ = now + 2 * kRetryAfter * timeout_;
+}
+
 LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& status,
                                         bool has_backlog, const MayLead& may_lead,
-                                        bool apply_is_blocked) {
+                                        bool apply_is_blocked, const LinkMap& links) {
   Record(now, status);
   const absl::Duration stall = std::min(now - applied_at_, LagOf(applied_, now));
   Verdict verdict{.successor = raft::kNoNode, .is_stalled = stall > timeout_};
@@ -65,7 +91,11 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
   const absl::Duration stall_max = (apply_is_blocked ? kBlockedApply : kHungApply) * timeout_;
   const bool is_urgent = holds_clients_up || lag > kHungLag * timeout_ ||
                          (stall > stall_max && applied_ < status.hard_state.commit);
-  if (!is_urgent && lag <= kHarmlessLag * timeout_) return verdict;
+  if (!is_urgent && lag <= kHarmlessLag * timeout_) {
+    ChooseByLinks(now, status, may_lead, links, &verdict);
+    return verdict;
+  }
+  better_since_.clear();
 
   const absl::Duration fast_since =
       now - (is_urgent ? std::max(lag, timeout_) : kFastFor * timeout_);

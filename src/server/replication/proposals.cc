@@ -5,24 +5,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/base/finalization.h"
-#include "src/base/version.h"
+#include "src/server/replication/command_terms.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/proposal_type.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {
 namespace {
-
-// Command.time_ms, which does not count against the limit on a request's size.
-constexpr std::size_t kTimeFieldBytes = 10;
-// The followed cluster may accept larger values than this one. The peer port takes 64 MiB.
-constexpr std::size_t kCopiedBytesMax = std::size_t{32} << 20U;
-
-bool MayChangeKeys(const stelepb::Command& command) {
-  return command.has_put() || command.has_txn() || command.has_delete_range() ||
-         command.has_lease_revoke();
-}
 
 bool NeedsSpace(const stelepb::Command& command) {
   if (!command.has_follow()) return storage::CostOf(command) > 0;
@@ -35,22 +24,6 @@ storage::CommandResult Failure(std::uint64_t request_id, const absl::Status& sta
   result.request_id = request_id;
   result.status = status;
   return result;
-}
-
-absl::Status CheckRuleOfSetting(const std::string& name, storage::ApplyRule rule) {
-  if (name == kFinalizeSetting && rule < storage::kNewestApplyRule) {
-    return absl::FailedPreconditionError(
-        "stele: not every member has been started with Stele " + std::string(ReleaseVersion()) +
-        "; upgrade or remove the others first. `stele status` shows their versions");
-  }
-  if (rule < storage::ApplyRule::kSettings) {
-    return absl::FailedPreconditionError(
-        "stele: this needs Stele 0.3.0 or later on every member; upgrade the other members first");
-  }
-  if (NeedsFinalizedCluster(name) && rule < storage::ApplyRule::kRevocations) {
-    return NotFinalizedError("revoking a certificate");
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -89,25 +62,16 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
   }
   command->set_request_id(request_id);
   command->clear_password();
-  const bool finalizes = command->has_setting() && command->setting().name() == kFinalizeSetting;
-  const storage::ApplyRule rule = finalizes ? common_rule_.load() : apply_rule_.load();
-  command->set_apply_rule(static_cast<std::uint32_t>(rule));
-  if (command->has_setting()) refusal.Update(CheckRuleOfSetting(command->setting().name(), rule));
-  if ((command->has_follow() || command->is_copied()) && rule < storage::ApplyRule::kRevocations) {
-    refusal.Update(NotFinalizedError("following, or a switch to a follower,"));
-  }
-  // A restore to a point in time needs the times of all commands.
-  const bool is_stamped = rule >= storage::ApplyRule::kSettings ||
-                          (rule == storage::ApplyRule::kChangesStamped && MayChangeKeys(*command));
-  if (is_stamped) command->set_time_ms(clock_->UnixMilliseconds());
+  const CommandTerms terms = TermsOf(*command, common_rule_, apply_rule_);
+  refusal.Update(terms.refusal);
+  command->set_apply_rule(static_cast<std::uint32_t>(terms.rule));
+  if (terms.is_stamped) command->set_time_ms(clock_->UnixMilliseconds());
   std::string bytes;
   std::size_t size = 0;
   if (refusal.ok()) {
     bytes = command->SerializeAsString();
     size = bytes.size();
-    const std::size_t size_max = options_.command_bytes_max + (is_stamped ? kTimeFieldBytes : 0) +
-                                 (command->has_follow() ? kCopiedBytesMax : 0);
-    if (size > size_max) refusal = RequestTooLargeError();
+    if (size > options_.command_bytes_max + terms.extra_bytes) refusal = RequestTooLargeError();
   }
   if (refusal.ok()) {
     const std::lock_guard lock(mutex_);

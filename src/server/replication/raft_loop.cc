@@ -5,8 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "google/protobuf/io/coded_stream.h"
-#include "proto/command.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/raft/check.h"
 #include "src/raft/raft_log.h"
@@ -46,13 +44,11 @@ bool BringsEntries(const raft::Message& message) {
   return GoesToLeader(message) || (append != nullptr && !append->entries.empty());
 }
 
-// Commands begin with it (proto/command.proto).
-std::uint64_t RequestIdOf(std::string_view command) {
-  google::protobuf::io::CodedInputStream input(
-      reinterpret_cast<const std::uint8_t*>(command.data()), static_cast<int>(command.size()));
-  constexpr std::uint32_t kTag = stelepb::Command::kRequestIdFieldNumber << 3U;
-  std::uint64_t request_id = 0;
-  return input.ReadTag() == kTag && input.ReadVarint64(&request_id) ? request_id : 0;
+std::string ReasonToTransfer(const LinkGain& gain) {
+  if (gain.kind == LinkGain::Kind::kNone) return "this member's disk does not keep up";
+  if (gain.kind == LinkGain::Kind::kReachesMore) return "a link of this member is cut";
+  return fmt::format("this member's links cost the mean write {} ms",
+                     absl::ToInt64Milliseconds(gain.saved));
 }
 
 }  // namespace
@@ -151,8 +147,9 @@ void RaftLoop::LookAtClock() {
 
 absl::Duration RaftLoop::IdleTime() {
   quiet_ticks_ = NeedsEveryTick() ? 0 : node_->QuietTicks();
-  const absl::Duration wake_at =
+  absl::Duration wake_at =
       std::min(next_tick_ + quiet_ticks_ * options_.tick_interval, wal_.due_at());
+  if (node_->CanOverlapReadRound()) wake_at = std::min(wake_at, overlapped_at_ + round_spacing_);
   return std::max(absl::ZeroDuration(), wake_at - clock_->Now());
 }
 
@@ -194,14 +191,23 @@ void RaftLoop::WatchPace() {
   facts_.wal_is_behind = is_hung || (has_backlog && wal_.is_busy() &&
                                      ticked_ - wal_job_began_ > options_.election_timeout);
   if (!pace_ || !node_->IsLeader()) return;
-  const LeaderPace::Verdict verdict =
-      pace_->Observe(ticked_, node_->GetStatus(), has_backlog, options_.may_lead, apply_is_blocked);
+  const LeaderPace::Verdict verdict = pace_->Observe(ticked_, node_->GetStatus(), has_backlog,
+                                                     options_.may_lead, apply_is_blocked, *links_);
   facts_.leader_is_stalled = verdict.is_stalled;
   if (verdict.successor == raft::kNoNode) return;
-  spdlog::warn("this member's disk does not keep up: transferring leadership to member {:x}",
+  spdlog::warn("{}: transferring leadership to member {:x}", ReasonToTransfer(verdict.gain),
                verdict.successor.value);
-  meters_.slow_disk_handovers.Add();
-  node_->TransferLeader(verdict.successor);
+  if (verdict.gain.kind == LinkGain::Kind::kNone) meters_.slow_disk_handovers.Add();
+  Handle(TransferInput{verdict.successor});
+}
+
+raft::ProposeResult RaftLoop::Propose(const ProposalInput& proposal) {
+  const raft::ProposeResult result = node_->Propose(proposal.data);
+  const raft::Term term = node_->BoundTerm();
+  if (result == raft::ProposeResult::kAccepted && term != raft::Term{0} && !node_->DecidesAlone()) {
+    bound_.Add(proposal.request_id, term, proposal.data);
+  }
+  return result;
 }
 
 // Whose client was told that it timed out is not proposed: it would happen over what was written
@@ -210,7 +216,7 @@ void RaftLoop::Handle(ProposalInput input) {
   if (!proposals_->Take(input.request_id, looked_at_)) return;
   if (IsFull()) return proposals_->Refuse(input.request_id, NoSpaceError());
   if (HasBacklog()) return parked_.push_back(std::move(input));
-  switch (node_->Propose(input.data)) {
+  switch (Propose(input)) {
     case raft::ProposeResult::kAccepted:
       return;
     case raft::ProposeResult::kNoLeader:
@@ -279,7 +285,16 @@ void RaftLoop::Handle(RefuseParkedInput /*input*/) {
   }
 }
 
-void RaftLoop::Handle(TransferInput input) { node_->TransferLeader(input.target); }
+void RaftLoop::Handle(TransferInput input) {
+  if (node_->IsLeader() && input.target != node_->leader()) ++facts_.transfers;
+  node_->TransferLeader(input.target, input.by_operator);
+}
+
+void RaftLoop::Handle(LinksInput input) {
+  links_ = std::move(input.links);
+  const raft::Status status = node_->GetStatus();
+  round_spacing_ = ReadRoundSpacing(*links_, status.conf_state.voters, status.leader, status.id);
+}
 
 void RaftLoop::Handle(CampaignInput /*input*/) {
   const raft::Status status = node_->GetStatus();
@@ -343,6 +358,10 @@ bool RaftLoop::TickIfDue() {
   WatchPace();
   proposals_->ExpireOverdue();
   proposals_->OnTaken();
+  if (const auto failed = proposals_->failed();
+      std::exchange(failed_proposals_, failed) != failed) {
+    bound_.KeepOnly([this](std::uint64_t id) { return proposals_->IsAwaited(id); });
+  }
   const std::vector<Reads::OnHeld> held = reads_->ReleaseRenewals(
       [this](raft::Index applied) { return LeasesRevokedAfter(node_->log(), applied); });
   for (const Reads::OnHeld& tell : held) tell(node_->GetStatus().conf_state.voters);
@@ -351,15 +370,20 @@ bool RaftLoop::TickIfDue() {
 }
 
 void RaftLoop::StartReadRound() {
-  const std::uint64_t round_id = reads_->StartRound();
-  if (round_id == 0) return;
-  if (node_->ReadIndex(round_id) != raft::ProposeResult::kAccepted) reads_->RoundRefused(round_id);
+  const std::uint64_t round_id = reads_->StartRound(node_.get());
+  if (round_id != 0 && node_->ReadIndex(round_id) != raft::ProposeResult::kAccepted) {
+    reads_->RoundRefused(round_id);
+  }
+  if (!node_->CanOverlapReadRound() || looked_at_ < overlapped_at_ + round_spacing_) return;
+  overlapped_at_ = looked_at_;
+  node_->OverlapReadRound();
 }
 
-void RaftLoop::ParkReturned(std::vector<raft::Payload> proposals) {
-  for (raft::Payload& data : proposals) {
+void RaftLoop::ParkReturned(raft::ForwardedProposal proposals) {
+  for (raft::Payload& data : proposals.data) {
     const std::uint64_t request_id = RequestIdOf(data.view());
-    parked_.push_back({request_id, std::move(data)});
+    if (bound_.TakeReturned(request_id, proposals.bound_to))
+      parked_.push_back({request_id, std::move(data)});
   }
   // They would come back at once for as long as nobody knows better.
   retry_parked_at_ = clock_->Now() + options_.tick_interval;
@@ -380,7 +404,7 @@ void RaftLoop::RetryParked() {
       continue;
     }
     if (HasBacklog()) return;
-    const raft::ProposeResult result = node_->Propose(proposal.data);
+    const raft::ProposeResult result = Propose(proposal);
     if (result == raft::ProposeResult::kNoLeader || result == raft::ProposeResult::kTransferring) {
       return;
     }
@@ -395,6 +419,10 @@ void RaftLoop::Emit(raft::Ready* ready, bool may_apply_here) {
   if (ready->soft_state) PublishRole(*ready->soft_state);
   transport_->Send(std::move(ready->messages));  // our disk and the followers' work in parallel
   if (!ready->committed_entries.empty()) {
+    for (raft::Payload& lost : bound_.OnCommitted(ready->committed_entries)) {
+      const std::uint64_t request_id = RequestIdOf(lost.view());
+      parked_.push_back({request_id, std::move(lost)});
+    }
     fence_->WillApply(ready->committed_entries.back().id.index.value);
     const bool here = may_apply_here && ready->committed_entries.size() <= kAppliedHereMax;
     outputs_.apply({std::nullopt, std::move(ready->committed_entries), clock_->Now()}, here);
@@ -406,7 +434,7 @@ void RaftLoop::Emit(raft::Ready* ready, bool may_apply_here) {
       outputs_.probed(state.request_id - kProbeBit, state.read_index);
     }
   }
-  if (!ready->returned.empty()) ParkReturned(std::move(ready->returned));
+  for (raft::ForwardedProposal& returned : ready->returned) ParkReturned(std::move(returned));
 }
 
 void RaftLoop::Stage(raft::Ready ready) {
@@ -437,8 +465,8 @@ void RaftLoop::StageRelease(const ReleaseInput& input) {
 
 void RaftLoop::OnPersisted(raft::Ready ready) {
   node_->OnPersisted(ready.number);
+  PublishFacts();  // before a vote: forwarded renewals name the published term
   transport_->Send(std::move(ready.messages_after_persist));
-  PublishFacts();
   if (!ready.snapshot) return;
   // The core reports nothing as durable if it has taken a newer snapshot meanwhile.
   fence_->OnSynced(ready.snapshot->last.index.value);

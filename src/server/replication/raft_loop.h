@@ -18,8 +18,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/raft/raft_log.h"
 #include "src/raft/raw_node.h"
 #include "src/server/metrics/room_meters.h"
+#include "src/server/replication/bound_proposals.h"
 #include "src/server/replication/leader_pace.h"
 #include "src/server/replication/log_retention.h"
 #include "src/server/replication/proposals.h"
@@ -42,6 +44,7 @@ struct RaftFacts {
   std::atomic<std::uint64_t> last_index{0};
   std::atomic<bool> is_leader{false};
   std::atomic<std::uint64_t> leader_changes{0};
+  std::atomic<std::uint64_t> transfers{0};  // that this member has begun
   // The WAL hangs, or has so much to sync that this member falls behind the others.
   std::atomic<bool> wal_is_behind{false};
   // It takes no more entries until its disk responds, and so lets its peers treat it as failed.
@@ -68,7 +71,10 @@ struct UnreachableInput {
 };
 // Proposals on their way to a leader that were certainly not sent.
 struct ReturnedInput {
-  std::vector<raft::Payload> proposals;
+  raft::ForwardedProposal proposals;
+};
+struct LinksInput {
+  std::shared_ptr<const LinkMap> links;
 };
 struct SnapshotReportInput {
   raft::NodeId peer;
@@ -86,6 +92,7 @@ struct ReleaseInput {
 };
 struct TransferInput {
   raft::NodeId target;
+  bool by_operator = false;
 };
 // As if the election timeout had passed, unless there is a leader or an election.
 struct CampaignInput {};
@@ -118,10 +125,11 @@ struct ProbeInput {
 };
 // The member is out of service: the proposals that have not reached a leader are refused.
 struct RefuseParkedInput {};
-using RaftInput = std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
-                               SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
-                               ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
-                               ArchiveHoldInput, WalDoneInput, ProbeInput, RefuseParkedInput>;
+using RaftInput =
+    std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
+                 SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
+                 ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
+                 ArchiveHoldInput, WalDoneInput, ProbeInput, RefuseParkedInput, LinksInput>;
 
 // What a pass hands on to apply: a snapshot to install before the entries, and the entries.
 struct ApplyWork {
@@ -216,6 +224,7 @@ class RaftLoop final : public Pump {
   void Handle(WalDoneInput input);
   void Handle(ProbeInput input);
   void Handle(RefuseParkedInput input);
+  void Handle(LinksInput input);
 
   // These return whether there was any work.
   bool HandleInputs();
@@ -228,7 +237,7 @@ class RaftLoop final : public Pump {
   bool HasApplyBacklog() const;
   bool IsFull() const;
   bool IsWalHung() const;
-  // At each tick: publishes how the disk keeps up, and hands leadership over if it does not.
+  // At each tick: publishes how the disk keeps up, and hands leadership over if that helps.
   void WatchPace();
 
   bool TickIfDue();
@@ -239,7 +248,8 @@ class RaftLoop final : public Pump {
   void StartReadRound();
   // Proposals that reached no leader wait here until there is one or their waiter gave up.
   void RetryParked();
-  void ParkReturned(std::vector<raft::Payload> proposals);
+  void ParkReturned(raft::ForwardedProposal proposals);
+  raft::ProposeResult Propose(const ProposalInput& proposal);
   // Expires overdue proposals if long has passed since the last look.
   void LookAtClock();
 
@@ -273,6 +283,11 @@ class RaftLoop final : public Pump {
   bool conflict_unreported_ = false;
   absl::Duration looked_at_ = -absl::InfiniteDuration();
   std::deque<ProposalInput> parked_;
+  BoundProposals bound_{node_->log().applied_index(), options_.mutation};
+  std::uint64_t failed_proposals_ = 0;  // when bound_ was last cleaned up
+  std::shared_ptr<const LinkMap> links_ = std::make_shared<const LinkMap>();
+  absl::Duration round_spacing_ = absl::InfiniteDuration();
+  absl::Duration overlapped_at_;
   absl::Duration retry_parked_at_ = -absl::InfiniteDuration();
   absl::Duration next_tick_;
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through

@@ -38,17 +38,17 @@ void Reads::set_wakes(Wake raft, Wake self) {
 
 void Reads::Linearizable(Done done) { ConfirmRenewal(0, std::move(done)); }
 
-void Reads::ConfirmRenewal(std::int64_t lease_id, Done done, OnHeld on_held) {
+void Reads::ConfirmRenewal(std::int64_t lease_id, Done done, OnHeld on_held, Witness witness) {
   // Who decides alone has nothing to confirm.
   alone_.load(std::memory_order_acquire)
       ? Enqueue(std::move(done), &ready_, wake_self_)
-      : Enqueue(std::move(done), &wanting_, wake_raft_, lease_id, std::move(on_held));
+      : Enqueue(std::move(done), &wanting_, wake_raft_, lease_id, std::move(on_held), witness);
 }
 
 void Reads::SerializableLater(Done done) { Enqueue(std::move(done), &ready_, wake_self_); }
 
 void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
-                    std::int64_t renewed_lease, OnHeld on_held) {
+                    std::int64_t renewed_lease, OnHeld on_held, Witness witness) {
   std::unique_lock lock(mutex_);
   if (stopped_) {
     lock.unlock();
@@ -56,7 +56,8 @@ void Reads::Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
   }
   const bool first = queue->empty();
   const absl::Duration now = clock_->Now();
-  queue->push_back({std::move(done), now, now, now, renewed_lease, std::move(on_held)});
+  queue->push_back({std::move(done), now, now, now, renewed_lease, std::move(on_held), witness});
+  has_witnesses_ |= witness.member != raft::kNoNode;
   lock.unlock();
   if (first && wake) wake();
 }
@@ -65,8 +66,21 @@ Reader::View Reads::LinearizableNow() {
   return alone_.load(std::memory_order_acquire) ? take_view_() : nullptr;
 }
 
-std::uint64_t Reads::StartRound() {
+void Reads::ConfirmByWitnesses(const raft::RawNode& node) {
+  std::vector<Read> confirmed;
+  raft::Index read_index;
+  for (Read& read : std::exchange(wanting_, {})) {
+    const std::optional<raft::Index> index =
+        node.ReadIndexWith(read.witness.member, read.witness.term);
+    read_index = index.value_or(read_index);
+    (index ? confirmed : wanting_).push_back(std::move(read));
+  }
+  AwaitApplied(read_index, std::move(confirmed));
+}
+
+std::uint64_t Reads::StartRound(const raft::RawNode* node) {
   const std::lock_guard lock(mutex_);
+  if (std::exchange(has_witnesses_, false) && node != nullptr) ConfirmByWitnesses(*node);
   if (!std::exchange(repeat_due_, false) && wanting_.empty()) return 0;
   const std::uint64_t round_id = next_round_id_++;
   Round& round = rounds_[round_id];
@@ -98,12 +112,16 @@ void Reads::OnReadState(const raft::ReadState& state) {
     MoveAll(&round.reads, &reads);
     rounds_.erase(rounds_.begin());
   }
+  AwaitApplied(state.read_index, std::move(reads));
+}
+
+void Reads::AwaitApplied(raft::Index read_index, std::vector<Read> reads) {
   if (reads.empty()) return;
   const bool hurries = options_.mutation == raft::Mutation::kReadBeforeApplied;
-  if (state.read_index <= applied_index_ || hurries) {
+  if (read_index <= applied_index_ || hurries) {
     MakeReady(std::move(reads));
   } else {
-    confirmed_.emplace(state.read_index, std::move(reads));
+    confirmed_.emplace(read_index, std::move(reads));
   }
 }
 

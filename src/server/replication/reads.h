@@ -41,6 +41,12 @@ class Reads final : public Reader, public Pump {
   // Tells that a renewal waits for a revoke of its lease that is committed, but not applied here.
   using OnHeld = std::function<void(const std::vector<raft::NodeId>& voters)>;
 
+  // The member that has forwarded a renewal, and its term then.
+  struct Witness {
+    raft::NodeId member;
+    raft::Term term;
+  };
+
   Reads(const Options& options, const Clock* clock, TakeView take_view);
 
   // `raft` wakes the RaftLoop (a read is wanting), `self` wakes this pump. REQUIRES: before use.
@@ -53,14 +59,15 @@ class Reads final : public Reader, public Pump {
   void SerializableLater(Done done) override;
   // As Linearizable, for the renewal of a lease that this member has applied. If apply is slow, the
   // view may lack entries, but none that revokes this lease.
-  void ConfirmRenewal(std::int64_t lease_id, Done done, OnHeld on_held = {});
+  void ConfirmRenewal(std::int64_t lease_id, Done done, OnHeld on_held = {}, Witness witness = {});
 
   // RaftLoop's thread, before it sends anything: whether what is applied here is all that was ever
   // acknowledged (RawNode::DecidesAlone). Then reads need no round.
   void SetAlone(bool alone) { alone_.store(alone, std::memory_order_release); }
 
-  // RaftLoop's thread. Moves all wanting reads into a round; 0 when there is none.
-  std::uint64_t StartRound();
+  // RaftLoop's thread. Moves all wanting reads into a round; 0 when there is none. A renewal needs
+  // no round if `node` finds its witness enough.
+  std::uint64_t StartRound(const raft::RawNode* node = nullptr);
   // The core took no round (no leader known): its reads want again at the next tick.
   void RoundRefused(std::uint64_t round_id);
   void OnReadState(const raft::ReadState& state);
@@ -95,6 +102,7 @@ class Reads final : public Reader, public Pump {
     absl::Duration confirmed = {};  // the index by the core
     std::int64_t renewed_lease = 0;
     OnHeld on_held = {};
+    Witness witness = {};
   };
   static SlowRequest Describe(const Read& read, absl::Duration now);
   struct Round {
@@ -103,7 +111,9 @@ class Reads final : public Reader, public Pump {
     bool is_repeated = false;  // by a later round
   };
   void Enqueue(Done done, std::vector<Read>* queue, const Wake& wake,
-               std::int64_t renewed_lease = 0, OnHeld on_held = {});
+               std::int64_t renewed_lease = 0, OnHeld on_held = {}, Witness witness = {});
+  void ConfirmByWitnesses(const raft::RawNode& node);
+  void AwaitApplied(raft::Index read_index, std::vector<Read> reads);
   void MakeReady(std::vector<Read> reads);
 
   const Options options_;
@@ -124,7 +134,8 @@ class Reads final : public Reader, public Pump {
   std::vector<Read> ready_;
   raft::Index applied_index_;
   std::uint64_t next_round_id_ = 1;
-  bool repeat_due_ = false;  // the next round starts even without new reads
+  bool has_witnesses_ = false;  // among wanting_
+  bool repeat_due_ = false;     // the next round starts even without new reads
   absl::Duration expired_before_ = -absl::InfiniteDuration();
   bool stopped_ = false;
 };

@@ -11,6 +11,7 @@
 #include "fmt/format.h"
 #include "src/base/tls_alert.h"
 #include "src/base/url.h"
+#include "src/server/front/forwarding_stream.h"
 #include "src/server/tls/openssl_error.h"
 #include "src/server/tls/pem_files.h"
 
@@ -147,6 +148,13 @@ ByteStream::Outcome TlsStream::Handshake() {
   // nothing.
   const bool is_first_step = role_ == TlsRole::kListener && SSL_in_before(ssl_.get()) == 1;
   if (is_first_step && !GatherFirstRecord(&bio_state_)) return Outcome::kWouldBlock;
+  // A client that has given up in the queue gets no signature, or the queue would never get
+  // shorter.
+  if (is_first_step && !bio_state_.broken && bio_state_.gathered.starts_with(kTlsHandshakeRecord) &&
+      PeerHasClosed(lower_->fd())) {
+    Fail("connection closed during the handshake");
+    return Outcome::kEnd;
+  }
   ERR_clear_error();
   const int result = SSL_do_handshake(ssl_.get());
   if (result != 1) return StoppedAt(result);

@@ -88,7 +88,8 @@ class LeaseKeeperTest : public ::testing::Test {
 
   LeaseKeeper::Options KeeperOptions() {
     LeaseKeeper::Options options;
-    options.confirm_renewal = [this](std::int64_t, Reader::Done done, Reads::OnHeld on_held) {
+    options.confirm_renewal = [this](std::int64_t, Reader::Done done, Reads::OnHeld on_held,
+                                     Reads::Witness) {
       reader_.Linearizable(std::move(done));
       on_held_ = std::move(on_held);
     };

@@ -1,0 +1,97 @@
+#include "src/server/peer/link_probes.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kMeanOver = absl::Seconds(10);
+constexpr absl::Duration kWorstOver = absl::Minutes(1);
+// After an outage, the connections to a member return seconds apart.
+constexpr absl::Duration kSteadyAfter = absl::Seconds(5);
+// A longer one measures a pause of a process.
+constexpr absl::Duration kProbeTimeMax = absl::Seconds(1);
+constexpr std::ptrdiff_t kSlowestIgnored = 2;
+
+}  // namespace
+
+bool LinkProbes::Works(const Peer& peer, absl::Duration now) const {
+  return !peer.round_trips.empty() && now - peer.round_trips.back().first < cut_after_;
+}
+
+void LinkProbes::OnProbe(raft::NodeId from, const stelepb::LinkProbe& probe, absl::Duration now) {
+  const std::lock_guard lock(mutex_);
+  const auto found = peers_.find(from);
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  // Of probes that arrive together, the first has waited for a retransmission.
+  if (!peer.clock_offset) peer.clock_offset = absl::Microseconds(probe.sent_us()) - now;
+  peer.report = {{}, probe.is_fit(), probe.has_resigned()};
+  for (const stelepb::LinkProbe::Link& link : probe.links()) {
+    peer.report.links[{link.member_id()}] = {absl::Microseconds(link.usual_us()),
+                                             absl::Microseconds(link.worst_us()), link.is_steady()};
+  }
+  if (!probe.has_echo_us()) return;
+  if (!Works(peer, now)) peer.works_since = now;
+  peer.round_trips.emplace_back(now, std::clamp(now - absl::Microseconds(probe.echo_us()),
+                                                absl::ZeroDuration(), kProbeTimeMax));
+  while (now - peer.round_trips.front().first > kMeanOver) peer.round_trips.pop_front();
+}
+
+LinkQuality LinkProbes::Measure(Peer* peer, absl::Duration now) {
+  std::vector<absl::Duration> times;
+  absl::Duration least = peer->round_trips.back().second;
+  for (const auto& [taken_at, time] : peer->round_trips) {
+    times.push_back(time);
+    if (now - taken_at <= absl::Seconds(1)) least = std::min(least, time);
+  }
+  std::ranges::sort(times);
+  const auto mean_of_first = [&times](std::ptrdiff_t count) {
+    return std::reduce(times.begin(), times.begin() + count) / count;
+  };
+  const absl::Duration mean = mean_of_first(std::ssize(times));
+  const bool is_steady = now - peer->works_since >= kSteadyAfter;
+  Series& peaks = peer->peaks;
+  std::erase_if(peaks, [&](const auto& peak) {
+    return now - peak.first > kWorstOver || (is_steady && peak.second <= mean);
+  });
+  if (is_steady) peaks.emplace_back(now, mean);
+  return {.usual = mean_of_first(std::max<std::ptrdiff_t>(std::ssize(times) - kSlowestIgnored, 1)),
+          .worst = is_steady ? peaks.front().second : mean,
+          .is_steady = is_steady,
+          .least = least};
+}
+
+LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, MemberLinks own,
+                                        absl::Duration now) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(peers_,
+                [&peers](const auto& peer) { return std::ranges::count(peers, peer.first) == 0; });
+  Round round;
+  stelepb::LinkProbe probe;
+  probe.set_sent_us(absl::ToInt64Microseconds(now));
+  probe.set_is_fit(own.is_fit);
+  probe.set_has_resigned(own.has_resigned);
+  for (const raft::NodeId id : peers) {
+    Peer& peer = peers_[id];
+    if (!Works(peer, now)) continue;
+    round.links[id] = peer.report;
+    const LinkQuality& quality = own.links[id] = Measure(&peer, now);
+    stelepb::LinkProbe::Link& link = *probe.add_links();
+    link.set_member_id(id.value);
+    link.set_usual_us(absl::ToInt64Microseconds(quality.usual));
+    link.set_worst_us(absl::ToInt64Microseconds(quality.worst));
+    link.set_is_steady(quality.is_steady);
+  }
+  round.links[self_] = std::move(own);
+  for (auto& [id, peer] : peers_) {
+    stelepb::LinkProbe& sent = round.probes[id] = probe;
+    if (const auto offset = std::exchange(peer.clock_offset, std::nullopt)) {
+      sent.set_echo_us(absl::ToInt64Microseconds(now + *offset));
+    }
+  }
+  return round;
+}
+
+}  // namespace stele::server

@@ -1,0 +1,71 @@
+#include "src/server/replication/link_choice.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace stele::server {
+namespace {
+
+// To the voters that a member reaches, itself included.
+class RoundTrips {
+ public:
+  void Add(absl::Duration time) { times_.insert(std::ranges::upper_bound(times_, time), time); }
+  std::size_t reached() const { return times_.size(); }
+
+  absl::Duration ToQuorum(std::size_t voters) const {
+    return voters / 2 < times_.size() ? times_[voters / 2] : absl::InfiniteDuration();
+  }
+  // A write goes from its member to the leader, and from there to a quorum.
+  absl::Duration MeanWrite(std::size_t voters) const {
+    return std::reduce(times_.begin(), times_.end()) / std::ssize(times_) + ToQuorum(voters);
+  }
+
+ private:
+  std::vector<absl::Duration> times_ = {absl::ZeroDuration()};  // ascending
+};
+
+const LinkQuality* FindLink(const LinkMap& map, raft::NodeId from, raft::NodeId to) {
+  const auto member = map.find(from);
+  if (member == map.end()) return nullptr;
+  const auto link = member->second.links.find(to);
+  return link == member->second.links.end() ? nullptr : &link->second;
+}
+
+}  // namespace
+
+LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
+                    raft::NodeId leader, raft::NodeId candidate) {
+  constexpr absl::Duration kSavedMin = absl::Milliseconds(10);
+  const LinkQuality* const between = FindLink(map, leader, candidate);
+  if (between == nullptr || !map.contains(candidate) || !map.at(candidate).is_fit) return {};
+  // The candidate at its worst must beat the leader as it usually is, so that chance moves nothing.
+  RoundTrips now;
+  RoundTrips then;
+  for (const raft::NodeId voter : voters) {
+    if (const LinkQuality* link = FindLink(map, leader, voter)) now.Add(link->usual);
+    const LinkQuality* const link = FindLink(map, candidate, voter);
+    if (link != nullptr && link->is_steady)
+      then.Add(voter == leader ? between->usual : link->worst);
+  }
+  if (2 * now.reached() <= voters.size() || then.reached() < now.reached()) return {};
+  const absl::Duration cost = then.MeanWrite(voters.size());
+  const absl::Duration saved = now.MeanWrite(voters.size()) - cost;
+  if (then.reached() > now.reached()) return {LinkGain::Kind::kReachesMore, saved};
+  if (saved < std::max(cost, kSavedMin) || map.at(candidate).has_resigned) return {};
+  return {LinkGain::Kind::kFaster, saved};
+}
+
+absl::Duration ReadRoundSpacing(const LinkMap& map, const std::vector<raft::NodeId>& voters,
+                                raft::NodeId leader, raft::NodeId self) {
+  RoundTrips trips;
+  for (const raft::NodeId voter : voters) {
+    if (const LinkQuality* link = FindLink(map, self, voter)) trips.Add(link->least);
+  }
+  const LinkQuality* const to_leader = FindLink(map, self, leader);
+  const absl::Duration round =
+      to_leader == nullptr ? trips.ToQuorum(voters.size()) : to_leader->least;
+  return round < absl::Milliseconds(1) ? absl::InfiniteDuration()
+                                       : std::max(round / 8, absl::Microseconds(500));
+}
+
+}  // namespace stele::server

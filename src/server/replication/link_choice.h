@@ -1,0 +1,48 @@
+// What the members have measured of their links, and which voter is best placed to lead. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "src/raft/types.h"
+
+namespace stele::server {
+
+// Round trips.
+struct LinkQuality {
+  absl::Duration usual;       // the mean of the last 10 s, without the two slowest
+  absl::Duration worst;       // the highest mean of 10 s within the last minute
+  bool is_steady = false;     // it has worked for some seconds
+  absl::Duration least = {};  // of the last second; known only for this member's own links
+};
+
+struct MemberLinks {
+  std::map<raft::NodeId, LinkQuality> links;  // those that work in both directions
+  bool is_fit = true;         // it is in service, and its disk is neither slow nor full
+  bool has_resigned = false;  // it has given leadership away in the last minutes
+};
+
+// This member, and those that it hears from.
+using LinkMap = std::map<raft::NodeId, MemberLinks>;
+
+struct LinkGain {
+  enum class Kind : std::uint8_t { kNone, kFaster, kReachesMore };
+  Kind kind = Kind::kNone;
+  absl::Duration saved = {};  // by the mean write
+
+  friend bool operator<(const LinkGain& one, const LinkGain& other) {
+    return one.kind != other.kind ? one.kind < other.kind : one.saved < other.saved;
+  }
+};
+
+// What clients would gain if `candidate` led. A small or doubtful gain is none.
+LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
+                    raft::NodeId leader, raft::NodeId candidate);
+
+// The time between the starts of overlapping read rounds of `self`; infinite on a fast network.
+absl::Duration ReadRoundSpacing(const LinkMap& map, const std::vector<raft::NodeId>& voters,
+                                raft::NodeId leader, raft::NodeId self);
+
+}  // namespace stele::server
