@@ -4,10 +4,10 @@
 bench() {
   bootstrap_with_references
   case ${1:-} in
-    side-by-side | scale | slow-disk | sustained | follow | two-builds)
+    side-by-side | scale | slow-disk | bad-links | sustained | follow | follow-harm | two-builds)
       local script=bench/comparison/${1//-/_}
       shift
-      build steled stele-bench
+      build steled stele stele-bench
       if [[ $script != */scale && " $* " != *" --reference"* ]]; then
         tools/unpack_bench_reference
         set -- --reference build/bench-reference/usr/bin/etcd "$@"

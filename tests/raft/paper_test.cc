@@ -342,7 +342,9 @@ TEST_F(PaperTest, ProposalsThatReachNoLeaderComeBack) {
     std::vector<Payload> proposals;
     while (raw().HasReady()) {
       Ready ready = raw().TakeReady();
-      for (Payload& data : ready.returned) proposals.push_back(std::move(data));
+      for (const ForwardedProposal& each : ready.returned) {
+        proposals.insert(proposals.end(), each.data.begin(), each.data.end());
+      }
       node_->log().Append(ready.entries);
       if (ready.hard_state) node_->log().SetHardState(*ready.hard_state);
       raw().OnPersisted(ready.number);
@@ -380,6 +382,67 @@ TEST_F(PaperTest, ProposalsThatReachNoLeaderComeBack) {
   Settle();
   Receive(2, 1, ForwardedProposal{one});
   EXPECT_EQ(Sent<ForwardedProposal>().size(), 1U);
+}
+
+TEST_F(PaperTest, AProposalIsBoundOnlyIfTheLeaderKeepsTheRule) {
+  Start();
+  Receive(2, 1, Heartbeat{Index{0}, 1});
+  EXPECT_EQ(raw().BoundTerm(), Term{0});
+  raw().Step({NodeId{3}, kSelf, Term{2}, Heartbeat{Index{0}, 1}, /*binds_proposals=*/true});
+  Settle();
+  ASSERT_EQ(raw().Propose("a"), ProposeResult::kAccepted);
+  Settle();
+  ASSERT_EQ(Sent<ForwardedProposal>().size(), 1U);
+  EXPECT_EQ(Sent<ForwardedProposal>()[0].bound_to, Term{2});
+  Receive(2, 3, Heartbeat{Index{0}, 1});
+  EXPECT_EQ(raw().BoundTerm(), Term{0});
+}
+
+TEST_F(PaperTest, ALeaderReturnsAProposalThatIsBoundToAnEarlierTerm) {
+  Start({}, 1);
+  raw().Campaign();
+  Settle();
+  Receive(2, 2, VoteResponse{true, true});
+  Receive(2, 2, VoteResponse{true, false});
+  Receive(3, 1, ForwardedProposal{{"late"}, Term{1}});
+  EXPECT_EQ(StoredTerms().size(), 1U);
+  ASSERT_EQ(Sent<ForwardedProposal>().size(), 1U);
+  EXPECT_EQ(Sent<ForwardedProposal>()[0].bound_to, Term{1});
+  Receive(3, 2, ForwardedProposal{{"in time"}, Term{2}});
+  EXPECT_EQ(StoredTerms().size(), 2U);
+}
+
+TEST_F(PaperTest, AVotersRequestConfirmsOnlyItsOwnReads) {
+  StartLeader();
+  EXPECT_FALSE(raw().ReadIndexWith(NodeId{2}, Term{1})) << "nothing is committed in the term";
+  Receive(2, 1, AppendResponse{false, Index{1}, Index{0}, {}});
+  EXPECT_EQ(raw().ReadIndexWith(NodeId{2}, Term{1}), Index{1});
+  EXPECT_FALSE(raw().ReadIndexWith(NodeId{2}, Term{2}));
+  EXPECT_FALSE(raw().ReadIndexWith(NodeId{4}, Term{1}));
+  ASSERT_EQ(raw().ReadIndex(7), ProposeResult::kAccepted);
+  Settle();
+  raw().Step({NodeId{2}, kSelf, Term{1}, ReadIndexRequest{9}});
+  const Ready ready = raw().TakeOutput();
+  EXPECT_EQ(ready.messages.size(), 1U);
+  EXPECT_TRUE(ready.read_states.empty());
+  const ConfState joint{{kSelf, NodeId{2}, NodeId{4}}, voters_, {}, {}, false};
+  ASSERT_EQ(raw().ProposeConfState(joint), ProposeResult::kAccepted);
+  EXPECT_TRUE(raw().ReadIndexWith(NodeId{2}, Term{1}));
+  EXPECT_FALSE(raw().ReadIndexWith(NodeId{3}, Term{1}));
+  EXPECT_FALSE(raw().ReadIndexWith(NodeId{4}, Term{1}));
+}
+
+TEST_F(PaperTest, OverlappingReadRoundsAreBounded) {
+  Start();
+  Receive(2, 1, Heartbeat{Index{0}, 1});
+  std::size_t requests = 0;
+  for (std::uint64_t id = 1; id <= 40; ++id) {
+    ASSERT_EQ(raw().ReadIndex(id), ProposeResult::kAccepted);
+    if (raw().CanOverlapReadRound()) raw().OverlapReadRound();
+    Settle();
+    requests += Sent<ReadIndexRequest>().size();
+  }
+  EXPECT_EQ(requests, 16U);
 }
 
 // Thesis section 6.4 asks a majority whether the leader still leads. Without other members there is

@@ -16,6 +16,7 @@ stele_test(stele_server_test
     peer/admission_test.cc peer/codec_test.cc peer/history_conflict_test.cc peer/peer_gate_test.cc
     recovery/import_plan_test.cc recovery/join_plan_test.cc
     quota/user_turns_test.cc
+    replication/bound_proposals_test.cc replication/link_choice_test.cc
     replication/leader_pace_test.cc replication/proposals_test.cc replication/reads_test.cc
     rpc/parse_request_test.cc rpc/queue_keys_test.cc
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc
@@ -39,7 +40,7 @@ stele_unity_group(maintenance/scrub_test.cc)
 # Spares, the cluster's own certificates, and the steps of a switch to a follower.
 stele_test(stele_joining_test
   SOURCES enrolment/pki_test.cc enrolment/start_plan_test.cc follow/switch_rules_test.cc
-          membership/spares_test.cc
+          follow/source_rules_test.cc membership/spares_test.cc
   LIBS stele_follow stele_membership)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -32,7 +32,7 @@ class NoTransport final : public Transport {
       sent_.push_back(message);
       if (forwarded == nullptr) continue;
       ++forwarded_;
-      loop_->Post(ReturnedInput{std::move(forwarded->data)});
+      loop_->Post(ReturnedInput{std::move(*forwarded)});
     }
   }
   void set_loop(RaftLoop* loop) { loop_ = loop; }

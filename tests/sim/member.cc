@@ -198,6 +198,8 @@ std::unique_ptr<raft::RawNode> Member::MakeRawNode(const storage::LogStore& log)
   config.applies_unsynced = server::AppliesUnsynced;
   config.check_invariants = swarm.check_deeply;
   config.mutation = around_.bug.mutation;
+  // Every fourth life of a member treats proposals as release 0.4.0 does.
+  config.binds_proposals = (id_.value + life_) % 4 != 0;
   return std::make_unique<raft::RawNode>(
       config, log, log.hard_state(), log.base_conf_state(), applied().index,
       [this](std::uint64_t bound) { return random_.Below(bound); }, this);
@@ -226,6 +228,13 @@ void Member::MakeLoop(std::unique_ptr<storage::LogStore> log) {
   process_->loop = std::make_unique<server::RaftLoop>(
       options, std::move(node), std::move(log), fence_.get(), this, process_->proposals.get(),
       process_->reads.get(), this, std::move(outputs));
+  // Every second life takes its links for slow, so that its read rounds overlap.
+  if ((id_.value + life_) % 2 == 0) return;
+  server::LinkMap links;
+  for (const raft::NodeId voter : process_->node->GetStatus().conf_state.voters) {
+    if (voter != id_) links[id_].links[voter].least = absl::Milliseconds(4);
+  }
+  process_->loop->PostForLater(server::LinksInput{std::make_shared<const server::LinkMap>(links)});
 }
 
 // --- Running -------------------------------------------------------------------------------------

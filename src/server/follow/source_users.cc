@@ -87,8 +87,10 @@ absl::Status UsersUpkeep::Run(const FollowMember& member) {
   if (!has_changed && (!may_have_changed || began < blind_copy_due_)) return absl::OkStatus();
   if (absl::Status status = RefreshUsers(member); !status.ok()) return status;
   copied_ = versions();
-  blind_copy_due_ =
-      began + std::clamp(200 * (member.Now() - began), absl::Seconds(10), absl::Minutes(10));
+  constexpr std::uint64_t kBlindBytesPerSecond = 200'000;
+  const absl::Duration pause =
+      absl::Seconds(member.replica.facts->store_bytes() / kBlindBytesPerSecond);
+  blind_copy_due_ = began + std::clamp(pause, absl::Seconds(10), absl::Minutes(10));
   return absl::OkStatus();
 }
 

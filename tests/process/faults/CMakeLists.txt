@@ -21,6 +21,11 @@ stele_test(stele_manifest_test TIMEOUT 120 LABELS process
 
 stele_python_test(stele_follower_write_test follower_write_test.py TIMEOUT 180)
 stele_python_test(stele_one_way_test one_way_test.py TIMEOUT 120)
+stele_python_test(stele_bad_links_test bad_links_test.py TIMEOUT 300 ARGS ShortTest)
+stele_python_test(stele_kubernetes_bad_links_test bad_links_test.py TIMEOUT 600 WEIGHT 4 LONG
+  ARGS SlowLeaderTest)
+stele_python_test(stele_changing_links_test bad_links_test.py TIMEOUT 1500 SHARDS 2 LONG
+  ARGS TenMinutesTest)
 stele_python_test(stele_history_conflict_test history_conflict_test.py TIMEOUT 400 SHARDS 2)
 stele_python_test(stele_set_aside_test set_aside_test.py TIMEOUT 400 SHARDS 2)
 stele_python_test(stele_slow_disk_test slow_disk_test.py TIMEOUT 400 SHORT_ARGS --short

@@ -71,8 +71,9 @@ class OneWayTest(unittest.TestCase):
         def is_followers(connection):
             return owns(self.cluster[follower].process.pid, connection)
 
-        self.relays[leader].is_refused = is_followers
-        self.relays[leader].cut(is_followers)
+        for relay in self.relays:  # or a voter that it reaches would take over
+            relay.is_refused = is_followers
+            relay.cut(is_followers)
         late = client.start("KV", "Put", key=b"k", value=b"late")
         self.assertEqual(failure_of(lambda: next(watch)),
                          ("UNAVAILABLE", "etcdserver: no leader"))
@@ -81,7 +82,8 @@ class OneWayTest(unittest.TestCase):
         self.assertEqual(late.exception().code(), grpc.StatusCode.UNAVAILABLE)
         self.clients[leader].put(b"k", b"newer")
 
-        self.relays[leader].is_refused = lambda connection: False
+        for relay in self.relays:
+            relay.is_refused = lambda connection: False
         # Whatever the follower has kept goes first.
         eventually(lambda: failure_of(lambda: client.put(b"other")) is None)
         self.assertEqual(client.range(b"k").kvs[0].value, b"newer")

@@ -26,4 +26,9 @@ stele_python_test(stele_follow_test follow_test.py TIMEOUT 600 SHARDS 4 WEIGHT 2
              CopyTest.test_a_large_etcd_is_compared_without_a_call_that_blocks_its_writes
              SwitchTest.test_clients_notice_neither_promotion_nor_return)
 stele_python_test(stele_follow_3_5_test follow_test.py TIMEOUT 900 WEIGHT 2 LONG ARGS ${etcd_3_5})
+stele_python_test(stele_follow_harm_test follow_harm_test.py TIMEOUT 600 SHARDS 3
+  SHORT_ARGS CallsTest CostTest.test_it_catches_up_from_a_snapshot_with_all_history
+             OldDataTest.test_times_without_the_source_are_refused_and_history_names_the_gap
+             FallbackTest.test_it_follows_the_etcd_to_which_its_clients_have_returned)
+stele_python_test(stele_follow_harm_3_5_test follow_harm_test.py TIMEOUT 900 LONG ARGS ${etcd_3_5})
 stele_python_test(stele_standby_test standby_test.py TIMEOUT 240 SHARDS 3)

@@ -239,9 +239,31 @@ class SecurityTest(FollowTest):
         (member,) = self.prepare(1, [f"--follow={url}", f"--follow-cacert={authority.certificate}"])
         start_steled(member).wait_for_log(f"--follow: {url}")
         member.end()
-        start_steled(member, f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}")
+        member.flags += [f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}"]
+        self.assertIn("anyone could use it", start_steled(member).refusal())
+        etcd.process.send_signal(signal.SIGSTOP)
+        self.assertIn("anyone could use it", start_steled(member).refusal())
+        etcd.process.send_signal(signal.SIGCONT)
+        start_steled(member, "--follow-admit-anyone")
         member.put(b"k")
         self.assertIn("Promoted at revision 2", self.at([member], "follow", "promote"))
+
+    def test_it_stops_when_the_source_begins_to_require_certificates(self):
+        authority = Authority(self.root, "ca")
+        pair = authority.issue("member", "root")
+        (etcd,) = self.prepare(1)
+        url = f"https://{etcd.address}"
+        etcd.flags += [f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
+                       f"--cert-file={pair.certificate}", f"--key-file={pair.key}"]
+        etcd.start_etcd().ready()
+        (member,) = self.prepare(1, [
+            f"--follow={url}", f"--follow-cacert={authority.certificate}",
+            f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}"])
+        start_steled(member).put(b"k")
+        etcd.end()
+        etcd.start_etcd(f"--trusted-ca-file={authority.certificate}", "--client-cert-auth")
+        member.refusal()
+        self.assertIn("anyone could use it", member.log())
 
 
 class SwitchTest(FollowTest):

@@ -119,5 +119,15 @@ TEST(MemberIdsTest, DependOnUrlsAndTokenButNotOnOrder) {
   EXPECT_NE(ClusterIdOf({1, 2, 3}), ClusterIdOf({1, 2}));
 }
 
+TEST(BoundProposalCodecTest, TheLastReleaseSeesNoData) {
+  stelepb::RaftMessage wire;
+  EncodeMessage({{1}, {2}, {3}, raft::ForwardedProposal{{"x"}, {3}}, true}, &wire);
+  EXPECT_TRUE(wire.forwarded_proposal().data().empty());
+  const raft::Message decoded = DecodeMessage(wire).value();
+  EXPECT_TRUE(decoded.binds_proposals);
+  EXPECT_EQ(std::get<raft::ForwardedProposal>(decoded.body).bound_to, raft::Term{3});
+  EXPECT_EQ(std::get<raft::ForwardedProposal>(decoded.body).data.at(0).view(), "x");
+}
+
 }  // namespace
 }  // namespace stele::server

@@ -3,11 +3,13 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 
 #include <array>
 #include <string>
 
 #include "src/server/front/output_buffer.h"
+#include "src/server/front/socket_stream.h"
 #include "src/server/tls/tls_layer.h"
 #include "tests/server/tls/byte_pipe.h"
 #include "tests/server/tls/test_authority.h"
@@ -239,6 +241,20 @@ TEST_F(TlsStreamTest, DamagedRecordsEndTheConnection) {
   EXPECT_EQ(ReadSome(server_.get(), &outcome), "");
   EXPECT_EQ(outcome, ByteStream::Outcome::kRefused);
   EXPECT_THAT(std::string(server_->failure()), HasSubstr("bad record mac"));
+}
+
+TEST_F(TlsStreamTest, AnAbandonedHandshakeGetsNoResponse) {
+  std::array<int, 2> ends{};
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
+  client_ = TlsStream::Make(TlsRole::kDialer, dialer_context_,
+                            std::make_unique<SocketStream>(ends[0]), "127.0.0.1:1", nullptr);
+  server_ = TlsStream::Make(TlsRole::kListener, listener_context_,
+                            std::make_unique<SocketStream>(ends[1]), "1.2.3.4:5", nullptr);
+  ASSERT_EQ(client_->Handshake(), ByteStream::Outcome::kWouldBlock);
+  client_->ShutdownWrite();
+  EXPECT_EQ(server_->Handshake(), ByteStream::Outcome::kEnd);
+  char byte = 0;
+  EXPECT_EQ(recv(ends[0], &byte, 1, 0), -1);
 }
 
 }  // namespace

@@ -184,13 +184,15 @@ void FullWorld::AskLease(raft::NodeId from, raft::NodeId to, std::int64_t lease,
     if (network_.IsBlocked(to, from) || asker->life() != life || !asker->is_up()) return;
     asker->InThisLife(queue_.now() + delay, [answer, outcome] { answer(outcome); });
   };
-  queue_.After(delay, [this, to, lease, renew, reply] {
+  const server::Reads::Witness witness{from, {asker->facts().term}};
+  queue_.After(delay, [this, to, lease, renew, reply, witness] {
     Member* leader = Find(to);
     if (!leader->is_up()) return;
-    leader->InThisLife(queue_.now(), [leader, lease, renew, reply] {
+    leader->InThisLife(queue_.now(), [leader, lease, renew, reply, witness] {
       ClientPort::RoomsOf(leader)->leases()->AnswerPeer(
           lease, renew,
-          [reply](absl::StatusOr<server::LeaseAnswer> outcome) { (*reply)(std::move(outcome)); });
+          [reply](absl::StatusOr<server::LeaseAnswer> outcome) { (*reply)(std::move(outcome)); },
+          witness);
     });
   });
 }

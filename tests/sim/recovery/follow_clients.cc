@@ -112,6 +112,15 @@ void FollowClients::Read() {
   AtMember([check](server::Forwarder& forwarder) { forwarder.Linearizable(check); });
 }
 
+void FollowClients::ExpectInEveryRead(const std::string& key) {
+  if (site_.now() < next_probe_) return;
+  next_probe_ = site_.now() + 20 * kMillisecond;
+  const auto check = [this, key](const absl::StatusOr<server::Reader::View>& view) {
+    if (view.ok() && ModRevisionOf(**view, key) == 0) violation_ = "outdated: a read lacks " + key;
+  };
+  AtMember([check](server::Forwarder& forwarder) { forwarder.Linearizable(check); });
+}
+
 // One lease is held at a time, and now and then left to expire.
 void FollowClients::KeepLease() {
   const Micros until = site_.now() + kHeldLeaseSeconds * kSecond;

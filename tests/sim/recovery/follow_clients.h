@@ -22,6 +22,9 @@ class FollowClients {
   // Writes after this revision may be lost, and leases too.
   void Forget(std::int64_t revision);
 
+  // Reads once at a random member. A read that succeeds must find the key.
+  void ExpectInEveryRead(const std::string& key);
+
   // Throws what an answer has shown.
   void Check() const;
   // `view` has every acknowledged write, at its revision.
@@ -52,6 +55,7 @@ class FollowClients {
   std::int64_t lease_ = 0;                            // 0 until it has a key
   std::int64_t leases_ = 0;
   Micros lease_until_ = 0;
+  Micros next_probe_ = 0;
 };
 
 }  // namespace stele::sim

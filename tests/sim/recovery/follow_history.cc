@@ -45,6 +45,8 @@ class FollowHistory {
     Settle();
     if (Plan().phase() == FollowPlan::FOLLOWING && random_.Chance(0.6)) {
       random_.Chance(0.5) ? RestoreEtcd() : LoseEtcd();
+    } else if (server::ShipsToSource(Plan())) {
+      random_.Chance(0.7) ? ReturnToEtcd() : TakeLockAtEtcd();
     }
   }
 
@@ -244,6 +246,60 @@ class FollowHistory {
              (last == plan.promoted_revision() || Plan().unmatched_revision() == last);
     });
     clients_.Check();
+    clients_.CheckComplete("the promoted cluster", *Newest());
+  }
+
+  void PutAtEtcd(const std::string& key, std::int64_t lease = 0) {
+    stelepb::Command command;
+    command.mutable_put()->set_key(key);
+    command.mutable_put()->set_lease(lease);
+    if (!etcd_.Apply(command).status.ok()) throw Violation("frozen: etcd refuses " + key);
+  }
+
+  // The cluster dies, maybe with writes that etcd lacks, and its clients return to etcd.
+  void ReturnToEtcd() {
+    WriteFor(kSecond);
+    if (random_.Chance(0.5)) {
+      etcd_.Cut({1, 2, 3});
+      WriteFor(kSecond);
+    }
+    const std::int64_t last = Newest()->current_revision();
+    for (Machine* each : site_.machines()) each->Kill(random_.Chance(0.5));
+    site_.RunFor(kSecond);
+    const bool lacks_nothing = etcd_.View()->current_revision() == last;
+    ++tally_[lacks_nothing ? "action: return to a current etcd"
+                           : "action: return to an etcd that lacks writes"];
+    for (std::int64_t i = random_.Between(1, 30); i > 0; --i) PutAtEtcd("returned");
+    site_.RunFor(random_.Between(0, 12 * kSecond));
+    Heal();
+    Await("the cluster does not give way", [this] {
+      clients_.ExpectInEveryRead("returned");
+      return IsCalm() && !server::ShipsToSource(Plan());
+    });
+    site_.RunFor(12 * kSecond);
+    PutAtEtcd("later");
+    if (lacks_nothing) {
+      Await("the cluster does not follow again",
+            [this] { return Newest()->current_revision() == etcd_.View()->current_revision(); });
+    } else if (Plan().halt().empty()) {
+      throw Violation("lost: the cluster follows an etcd that lacks its writes");
+    }
+    clients_.Check();
+    clients_.CheckComplete("the cluster that gave way", *Newest());
+  }
+
+  // A job was left at etcd, while the other clients use the promoted cluster.
+  void TakeLockAtEtcd() {
+    ++tally_["action: take a lock at the kept etcd"];
+    WriteFor(2 * kSecond);
+    constexpr std::int64_t kJobLease = 1'000'000;
+    stelepb::Command grant;
+    grant.mutable_lease_grant()->set_id(kJobLease);
+    grant.mutable_lease_grant()->set_ttl_seconds(600);
+    etcd_.Apply(grant);
+    PutAtEtcd("lock", kJobLease);
+    Await("etcd is not frozen", [this] { return etcd_.is_frozen(); });
+    if (etcd_.View()->Lease(kJobLease)) throw Violation("held: the job keeps its lock at etcd");
     clients_.CheckComplete("the promoted cluster", *Newest());
   }
 

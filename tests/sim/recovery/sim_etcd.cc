@@ -128,9 +128,10 @@ class SimEtcd::Link final : public server::Source {
     return copy;
   }
 
-  absl::StatusOr<std::string> MetricsPage(int /*endpoint*/) override {
-    return "etcd_debugging_mvcc_watch_stream_total 1\n";
+  absl::StatusOr<std::string> MetricsPage(int /*endpoint*/, absl::Duration /*timeout*/) override {
+    return absl::StrCat("etcd_debugging_mvcc_watch_stream_total ", etcd_.watches_.size(), "\n");
   }
+  bool AnswersWithoutCertificate() override { return true; }
 
   void Stop() override {
     is_stopped_ = true;
@@ -322,7 +323,8 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
   }
   // As etcd 3.4, and with no users.
   if (method == "Authenticate") return storage::AuthNotEnabledError();
-  if (method == "AuthStatus" || method == "Follow") return absl::UnimplementedError(method);
+  if (method == "Follow") return absl::UnimplementedError(method);
+  if (method != "MemberList") throw Violation("etcd: an unexpected call of " + method);
   return Reply(pb::MemberListResponse());
 }
 

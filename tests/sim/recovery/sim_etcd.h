@@ -2,6 +2,7 @@
 // applies commands with Stele's state machine, whose hashes and alarms are etcd's.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -29,7 +30,10 @@ class SimEtcd {
   // For its own clients.
   storage::CommandResult Apply(const stelepb::Command& command);
   std::shared_ptr<const storage::ReadView> View() const { return store_->View(); }
-  bool is_frozen() const { return !View()->Alarms().empty(); }
+  bool is_frozen() const {
+    return std::ranges::count(View()->Alarms(), etcdserverpb::CORRUPT,
+                              &etcdserverpb::AlarmMember::alarm) > 0;
+  }
   // The last revision that the expiry of a lease has made.
   std::int64_t expired_revision() const { return expired_revision_; }
 

@@ -152,14 +152,19 @@ int Main(int argc, char** argv) {
   const bool by_read =
       FindMutant("a follower's read does not ask the source", server::Mutation::kReadsWithoutSource,
                  1, RunFollowHistory, "stale:");
+  const bool by_fallback =
+      FindMutant("a restarted cluster does not look at the kept etcd",
+                 server::Mutation::kServesUnverified, 1, RunFollowHistory, "outdated:") &&
+      FindMutant("the kept etcd is frozen with a job's lease",
+                 server::Mutation::kFreezeKeepsSessions, 1, RunFollowHistory, "held:");
   const bool by_record =
       FindMutant("a boot record is written before the sync", server::Mutation::kEarlyBootRecord, 1,
                  RunPowerCutHistory, "ahead:");
   storage::planted_mutation = storage::Mutation::kRetentionForgetsChunks;
   const bool by_retention = FindMutant("retention removes needed chunks", server::Mutation::kNone,
                                        1, RunFeatureHistory, "unrestorable:");
-  return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_record &&
-                 by_retention
+  return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_fallback &&
+                 by_record && by_retention
              ? 0
              : 1;
 }

@@ -1,0 +1,257 @@
+"""A follower neither opens, changes nor overloads its etcd, and calls no old data current.
+
+usage: follow_harm_test.py [--etcd ETCD] --server STELED [TEST...]"""
+
+import datetime
+import os
+import subprocess
+import time
+
+from follow_case import FollowTest, is_frozen, start_steled, urls
+from follow_test import REFUSED
+from moving_case import EVERYTHING, Programs, enable_auth, end_all, main
+from recording_proxy import RecordingProxy
+from secure_members import Repeater, SecureMember, variables_in
+from waiting import eventually
+from wire_client import failure_of
+
+# The table of docs/internals/follow.md.
+READS = {"read", "Status", "MemberList", "HashKV", "LeaseLeases", "LeaseTimeToLive", "Watch",
+         "Snapshot", "Authenticate", "Follow", "ListSettings"}
+PROMOTING = READS | {"ACTIVATE", "DEACTIVATE", "LeaseGrant", "LeaseKeepAlive"}
+KEEPING = PROMOTING | {"Txn", "Compact", "LeaseRevoke"}
+
+
+def now():
+    return datetime.datetime.now(datetime.timezone.utc).isoformat()
+
+
+def calls_of(etcd, method):
+    return etcd.metric("grpc_server_started_total", grpc_method=method)
+
+
+class HarmCase(FollowTest):
+    def setUp(self):
+        super().setUp()
+        (self.etcd,) = self.source = self.etcd_cluster(1)
+
+    def proxy(self):
+        proxy = RecordingProxy(self.etcd)
+        self.addCleanup(proxy.cut)
+        return proxy
+
+    def login(self, password="root's password"):
+        (self.root / "password").write_text(password)
+        return ["--follow-user=root", f"--follow-password-file={self.root}/password"]
+
+
+class CallsTest(HarmCase):
+    def test_each_state_makes_only_its_own_calls(self):
+        enable_auth(self.source)
+        lease = self.etcd.call("Lease", "LeaseGrant", TTL=600).ID
+        proxy = self.proxy()
+        (member,) = members = self.follow([proxy], flags=self.login())
+        self.etcd.call("Auth", "RoleAdd", name="later")
+        member.wait_until("had the role", lambda: "later" in member.call("Auth", "RoleList").roles)
+        self.assertLessEqual(proxy.take(), READS)
+
+        end_all(members)
+        start_steled(member, "--follow-read-only").revision()
+        for change in (lambda: member.put(b"k"), lambda: member.call("Auth", "AuthDisable"),
+                       lambda: member.call("KV", "Compact", revision=1),
+                       lambda: list(member.client.stream("Lease", "LeaseKeepAlive", ID=lease))):
+            self.assertIn("only observes", failure_of(change)[1])
+        self.assertIn("only observes", self.at(members, "follow", "promote", "--force", code=1))
+        self.assertLessEqual(proxy.take(), READS)
+
+        end_all(members)
+        start_steled(member).put(b"forwarded")
+        self.assertEqual(proxy.take() - READS, {"Put"})
+        self.at(members, "follow", "promote", "--keep-source", "--ignore-clients")
+        self.assertLessEqual(proxy.take(), PROMOTING)
+        member.put(b"shipped")
+        self.at(members, "follow", "back")
+        member.wait_until("removed its mark", lambda: list(member.leases()) == [lease])
+        self.assertLessEqual(proxy.take(), KEEPING)
+        self.at(members, "follow", "promote", "--ignore-clients")
+        proxy.take()
+        member.put(b"only here")
+        eventually(lambda: len(proxy.calls) > 4)
+        self.at(members, "follow", "finish")
+        self.assertLessEqual(proxy.take(), READS)
+
+    def test_following_adds_nothing_to_the_raft_log(self):
+        self.etcd.call("Auth", "RoleAdd", name="some")
+        # etcd records its version a moment after its start.
+        self.etcd.wait_for_log("capabilities for version")
+        index = self.etcd.call("Maintenance", "Status").raftIndex
+        self.follow(self.source)
+        eventually(lambda: calls_of(self.etcd, "Authenticate") >= 3, pause=0.5)
+        self.assertEqual(self.etcd.call("Maintenance", "Status").raftIndex, index)
+
+    def test_the_advice_of_status_does_not_lock_etcd(self):
+        member = SecureMember(Programs.steled, self.root, "secure",
+                              ["--init", f"--follow={urls(self.source)}"])
+        self.addCleanup(member.end)
+        member.start().wait_for_log("is loaded")
+
+        def stele(*words):
+            return subprocess.run([Programs.steled.parent / "stele", *words], text=True, check=False,
+                                  env={**os.environ, **variables_in(member.ready().root_files)},
+                                  capture_output=True, cwd=self.root, timeout=60)
+
+        self.assertIn("lock out", stele("cluster", "auth", "on").stderr)
+        self.assertIn("stele cluster auth off", stele("status").stdout)
+        self.assertEqual(stele("cluster", "auth", "off").returncode, 0)
+        eventually(lambda: stele("status").returncode == 0)
+        self.assertEqual(self.etcd.client.call("Auth", "UserList").users, [])
+        self.assertIn("in the source too", stele("cert", "issue", "alice").stderr)
+
+
+class CostTest(HarmCase):
+    def test_it_catches_up_from_a_snapshot_with_all_history(self):
+        (member,) = members = self.follow(self.source)
+        end_all(members)
+        self.etcd.put(b"leased", lease=self.etcd.call("Lease", "LeaseGrant", TTL=600).ID)
+        for _ in range(30):
+            puts = [self.etcd.client.start("KV", "Put", key=b"%d" % each) for each in range(200)]
+            self.assertTrue(all(put.result() for put in puts))
+        start_steled(member)
+        self.expect_equal(members, self.source)
+        self.assertEqual(calls_of(self.etcd, "Snapshot"), 2)
+        self.assertLess(self.etcd.metric("etcd_debugging_mvcc_events_total"), 10)
+        self.assertEqual(member.keys(revision=100), self.etcd.keys(revision=100))
+
+    def test_a_wrong_password_is_tried_ever_less_often(self):
+        enable_auth(self.source)
+        (member,) = self.prepare(1, [f"--follow={urls(self.source)}", *self.login("wrong")])
+        began = time.monotonic()
+        start_steled(member)
+        eventually(lambda: calls_of(self.etcd, "Authenticate") >= 3, pause=0.2)
+        self.assertGreater(time.monotonic() - began, 3)
+        self.login()
+        member.connect()
+
+    def test_a_disk_that_is_too_small_gets_no_snapshot(self):
+        for number in range(90):
+            self.etcd.put(b"%d" % number, b"x" * 1_000_000)
+        self.mount(self.root / "disk", "-t", "tmpfs", "-o", "size=80m", "none")
+        members = self.prepare(1, [f"--follow={urls(self.source)}",
+                                   f"--data-dir={self.root}/disk/data"])
+        start_steled(members[0]).connect()
+        self.await_problem(members, "disk is too full")
+        self.assertEqual(calls_of(self.etcd, "Snapshot"), 0)
+
+
+class OldDataTest(HarmCase):
+    def test_times_without_the_source_are_refused_and_history_names_the_gap(self):
+        proxy = self.proxy()
+        (member,) = members = self.follow([proxy])
+        (self.root / "archive").mkdir()
+        archive = f"file://{self.root}/archive"
+        self.at(members, "backup", "enable", archive, "--interval=1s")
+        member.put(b"k", b"first")
+        member.put(b"k", b"second")
+        proxy.cut()
+        self.etcd.put(b"k", b"compacted")
+        self.etcd.call("KV", "Compact", revision=self.etcd.put(b"k", b"third"), physical=True)
+        self.await_problem(members, "cannot reach the source")
+        eventually(lambda: "is unknown" in self.at(members, "history", "k"))
+        during = now()
+        self.assertIn("is unknown", self.at(members, "get", "k", "--at", during, code=1))
+        self.assertIn("cannot confirm", self.at(members, "backup", "now", code=1))
+        member.wait_until("saw the lag", lambda: member.metric("stele_finding", kind="backup-lag"))
+        self.assertIn("followed cluster", self.at(members, "backup", "status", code=1))
+        self.stele("backup", "get", archive, "k", "--at", during, code=1)
+
+        proxy.open()
+        member.put(b"k", b"fourth")
+        self.at(members, "backup", "now")
+        member.wait_until("caught up", lambda: not member.metric("stele_finding", kind="backup-lag"))
+        self.assertIn("is unknown", self.at(members, "get", "k", "--at", during, code=1))
+        self.assertIn("is unknown", self.at(members, "backup", "get", archive, "k", "--at", during,
+                                            code=1))
+        self.assertIn("fourth", self.at(members, "get", "k", "--at", now()))
+        for words, gap in (["history"], "gap after revision 3"), (
+                ["backup", "history", archive], "lacks revisions 4 to 5"):
+            for text in "first", "second", "fourth", gap:
+                self.assertIn(text, self.at(members, *words, "k"))
+
+    def test_a_promotion_sees_a_reader_in_transactions_but_not_a_monitor(self):
+        members = self.follow(self.source, 2)
+        read = {"success": [{"request_range": {"key": b"k"}}]}
+        with Repeater(lambda _: members[1].call("KV", "Txn", **read), 0.01), \
+                Repeater(lambda _: self.etcd.call("Maintenance", "Status"), 1):
+            with Repeater(lambda _: self.etcd.call("KV", "Txn", **read), 2):
+                self.assertIn("requests in the last", self.at(members, "follow", "promote", code=1))
+            self.at(members, "follow", "promote")
+
+    def test_leases_are_renewed_through_etcds_proxy(self):
+        (proxy,) = self.prepare(1)
+        proxy.launch([Programs.etcd, "grpc-proxy", "start", f"--endpoints={self.etcd.address}",
+                      f"--listen-addr={proxy.address}", f"--data-dir={proxy.data_dir}"])
+        proxy.client = None
+        (member,) = members = self.follow([proxy])
+        lease = member.call("Lease", "LeaseGrant", TTL=60).ID
+        for _ in range(20):
+            self.assertEqual(next(member.client.stream("Lease", "LeaseKeepAlive", ID=lease)).TTL, 60)
+        self.assertIn("unknown, because", self.at(members, "follow", "promote", code=1))
+
+
+class FallbackTest(HarmCase):
+    def promote(self, *flags):
+        (self.member,) = self.members = self.follow(self.source)
+        self.at(self.members, "follow", "promote", "--keep-source", *flags)
+        revision = self.member.put(b"k", b"old")
+        self.etcd.wait_until("was current", lambda: self.etcd.revision() == revision)
+
+    def test_it_follows_the_etcd_to_which_its_clients_have_returned(self):
+        self.promote("--ignore-clients")
+        end_all(self.members)
+        self.etcd.put(b"k", b"new")
+        self.assertEqual(start_steled(self.member).keys()[0].value, b"new")
+        self.assertIn("clients had returned", self.at(self.members, "follow", "status"))
+        self.member.put(b"forwarded")
+        self.expect_equal(self.members, self.source)
+
+    def test_a_watch_shows_that_they_have_returned_and_a_restart_alone_does_not(self):
+        self.promote()
+        end_all(self.members)
+        start_steled(self.member).revision()
+        self.assertEqual(self.status(self.members)["phase"], "promoted")
+        end_all(self.members)
+        watch = self.etcd.client.watch(**EVERYTHING)
+        next(watch)
+        start_steled(self.member).revision()
+        self.assertEqual(self.status(self.members)["phase"], "following")
+
+    def test_the_operator_chooses_if_both_sides_have_writes(self):
+        self.promote("--ignore-clients")
+        end_all(self.source)
+        self.member.put(b"only in stele")
+        end_all(self.members)
+        self.etcd.start_etcd().put(b"only in etcd")
+        client = start_steled(self.member).connect()
+        self.assertEqual(failure_of(lambda: client.range(b"k")), REFUSED)
+        self.await_problem(self.members, "clients have returned")
+        self.assertIn("only in stele", self.at(self.members, "history", "--prefix", ""))
+        self.etcd.put(b"k")
+        self.at(self.members, "follow", "promote", "--force")
+        self.etcd.wait_until("was frozen", lambda: is_frozen(self.etcd))
+        self.expect_keys(self.member, b"k", b"only in stele")
+        self.expect_keys(self.etcd, b"k", b"only in etcd")
+
+    def test_a_job_at_the_kept_etcd_loses_its_lease(self):
+        self.promote("--ignore-clients")
+
+        def take_lock():
+            self.etcd.put(b"lock", lease=self.etcd.call("Lease", "LeaseGrant", TTL=600).ID)
+
+        eventually(lambda: not failure_of(take_lock))
+        self.etcd.wait_until("was frozen", lambda: is_frozen(self.etcd))
+        self.expect_keys(self.etcd, b"k")
+        self.assertTrue(failure_of(take_lock))
+
+
+if __name__ == "__main__":
+    main()
