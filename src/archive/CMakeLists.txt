@@ -7,6 +7,6 @@ stele_library(stele_archive
           s3_storage.cc segment_reader.cc uploader.cc
           credential_source.cc inventory.cc line.cc lineage.cc ownership.cc proof.cc prune.cc
           s3_signature.cc sealed_authorities.cc source_time.cc time_search.cc upkeep.cc key_chain.cc
-          losses.cc succession.cc
+          access.cc losses.cc succession.cc
   LIBS stele_archive_proto stele_member stele_text_files PkgConfig::EXPAT PkgConfig::ZSTD
        stele_curl stele_pki)

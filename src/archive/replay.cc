@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/archive/segment_reader.h"
 #include "src/raft/check.h"
+#include "src/storage/auth/auth_table.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/state_machine/setting_table.h"
@@ -272,6 +273,14 @@ absl::Status Replay::Reopen(std::int64_t compact_revision) {
   if (!store.ok()) return store.status();
   store_ = *std::move(store);
   return absl::OkStatus();
+}
+
+absl::Status Replay::ReplaceUsers(const stelepb::CopiedUsers& users) {
+  storage::AuthTable table;
+  if (absl::Status opened = table.Open(*engine_->Snapshot()); !opened.ok()) return opened;
+  const std::unique_ptr<storage::WriteBatch> batch = engine_->NewBatch();
+  table.Replace(users, batch.get());
+  return engine_->Write(batch.get());
 }
 
 absl::Status Replay::ChangeSettings(std::span<const stelepb::SettingChange> changes) {

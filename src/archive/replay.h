@@ -59,8 +59,11 @@ class Replay {
   // this object lives. REQUIRES: !removes_compacted
   absl::StatusOr<std::shared_ptr<const storage::ReadView>> UncompactedView();
 
-  // Writes to the store without an entry. Only Finish may follow.
+  // These write to the store without an entry. No entry may follow them.
+  absl::Status ReplaceUsers(const stelepb::CopiedUsers& users);
   absl::Status ChangeSettings(std::span<const stelepb::SettingChange> changes);
+  // Makes View show what they wrote.
+  absl::Status Refresh() { return Reopen(View()->compact_revision()); }
 
   // Makes the store durable, and gives back the space of compacted versions.
   absl::Status Finish();

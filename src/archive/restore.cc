@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/archive/access.h"
 #include "src/archive/sealed_authorities.h"
 #include "src/archive/succession.h"
 #include "src/pki/private_file.h"
@@ -35,41 +36,79 @@ stelepb::BackupConfig LastingConfig(const storage::ReadView& view) {
   return config;
 }
 
-struct NewestConfig {
+struct NewestState {
   std::optional<stelepb::BackupConfig> config;  // none: that of the point; empty: backup is off
   std::string note;
+  std::optional<AccessState> access = {};  // none: that of the point
+  std::string access_note = {};
 };
 
-NewestConfig TurnedOff(const std::string& reason) {
+NewestState TurnedOff(const std::string& reason) {
   return {stelepb::BackupConfig(),
           absl::StrCat("Warning: the restored cluster's backup is off, because ", reason,
                        "; run `stele backup enable`.")};
 }
 
+std::string AccessWarning(const std::string& since) {
+  return absl::StrCat("Warning: changes to users, roles and certificates after ", since,
+                      " are unknown, so removed access may be back. Check `stele user list` and "
+                      "`stele role list`, and issue later certificates again.");
+}
+
 // The operator's last word is in the newest state of the last archive. `dir` is scratch space.
-absl::StatusOr<NewestConfig> ReadNewestConfig(const Inventory& inventory, const std::string& id,
-                                              const ReplayPlan& plan, server::Disk* disk,
-                                              const std::string& dir,
-                                              const ReplayOptions& options) {
+absl::StatusOr<NewestState> ReadNewestState(const Inventory& inventory, const std::string& id,
+                                            const ReplayPlan& plan, server::Disk* disk,
+                                            const std::string& dir, const ReplayOptions& options) {
   const std::string last_id = LastSuccessor(inventory, id);
+  NewestState newest;
   if (inventory.lineage.names.contains(DepartureName(last_id))) {
-    return TurnedOff("the backup had moved to another URL, which may have newer data");
+    newest = TurnedOff("the backup had moved to another URL, which may have newer data");
+    newest.access_note = AccessWarning("the backup left this URL");
   }
   const absl::StatusOr<ChosenArchive> last = inventory.Choose(last_id);
   if (!last.ok()) return last.status();
   const bool is_at_end = plan.point.kind == Point::Kind::kLatest ||
                          (plan.point.kind == Point::Kind::kIndex &&
                           std::cmp_equal(plan.point.value, last->catalog.Newest().index));
-  if (last_id == plan.from->archive.id() && is_at_end) return NewestConfig();
+  if (last_id == plan.from->archive.id() && is_at_end) return newest;
   const std::vector<Checkpoint> starts(last->catalog.checkpoints.rbegin(),
                                        last->catalog.checkpoints.rend());
   const auto replay = Replay::Open(last->archive, starts, disk, dir, options);
   const absl::Status status =
       replay.ok() ? (*replay)->AdvanceTo({}, last->catalog) : replay.status();
-  if (status.ok()) return NewestConfig{LastingConfig(*(*replay)->View()), ""};
+  if (status.ok()) {
+    if (!newest.config) newest.config = LastingConfig(*(*replay)->View());
+    newest.access = AccessState::Of(*(*replay)->View());
+    return newest;
+  }
   if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
-  return TurnedOff(absl::StrCat("its newest settings cannot be read from archive ", last_id, " (",
-                                status.message(), ")"));
+  if (!newest.config) {
+    newest = TurnedOff(absl::StrCat("its newest settings cannot be read from archive ", last_id,
+                                    " (", status.message(), ")"));
+  }
+  newest.access_note = AccessWarning("this point");
+  return newest;
+}
+
+// Returns what the new cluster's ID must depend on, so that all its members have the same users.
+absl::StatusOr<std::string> KeepNewestAccess(const NewestState& newest,
+                                             const RestoreChoices& choices, Replay* replay,
+                                             RestoredPoint* restored) {
+  restored->access_note = newest.access_note;
+  if (!newest.access) return "";
+  const AccessState point = AccessState::Of(*replay->View());
+  if (choices.wants_cas) {
+    absl::Status status = replay->ChangeSettings(CertificateChanges(point, *newest.access));
+    if (status.ok()) status = replay->Refresh();
+    if (!status.ok()) return status;
+  }
+  const stelepb::CopiedUsers users =
+      choices.wants_old_users ? point.users : UsersAfterRestore(point.users, newest.access->users);
+  restored->kept_changes = DescribeChanges(point.users, users);
+  restored->undone_changes = DescribeChanges(users, newest.access->users);
+  if (restored->kept_changes.empty()) return "";
+  if (absl::Status status = replay->ReplaceUsers(users); !status.ok()) return status;
+  return absl::StrCat(" users ", users.revision(), users.enabled() ? " on" : " off");
 }
 
 void ReplaceConfig(const stelepb::BackupConfig& config, const storage::ReadView& view,
@@ -90,7 +129,7 @@ void ReplaceConfig(const stelepb::BackupConfig& config, const storage::ReadView&
 
 // Gives the new cluster its configuration, and tells it where it forked. Returns what its ID must
 // depend on, so that members with different settings cannot form a cluster.
-std::string AddBackupSettings(const NewestConfig& newest, const std::string& drill_url,
+std::string AddBackupSettings(const NewestState& newest, const std::string& drill_url,
                               const storage::ReadView& view, RestoredPoint* restored,
                               std::vector<stelepb::SettingChange>* changes) {
   stelepb::BackupRestored record;
@@ -133,10 +172,8 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* l
   RestoredPoint restored;
   restored.archive_id = from.archive.id();
   const auto fill = [&](const std::string& dir) -> absl::StatusOr<server::FilledStore> {
-    const absl::StatusOr<NewestConfig> config =
-        choices.drill_url.empty()
-            ? ReadNewestConfig(inventory, line->newest().archive.id(), *plan, disk, dir, options)
-            : NewestConfig();
+    const absl::StatusOr<NewestState> config =
+        ReadNewestState(inventory, line->newest().archive.id(), *plan, disk, dir, options);
     if (!config.ok()) return config.status();
     const auto replay = Replay::Open(from.archive, plan->starts, disk, dir, options);
     if (!replay.ok()) return replay.status();
@@ -144,6 +181,8 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* l
     if (!status.ok()) return status;
     restored.position = (*replay)->position();
     restored.had_managed_tls = !(*replay)->View()->Settings(pki::kAuthoritiesSetting).empty();
+    const auto users = KeepNewestAccess(*config, choices, replay->get(), &restored);
+    if (!users.ok()) return users.status();
     auto changes =
         *sealed ? SettingsFor(**sealed, *(*replay)->View()) : std::vector<stelepb::SettingChange>();
     if (!changes.ok()) return SuggestNewCas(changes.status());
@@ -168,7 +207,8 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* l
             : request.jump;
     restored.new_revision = revision + jump.by;
     return server::FilledStore{
-        absl::StrCat(from.archive.id(), "@", restored.position.index, variant), revision, jump};
+        absl::StrCat(from.archive.id(), "@", restored.position.index, variant, *users), revision,
+        jump};
   };
   const absl::StatusOr<server::RestoredMember> member = server::RestoreStore(disk, request, fill);
   if (!member.ok()) {

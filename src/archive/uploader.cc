@@ -68,6 +68,14 @@ absl::StatusOr<bool> HasForeignEntries(Location location, const stelepb::BackupP
   return shared < end.index && progress.writer().run() != process.self.run();
 }
 
+// Why a cluster with this history cannot continue the archive in `progress`.
+Origin::Cause CauseOfNewArchive(const stelepb::BackupProgress& progress, std::uint64_t history_id,
+                                bool is_restored, bool is_forced) {
+  if (progress.archive_id().empty() && !is_restored) return Origin::FIRST;
+  if (progress.history_id() == history_id) return Origin::RENEWED;
+  return is_forced && !is_restored ? Origin::FORCED : Origin::RESTORED;
+}
+
 // Gives the record of a new archive the departures of the former record, and its own.
 void AddDepartures(const stelepb::BackupProgress& former, const UploadProcess& process,
                    stelepb::BackupProgress* fresh) {
@@ -153,10 +161,8 @@ absl::StatusOr<bool> Uploader::Acquire() {
   const absl::StatusOr<UploadSource::State> state = source_.Confirm();
   if (!state.ok()) return state.status();
   if (!IsCurrent(progress_, config_, state->history_id)) {
-    Origin::Cause cause = process_.is_forced && !restored_ ? Origin::FORCED : Origin::RESTORED;
-    if (progress_.history_id() == state->history_id) cause = Origin::RENEWED;
-    if (progress_.archive_id().empty() && !restored_) cause = Origin::FIRST;
-    return AndMore(BeginArchive(cause));
+    return AndMore(BeginArchive(CauseOfNewArchive(progress_, state->history_id,
+                                                  restored_.has_value(), process_.is_forced)));
   }
   if (covered_ms_ == 0) covered_ms_ = std::min(progress_.newest_time_ms(), source_.NowMs());
   if (config_.takes_over_from() == progress_.archive_id()) {

@@ -115,7 +115,9 @@ absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
   Authorities own = member_.state().authorities();
   own.set_cluster_id(replica_.facts->cluster_id());
   absl::Status status;
-  if (!NamesAuthority(registry.authorities, pki::IdOf(own.current()))) {
+  // The archived CAs may be a step of a rotation behind the store.
+  if (!NamesAuthority(registry.authorities, pki::IdOf(own.current())) &&
+      !NamesAuthority(own, pki::IdOf(registry.authorities.current()))) {
     for (const auto& [name, client] : registry.clients) {
       if (status.ok()) status = replica_.Remove(name);
     }

@@ -6,6 +6,14 @@
 #include "src/storage/posix_file_system.h"
 
 namespace stele::cli {
+namespace {
+
+void PrintUserChanges(const char* fate, const std::vector<std::string>& changes) {
+  if (!changes.empty()) std::cerr << "These later changes to users and roles " << fate << ":\n";
+  for (const std::string& change : changes) std::cerr << "  " << change << "\n";
+}
+
+}  // namespace
 
 void ArchiveRestore::Register(FlagSet& flags) {
   flags.Add("to", &to_, "For an archive: `latest`, a revision, a time, or `index:N`");
@@ -13,6 +21,8 @@ void ArchiveRestore::Register(FlagSet& flags) {
   flags.Add("drill", &is_drill_, "For practice: the cluster gets other IDs, no CAs and no backup");
   flags.Add("new-cas", &makes_new_cas_,
             "Leave out the archive's CAs, so that --init makes new ones");
+  flags.Add("old-users", &wants_old_users_,
+            "Restore the users and roles of the point, instead of the newest");
   access_.Register(flags);
 }
 
@@ -39,7 +49,7 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
   if (!line.ok()) return line.status();
   const archive::RestoreChoices choices = {
       *point, bumps, is_drill_ ? config.url() : "",
-      !is_drill_ && !makes_new_cas_ && request.members.size() == 1};
+      !is_drill_ && !makes_new_cas_ && request.members.size() == 1, wants_old_users_};
   storage::PosixFileSystem fs;
   server::LocalDisk disk(&fs);
   ReplayProgress progress;
@@ -54,11 +64,15 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
   }
   if (request.members.size() > 1) {
     std::cerr << "Restore the other members with: --archive-id " << restored->archive_id
-              << " --to index:" << restored->position.index << (is_drill_ ? " --drill" : "");
+              << " --to index:" << restored->position.index << (is_drill_ ? " --drill" : "")
+              << (wants_old_users_ ? " --old-users" : "");
     // Once the first members run, their archive would raise the revision of the others.
     const std::int64_t bump = restored->new_revision - restored->position.revision;
     std::cerr << " --bump-revision " << bump << (bump > 0 ? " --mark-compacted\n" : "\n");
   }
+  PrintUserChanges("stay in force; --old-users undoes them", restored->kept_changes);
+  PrintUserChanges("are undone", restored->undone_changes);
+  if (!restored->access_note.empty()) std::cerr << restored->access_note << "\n";
   if (!restored->backup_note.empty()) std::cerr << restored->backup_note << "\n";
   if (is_drill_) std::cerr << "This is a drill: the cluster writes nothing to the URL.\n";
   if (restored->has_cas) {

@@ -25,6 +25,7 @@ class ArchiveRestore {
   std::string to_ = "latest";
   std::string archive_id_;
   bool is_drill_ = false;
+  bool wants_old_users_ = false;
   bool makes_new_cas_ = false;
 };
 

@@ -119,6 +119,39 @@ class AuthoritiesTest(TotalLossCase):
         member.start().ready()
         self.assertIn("early", self.stele("get", "k", files=kept))
         self.assertNotEqual(self.run_client("stele", "get", "k", files=lost).returncode, 0)
+        self.stele("cert", "renew", kept)
+
+    def test_an_early_point_gets_the_newest_users(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        member = self.init()
+        self.stele("backup", "enable", *archive, "--interval=200ms")
+        self.stele("role", "add", "ops")
+        for key in "k", "withdrawn":
+            self.stele("role", "grant-permission", "ops", "read", key)
+        self.stele("cert", "issue", "former", "--role=ops")
+        self.stele("user", "add", "app:leaked")
+        self.stele("put", "k", "early")
+        self.stele("user", "delete", "former")
+        self.stele("role", "revoke-permission", "ops", "withdrawn")
+        self.stele("user", "delete", "app")
+        self.stele("user", "add", "app:fresh")
+        self.stele("cert", "issue", "hired", "--role=ops")
+        self.stele("put", "k", "late")
+        former, hired = self.root / "former", self.root / "hired"
+        for flags, admitted, refused in ([], hired, former), (["--old-users"], former, hired):
+            member.stop()
+            member.wipe()
+            said = self.stele("snapshot", "restore", *archive, "--to=2", *flags,
+                              f"--data-dir={member.data_dir}", files=hired)
+            self.assertEqual(re.findall(r"^  (.*)", said, re.MULTILINE), [
+                "removed role ops: read on withdrawn", "changed the password of user app",
+                "removed user former", "removed user former: role ops", "added user hired",
+                "added user hired: role ops"])
+            member.start().ready()
+            self.assertIn("early", self.stele("get", "k", files=admitted))
+            self.assertNotEqual(self.run_client("stele", "get", "k", files=refused).returncode, 0)
+            self.stele("cert", "renew", admitted)
+            self.stele("backup", "now")
 
 
 class RunbookCase(TotalLossCase):
