@@ -7,6 +7,7 @@
 
 #include "src/base/change_message.h"
 #include "src/server/api/large_answers.h"
+#include "src/server/api/read_size.h"
 #include "src/server/api/validate.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/rpc/errors.h"
@@ -48,11 +49,14 @@ void AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
   Response response{.own = EncodedHeader(facts, view), .splices = {}};
   const std::size_t header_bytes = response.own.size();
   timer.BeginReading();
-  const absl::Status status = view.EncodeSplicedRange(request, {.bytes_max = kMessageBytesMax},
-                                                      &response.own, &response.splices);
+  const std::size_t bytes_max = ReadBudget(*call, large.read_bytes_max());
+  const absl::Status status = FitsInMemory(view, request, bytes_max)
+                                  ? view.EncodeSplicedRange(request, {.bytes_max = bytes_max},
+                                                            &response.own, &response.splices)
+                                  : absl::CancelledError();
   timer.End(status.ok());
   if (!status.ok())
-    return call->Finish(absl::IsCancelled(status) ? MessageTooLargeError() : status);
+    return call->Finish(absl::IsCancelled(status) ? ReadTooLargeError(bytes_max) : status);
   if (response.splices.values.empty()) return Send(std::move(response.own), &large, call);
   // An empty splice makes the header a piece of its own.
   response.splices.values.insert(response.splices.values.begin(), {header_bytes, {}});
@@ -215,7 +219,11 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
           if (!refused.ok()) return asked->Finish(refused);
           auto make = [facts, large, request, view, asked, timer] {
             pb::TxnResponse response;
-            absl::Status status = view->ReadOnlyTxn(*request, &response);
+            const std::size_t budget =
+                large == nullptr ? kMessageBytesMax : ReadBudget(*asked, large->read_bytes_max());
+            absl::Status status = FitsInMemory(*view, *request, budget)
+                                      ? view->ReadOnlyTxn(*request, &response)
+                                      : ReadTooLargeError(budget);
             timer.End(status.ok());
             if (!status.ok()) return asked->Finish(status);
             FillHeader(*facts, response.header().revision(), response.mutable_header());

@@ -68,7 +68,9 @@ LargeAnswers::Waiting LargeAnswers::Take(Clients::iterator client) {
 
 void LargeAnswers::Go() {
   const absl::Duration now = surroundings_.now();
-  const bool is_full = memory().IsFull();
+  // Under a memory limit, the largest read must still fit beside the unread responses.
+  const bool is_full = memory().IsFull() || (read_bytes_max() < kMessageBytesMax &&
+                                             memory().bytes() > read_bytes_max() / 3);
   const bool has_grown = memory().IsShort() && memory().bytes() > bytes_before_last_;
   const bool must_wait = is_full || (has_grown && now - last_made_ < kTrickle);
   const bool for_modest = !must_wait && memory().IsShort() && !last_was_for_modest_;

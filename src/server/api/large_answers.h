@@ -38,6 +38,7 @@ class LargeAnswers : public std::enable_shared_from_this<LargeAnswers> {
     std::function<void(absl::Duration, std::function<void()>)> after;
     std::function<absl::Duration()> now;
     std::shared_ptr<LimitHits> hits;
+    std::size_t read_bytes_max = kMessageBytesMax;  // the memory for one read
   };
 
   // Of all clients together; more is refused.
@@ -50,6 +51,7 @@ class LargeAnswers : public std::enable_shared_from_this<LargeAnswers> {
   void Add(const std::shared_ptr<Call>& call, Task make);
 
   AnswerMemory& memory() const { return *surroundings_.memory; }
+  std::size_t read_bytes_max() const { return surroundings_.read_bytes_max; }
 
  private:
   struct Waiting {

@@ -141,6 +141,8 @@ MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_
   budget.large_response_bytes = large_response_bytes != 0
                                     ? large_response_bytes
                                     : std::min<std::uint64_t>(available / 8 * 3, kMessageBytesMax);
+  budget.read_bytes =
+      std::min<std::uint64_t>(std::max(available / 8 * 3, large_response_bytes), kMessageBytesMax);
   budget.fast_stream_bytes = std::min(cache_bytes / 16, 64 * kMiB);
   return budget;
 }

@@ -24,6 +24,7 @@ struct MemoryBudget {
   std::size_t memtable_bytes = 0;
   storage::StateMachineOptions state_machine;
   std::size_t large_response_bytes = 0;
+  std::size_t read_bytes = 0;         // for one read
   std::size_t fast_stream_bytes = 0;  // of live events that a fast watch stream may queue
 
   // Of all caches and the memtables.

@@ -15,6 +15,7 @@
 #include "src/server/gateway/gateway_paths.h"
 #include "src/server/gateway/json_call.h"
 #include "src/server/gateway/json_errors.h"
+#include "src/server/rpc/gateway_mark.h"
 
 namespace stele::server {
 namespace {
@@ -143,7 +144,8 @@ std::shared_ptr<HttpExchange> JsonGateway::Open(const RequestHead& head,
                     ? peer
                     : std::make_shared<const PeerFacts>(PeerFacts{peer->address, {}, peer->secure});
   return std::make_shared<JsonCall>(std::move(settings), loop, responder,
-                                    GatewayMetadata(head.fields), timeout, std::move(caller));
+                                    GatewayMetadata(head.fields) + kGatewayMark + '\0' + '1' + '\0',
+                                    timeout, std::move(caller));
 }
 
 }  // namespace stele::server

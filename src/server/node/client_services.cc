@@ -102,8 +102,9 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   };
   ports.now = [common] { return common->clock.Now(); };
   ports.hits = common->limit_hits;
-  ports.large_answers = std::make_shared<LargeAnswers>(LargeAnswers::Surroundings{
-      common->answer_memory, ports.in_turn, ports.after, ports.now, common->limit_hits});
+  ports.large_answers = std::make_shared<LargeAnswers>(
+      LargeAnswers::Surroundings{common->answer_memory, ports.in_turn, ports.after, ports.now,
+                                 common->limit_hits, common->memory_budget.read_bytes});
   ports.report = [common, replica = around.replica,
                   metrics = around.metrics](stelepb::ReportResponse* report) {
     FillReport(metrics(), report);

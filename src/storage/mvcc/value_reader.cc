@@ -267,6 +267,11 @@ absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<Fo
   for (std::size_t i = 0; i < found.size(); ++i) {
     size += found[i].key.size() + kNumbersBytes + (is_spliced(values[i]) ? 0 : values[i].size());
   }
+  // Below the largest message, the bound of a large response is one of memory, and what is not
+  // spliced is held a second time for a moment.
+  if (splices != nullptr && bytes_max < INT32_MAX && bytes + size / 2 > bytes_max) {
+    return LargeResponse();
+  }
   out->reserve(size);
   for (std::size_t i = 0; i < found.size(); ++i) {
     AppendKeyValue(found[i].key, found[i].meta, values[i], out,
