@@ -191,7 +191,14 @@ std::vector<std::string> Session::LearnedEndpoints() const {
 
 absl::StatusOr<client::Client*> Session::client(const client::MemberMemory& memory) {
   if (client_ == nullptr) {
-    auto made = client::Client::Create(Options(flags_.endpoints));
+    client::ClientOptions options = Options(flags_.endpoints);
+    auto made = client::Client::Create(options);
+    // A Secret that was made from a file ends with a newline, which steled drops from its copy.
+    if (made.ok() && options.password.ends_with('\n') &&
+        (*made)->AuthStatus(call_options()).status().message() == kLoginFailed) {
+      options.password.erase(options.password.find_last_not_of('\n') + 1);
+      made = client::Client::Create(options);
+    }
     if (!made.ok()) return Failure(kExitBadArguments, std::string(made.status().message()));
     client_ = *std::move(made);
     follower_ = std::make_shared<client::MemberFollower>(client_->connections(), memory);

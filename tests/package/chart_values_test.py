@@ -27,7 +27,8 @@ REFUSED = """
     auth.rbac.allowNoneAuthentication=false,auth.rbac.create=false
     pdb.maxUnavailable=1,pdb.minAvailable=2  networkPolicy.ingressNSMatchLabels=x
     podAntiAffinityPreset=hard,affinity.podAntiAffinity.a=b
-""".split()
+""".split() + ["auth.client.caFilename=ca.crt,auth.client.secureTransport=true,"
+               "auth.client.existingSecret=tls,auth.rbac.create=false"]
 WITHOUT_EFFECT = """
     volumePermissions.enabled=false,volumePermissions.image.tag=1  configuration=  sidecars=null
     removeMemberOnContainerTermination=false  global.sibling.value=1  enabled=true

@@ -76,7 +76,7 @@ auth:
   rbac:
     # Add the user root and enable authentication before the first client is served. Empty: true.
     create: ""
-    # Empty: generated once, and kept in the Secret.
+    # Empty: generated once, and kept in the Secret. An upgrade with another value changes it.
     rootPassword: ""
     existingSecret: ""
     existingSecretPasswordKey: etcd-root-password

@@ -4,18 +4,26 @@
 #include "src/pki/setting_names.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
+#include "src/text/text_file.h"
 
 namespace stele::cluster {
 namespace {
 
 class ClusterAuthCommand {
  public:
-  void Register(cli::FlagSet& /*flags*/) {}
+  void Register(cli::FlagSet& flags) {
+    flags.Add("root-password-file", &password_file_,
+              "With `on`: give root the password in this file, unless it has it already");
+  }
 
-  static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
     if (arguments.size() != 1 || (arguments[0] != "on" && arguments[0] != "off")) {
       return cli::Failure(cli::kExitBadArguments, "cluster auth needs the word on or off");
+    }
+    if (!password_file_.empty()) {
+      if (arguments[0] == "on") return ChangePassword(session, caller);
+      return cli::Failure(cli::kExitBadArguments, "--root-password-file needs the word on");
     }
     // Without the cluster's own CAs, a root that has no password could never log in.
     absl::Status status = ReadRegistry(caller).status();
@@ -50,6 +58,38 @@ class ClusterAuthCommand {
         "finish`, or change authentication at the source"));
   }
 
+  static std::string WithoutNewlines(const std::string& password) {
+    return password.substr(0, password.find_last_not_of('\n') + 1);
+  }
+
+  // The Helm chart runs this, so it can be repeated, and a rollback must not need the cluster.
+  absl::Status ChangePassword(const cli::Session& session, const client::Caller& caller) const {
+    const absl::StatusOr<std::string> content = text::ReadTextFile(password_file_);
+    if (!content.ok()) return content.status();
+    const std::string password = WithoutNewlines(*content);
+    if (password.empty() || absl::StrContains(password, "\n")) {
+      return cli::Failure(cli::kExitBadArguments,
+                          password_file_ + ": must have one line, with the password");
+    }
+    const cli::GlobalFlags& flags = session.flags();
+    const auto root = session.ClientOf(flags.endpoints, flags.Tls(), "root", password);
+    if (!root.ok()) return root.status();
+    const auto known = (*root)->AuthStatus(caller.options);
+    if (!known.ok() && flags.user == "root" && WithoutNewlines(flags.password) == password) {
+      cli::Warn(
+          absl::StrCat(known.status().message(), "; the password stays, so nothing is changed"));
+      return absl::OkStatus();
+    }
+    if (!known.ok() || !known->enabled()) {
+      absl::Status status =
+          caller.client->UserChangePassword("root", password, caller.options).status();
+      if (status.ok() && known.ok()) status = (*root)->AuthEnable(caller.options).status();
+      if (!status.ok()) return status;
+    }
+    cli::Session::Write("Authentication is on, and root has that password.\n");
+    return absl::OkStatus();
+  }
+
   static absl::Status TurnOn(const client::Caller& caller) {
     client::Client& client = *caller.client;
     for (const absl::Status& added :
@@ -65,6 +105,8 @@ class ClusterAuthCommand {
     const absl::Status noted = PutSetting(caller, pki::kAuthInitializedSetting, "");
     return noted.ok() ? caller.client->AuthDisable(caller.options).status() : noted;
   }
+
+  std::string password_file_;
 };
 
 }  // namespace
@@ -73,7 +115,9 @@ std::vector<cli::Command> ClusterAuthCommands() {
   return {{"cluster auth", "<on|off>",
            "Turns authentication on, or states that it is off on purpose",
            "For a cluster that was started with `steled --init`. `on` adds the user root if\n"
-           "necessary, whose certificate is in <data-dir>/pki/root.\n",
+           "necessary, whose certificate is in <data-dir>/pki/root.\n"
+           "--root-password-file is for any cluster whose root has a password. The Helm chart uses "
+           "it.\n",
            cli::Prepare<ClusterAuthCommand>}};
 }
 

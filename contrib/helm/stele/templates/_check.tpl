@@ -47,6 +47,9 @@ auth.rbac.enabled: false turns authentication off, although auth.rbac.create or 
   {{- else if eq (toString $rbac.allowNoneAuthentication) "false" }}
 auth.rbac.allowNoneAuthentication: is false, but authentication is off; set auth.rbac.enabled=true
   {{- end }}
+  {{- if include "stele.ignoresClientCa" . }}
+auth.client.caFilename: Bitnami's chart requires client certificates with it, but this store would be open to all; set auth.client.enableAuthentication=true
+  {{- end }}
 {{- end }}
 {{- if regexMatch "name: ETCD_ROOT_PASSWORD" (toYaml .Values.extraEnvVars) }}
 extraEnvVars: only Bitnami's image reads ETCD_ROOT_PASSWORD; set auth.rbac.existingSecret
@@ -74,6 +77,12 @@ networkPolicy.ingressNSPodMatchLabels: needs networkPolicy.ingressNSMatchLabels
 networkPolicy.extraEgress: restricts nothing without networkPolicy.allowExternalEgress=false
   {{- end }}
 {{- end }}
+{{- end -}}
+
+{{- define "stele.ignoresClientCa" -}}
+{{- $client := .Values.auth.client }}
+{{- $byVariable := regexMatch "name: (ETCD|STELE)_TRUSTED_CA_FILE" (toYaml .Values.extraEnvVars) }}
+{{- if and (include "stele.tlsSecret" $client) $client.caFilename (not $client.enableAuthentication) (not $byVariable) }}true{{ end }}
 {{- end -}}
 
 {{/* The lines of both, as a JSON list. */}}

@@ -1,15 +1,31 @@
-{{/* The pod of a job that runs `stele` as root: a list of the context, a name and the arguments. */}}
+{{/*
+A hook that runs `stele` as root. Takes a dict of the `root` context, a `name`, the events that it
+runs `on`, its `words` and its `access` (_access.tpl); and optionally a `weight`, `retries`, and the
+`name` and `key` of a Secret with the `nextPassword`.
+*/}}
+{{- define "stele.job" -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "stele.fullname" .root | trunc 56 | trimSuffix "-" }}-{{ .name }}
+  annotations:
+    helm.sh/hook: {{ .on }}
+    helm.sh/hook-weight: {{ default 0 .weight | quote }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: {{ default 0 .retries }}
+  template: {{- include "stele.clientPod" . | nindent 4 }}
+{{- end -}}
+
 {{- define "stele.clientPod" -}}
-{{- $root := index . 0 }}
-{{- $name := index . 1 }}
-{{- $words := index . 2 }}
+{{- $root := .root }}
+{{- $access := .access }}
 {{- with $root }}
 {{- $fullname := include "stele.fullname" . }}
-{{- $client := .Values.auth.client }}
 {{- $hooks := default dict .Values.hooks }}
-{{- /* The component keeps the pod out of the members' Services. */}}
-{{- $labels := dict "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" $name }}
-{{- $tlsSecret := include "stele.tlsSecret" $client -}}
+{{- /* The component keeps the pod out of the members' Services. The network policy of an earlier
+chart admits only these two. */}}
+{{- $labels := dict "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" (eq $.name "backup" | ternary "backup" "resize") -}}
 metadata:
   labels: {{- merge $labels (default dict $hooks.podLabels) (default dict .Values.podLabels) (default dict .Values.commonLabels) | toYaml | nindent 4 }}
   {{- with merge dict (default dict $hooks.podAnnotations) (default dict .Values.podAnnotations) }}
@@ -19,30 +35,25 @@ spec:
   {{- include "stele.podSettings" . | nindent 2 }}
   restartPolicy: Never
   containers:
-    - name: {{ $name }}
+    - name: {{ $.name }}
       {{- include "stele.containerSettings" . | nindent 6 }}
       command:
         - stele
-        {{- range $words }}
+        {{- range $.words }}
         - {{ quote . }}
         {{- end }}
         {{- $endpoints := list }}
         {{- range $ordinal := until (include "stele.replicas" . | int) }}
-        {{- $endpoints = printf "%s://%s-%d.%s.%s:2379" (include "stele.scheme" $client) $fullname $ordinal (include "stele.headless" $root) (include "stele.domain" $root) | append $endpoints }}
+        {{- $endpoints = printf "%s://%s-%d.%s.%s:2379" $access.scheme $fullname $ordinal (include "stele.headless" $root) (include "stele.domain" $root) | append $endpoints }}
         {{- end }}
         - --endpoints={{ join "," $endpoints }}
-        {{- if $tlsSecret }}
-        {{- if or $client.caFilename $client.enableAuthentication }}
-        - --cacert=/etc/stele/client/{{ default "ca.crt" $client.caFilename }}
-        {{- else }}
-        {{- /* The Secret may have no CA, so the job trusts the members' own certificate. */}}
-        - --cacert=/etc/stele/client/{{ $client.certFilename }}
+        {{- if $access.tlsSecret }}
+        - --cacert=/etc/stele/client/{{ $access.ca }}
+        {{- if $access.cert }}
+        - --cert=/etc/stele/client/{{ $access.cert }}
+        - --key=/etc/stele/client/{{ $access.key }}
         {{- end }}
-        {{- if $client.enableAuthentication }}
-        - --cert=/etc/stele/client/{{ $client.certFilename }}
-        - --key=/etc/stele/client/{{ $client.certKeyFilename }}
-        {{- end }}
-        {{- else if $client.secureTransport }}
+        {{- else if eq $access.scheme "https" }}
         - --insecure-skip-tls-verify
         {{- end }}
       env:
@@ -50,13 +61,13 @@ spec:
         - name: CURRENT_REPLICAS
           valueFrom:
             configMapKeyRef: {name: {{ $fullname }}-size, key: replicas, optional: true}
-      {{- if include "stele.hasAuth" . }}
+      {{- if $access.passwordSecret }}
         - {name: STELE_USER, value: root}
         - name: STELE_PASSWORD
           valueFrom:
             secretKeyRef:
-              name: {{ include "stele.passwordSecret" . | quote }}
-              key: {{ include "stele.passwordKey" . | quote }}
+              name: {{ quote $access.passwordSecret }}
+              key: {{ quote $access.passwordKey }}
       {{- end }}
       resources:
         {{- with $hooks.resources }}
@@ -65,12 +76,23 @@ spec:
         requests: {cpu: 10m, memory: 32Mi}
         limits: {cpu: 500m, memory: 256Mi}
         {{- end }}
-      {{- if $tlsSecret }}
+      {{- if or $access.tlsSecret $.nextPassword }}
       volumeMounts:
+        {{- if $access.tlsSecret }}
         - {name: client-tls, mountPath: /etc/stele/client, readOnly: true}
+        {{- end }}
+        {{- if $.nextPassword }}
+        - {name: next, mountPath: /etc/stele/next, readOnly: true}
+        {{- end }}
   volumes:
+    {{- with $access.tlsSecret }}
     - name: client-tls
-      secret: {secretName: {{ quote $tlsSecret }}}
+      secret: {secretName: {{ quote . }}}
+    {{- end }}
+    {{- with $.nextPassword }}
+    - name: next
+      secret: {secretName: {{ quote .name }}, items: [{key: {{ quote .key }}, path: password}]}
+    {{- end }}
       {{- end }}
 {{- end }}
 {{- end -}}

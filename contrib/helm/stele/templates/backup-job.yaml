@@ -7,15 +7,6 @@
 {{- $words = printf "--%s=%v" $flag $value | append $words }}
 {{- end }}
 {{- end }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ include "stele.fullname" . | trunc 56 | trimSuffix "-" }}-backup
-  annotations:
-    helm.sh/hook: post-install,post-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  # It fails until the pods have restarted with the Secret.
-  backoffLimit: 5
-  template: {{- include "stele.clientPod" (list . "backup" $words) | nindent 4 }}
+# It fails until the pods have restarted with the Secret.
+{{ include "stele.job" (dict "root" . "name" "backup" "on" "post-install,post-upgrade" "retries" 5 "words" $words "access" (include "stele.access" . | fromJson)) }}
 {{- end }}

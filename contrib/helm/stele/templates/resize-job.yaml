@@ -5,14 +5,16 @@
 {{- $isKnown := lookup "v1" "Service" .Release.Namespace $fullname }}
 {{- /* An upgrade that keeps the size must also work while the cluster is down, as must one of a StatefulSet that was deleted. */}}
 {{- $keepsSize := or (eq $live $replicas) (and $isKnown (eq $live 0)) }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $fullname | trunc 56 | trimSuffix "-" }}-resize
-  annotations:
-    helm.sh/hook: pre-rollback{{ if not $keepsSize }},pre-upgrade{{ end }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  backoffLimit: 0
-  template: {{- include "stele.clientPod" (list . "resize" (list "cluster" "resize" $replicas)) | nindent 4 }}
+{{- $job := dict "root" . "name" "resize" "words" (list "cluster" "resize" $replicas) }}
+{{- $access := include "stele.access" . }}
+{{- $before := include "stele.liveAccess" . }}
+{{- $events := "pre-rollback" }}
+{{- if and (not $keepsSize) (eq $access $before) }}
+{{- $events = "pre-rollback,pre-upgrade" }}
+{{- else if not $keepsSize }}
+{{ include "stele.job" (merge (dict "on" "pre-upgrade" "access" (fromJson $before)) $job) }}
+---
+{{- $_ := set $job "name" "revert" }}
+{{- end }}
+{{ include "stele.job" (merge (dict "on" $events "access" (fromJson $access)) $job) }}
 {{- end }}
