@@ -8,6 +8,7 @@
 #include "src/server/api/kv.h"
 #include "src/server/api/quota.h"
 #include "src/server/flags/command_line.h"
+#include "src/server/recovery/node_parts.h"
 
 namespace stele::paths {
 namespace {
@@ -33,9 +34,8 @@ OneMember::OneMember(const std::string& dir, const MemberSetup& setup)
     : random_(setup.seed),
       options_(OptionsOf(dir, setup.flags)),
       data_dir_(OpenDataDir(&file_system_, dir)),
-      bootstrapper_(&options_, setup.network, &boot_),
       storage_({&options_, &common_.memory_budget, this, &disk_, data_dir_.get(), &lifecycle_,
-                &boot_, &bootstrapper_},
+                &boot_, [this] { return server::PlanBootstrap(options_); }},
                {.store_failed = MustNotFail, .damaged = MustNotFail, .disk_level = nullptr}) {
   spdlog::set_level(spdlog::level::off);  // the standard output is for results
   MustNotFail(storage_.WatchDisk(/*give_up=*/[] { return true; }));

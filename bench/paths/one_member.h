@@ -14,6 +14,7 @@
 #include "src/server/api/method_rows.h"
 #include "src/server/front/http_routes.h"
 #include "src/server/node/replica.h"
+#include "src/server/peer/peer_network.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/posix_file_system.h"
 #include "src/storage/state_machine/apply_rules.h"
@@ -81,7 +82,6 @@ class OneMember final : public server::Transport, public server::Host, public se
   const std::unique_ptr<server::DataDir> data_dir_;
   server::Lifecycle lifecycle_{this};
   server::BootState boot_{&file_system_, data_dir_.get(), &lifecycle_};
-  server::Bootstrapper bootstrapper_;
   server::MemberStorage storage_;
   std::unique_ptr<server::Replica> replica_;
   std::unique_ptr<server::WatchService> watches_;

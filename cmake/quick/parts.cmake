@@ -9,7 +9,7 @@ stele_cold(stele_archive stele_archive_proto stele_backup_state stele_base
   stele_cluster_proto stele_curl stele_findings stele_text
   stele_enrolment stele_etcd_proto stele_flags stele_follow stele_maintenance stele_member
   stele_membership stele_monitoring stele_pki stele_recovery stele_server_backup stele_text_files
-  steled)
+  stele_start steled)
 stele_split(stele_archive hot audit.cc replay.cc segment_reader.cc)
 stele_split(stele_follow hot forwarded_call.cc forwarder.cc view_waits.cc)
 stele_split(stele_member hot committed_log.cc current_store.cc replay_log.cc)
@@ -17,7 +17,7 @@ stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc clus
   history_methods.cc inspect_methods.cc maintenance.cc member_rules.cc reflection.cc
   setting_methods.cc snapshot.cc)
 stele_split(stele_etcd_data cold etcd_members.cc)
-stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc cluster_search.cc
+stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc pod_watch.cc
   conflict_watch.cc etcd_import.cc following.cc join_port.cc latency_monitor.cc leadership.cc
   listeners.cc maintenance.cc node.cc replacer.cc security.cc service_monitor.cc)
 stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
@@ -57,11 +57,11 @@ stele_joint_unit(streams watch gateway api:auth auth:field_rows)
 stele_joint_unit(node node peer tls gateway:json_transcoder)
 stele_joint_unit(support pki curl text text_files)
 stele_joint_unit(files member archive backup_state etcd_data_cold)
-stele_joint_unit(cluster node_cold node_cold:cluster_search api_cold:auth api_cold:election enrolment
+stele_joint_unit(cluster node_cold node_cold:join_port api_cold:auth api_cold:election enrolment
   follow follow:grpc_source membership peer_cold recovery)
 stele_joint_unit(operations api_cold follow:forwarder maintenance monitoring node_cold:etcd_import
   server_backup tls_cold:self_signed)
-stele_joint_unit(startup flags monitoring:health_checks node_cold:cluster_join tls_cold)
+stele_joint_unit(startup flags start monitoring:health_checks node_cold:cluster_join tls_cold)
 stele_joint_unit(command command checks discovery join_calls records system)
 stele_joint_unit(commands status backup_commands cluster_commands console delivery follow_commands
   history_commands history_plans offline quota_commands service_commands supervisor values)

@@ -661,6 +661,32 @@ tests:
   - eval_time: 40m
     alertname: SteleDataSetAside
     exp_alerts: []
+- name: SteleTaskFailing, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="task-failing"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleTaskFailing
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: "a:2379 has a background task that keeps failing"
+- name: SteleTaskFailing, without
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="task-failing"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleTaskFailing
+    exp_alerts: []
 - name: SteleUnchecked, with its cause
   interval: 1m
   input_series:

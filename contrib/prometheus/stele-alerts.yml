@@ -212,6 +212,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps replaced data that the cluster may lack"
 
+      - alert: SteleTaskFailing
+        expr: max without (kind) (stele_finding{kind="task-failing"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has a background task that keeps failing"
+
       - alert: SteleUnchecked
         expr: max without (kind) (stele_finding{kind="unchecked"}) > 0
         for: 15m

@@ -81,6 +81,11 @@ std::string WithoutLink(const std::string& path) {
   return !error && std::filesystem::is_symlink(path, error) ? target.string() : path;
 }
 
+// What a start that never got any data puts into member/.
+bool IsLeftByWaiting(const std::string& name) {
+  return name == "reserve" || name.starts_with("refused-");
+}
+
 }  // namespace
 
 bool HasEntries(storage::FileSystem* fs, const std::string& dir) {
@@ -213,7 +218,11 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenEmpty(storage::FileSystem*
   }
   if (status.ok()) status = data_dir->Lock();
   if (status.ok()) status = data_dir->CheckIsNew();
-  // CheckIsNew has found it empty, and Remove fails for any other directory.
+  for (const std::string& name :
+       fs->List(data_dir->member()).value_or(std::vector<std::string>())) {
+    if (status.ok() && IsLeftByWaiting(name)) status = fs->Remove(data_dir->member() + "/" + name);
+  }
+  // Remove fails for a directory that is not empty.
   if (status.ok() && fs->Exists(data_dir->member())) status = fs->Remove(data_dir->member());
   if (status.ok() && fs->Exists(data_dir->restoring())) {
     status = fs->RemoveTree(data_dir->restoring());
@@ -263,8 +272,11 @@ absl::Status DataDir::CheckIsNew() const {
   for (const std::string& name : *names) {
     if (name == "LOCK" || name == "restoring") continue;
     // A member that has only waited for a token leaves these.
-    if (name == "fixtures" || (name == "member" && !is_member_apart_ && !HasEntries(fs_, member())))
-      continue;
+    if (name == "fixtures") continue;
+    if (name == "member" && !is_member_apart_) {
+      const auto entries = fs_->List(member());
+      if (entries.ok() && std::ranges::all_of(*entries, IsLeftByWaiting)) continue;
+    }
     return absl::FailedPreconditionError(
         fmt::format("is not empty (it holds {}): move it away, or restore into a new one", name));
   }

@@ -6,8 +6,10 @@
 
 #include "src/member/boot_record.h"
 #include "src/member/data_dir.h"
+#include "src/member/data_origin.h"
 #include "src/member/wal_dir.h"
 #include "src/storage/engine/rocks_options.h"
+#include "src/storage/history/history.h"
 #include "src/storage/log_store.h"
 #include "src/storage/replace_file.h"
 
@@ -18,12 +20,14 @@ namespace {
 // usual.
 constexpr std::uint64_t kSegmentBytes = std::uint64_t{4} << 20U;
 
-absl::StatusOr<raft::EntryId> RewriteStore(Disk* disk, const std::string& dir,
-                                           const NewMember& member) {
+absl::StatusOr<raft::EntryId> RewriteStore(Disk* disk, const std::string& dir, NewMember* member) {
   const auto engine = disk->OpenStore(dir, {});
   if (!engine.ok()) return engine.status();
-  return storage::Refound(engine->get(), member.plan.members, member.jump,
-                          member.forced ? storage::Following::kGoesOn : storage::Following::kEnds);
+  const absl::StatusOr<stelepb::History> parent = storage::ReadHistory(*(*engine)->Snapshot());
+  if (!parent.ok()) return parent.status();
+  member->id_salt = WithParent(member->id_salt, parent->id());
+  return storage::Refound(engine->get(), member->plan.members, member->jump,
+                          member->forced ? storage::Following::kGoesOn : storage::Following::kEnds);
 }
 
 absl::StatusOr<storage::LogEnd> MakeLog(Disk* disk, const std::string& member_dir,
@@ -71,8 +75,8 @@ absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& memb
                               std::string(kFirstStoreName) + "\n");
 }
 
-absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, const NewMember& member) {
-  const absl::StatusOr<raft::EntryId> last = RewriteStore(disk, NewStoreDir(member_dir), member);
+absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, NewMember member) {
+  const absl::StatusOr<raft::EntryId> last = RewriteStore(disk, NewStoreDir(member_dir), &member);
   if (!last.ok()) return last.status();
   stelepb::BootRecord boot;
   boot.set_newly_restored(true);

@@ -29,7 +29,7 @@ absl::Status PutNewStoreInForce(storage::FileSystem* fs, const std::string& memb
 // Makes the rest of `member_dir` (data_dir.h) around the store in NewStoreDir(member_dir), which is
 // changed: log, boot record, pointer. Durable when this returns, but for the directory's own name.
 // After a failure the directory is worthless.
-absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, const NewMember& member);
+absl::Status MakeNewMember(Disk* disk, const std::string& member_dir, NewMember member);
 
 // The same around a store that already has the members and ends at `last`. `boot` has the fields of
 // the boot record that do not follow from `member`.

@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "src/member/data_dir.h"
+#include "src/member/data_origin.h"
 #include "src/member/new_member.h"
 #include "src/member/wal_dir.h"
 #include "src/storage/backup/backup_file.h"
@@ -18,8 +19,6 @@
 
 namespace stele::server {
 namespace {
-
-constexpr char kSaltOfRestore[] = " restored from ";
 
 // Puts the files of a backup into a directory, each durable.
 class Unpacker final : public storage::BackupSink {
@@ -60,8 +59,8 @@ class Unpacker final : public storage::BackupSink {
 
 // What tells this cluster from that of the backup, and from those of other backups.
 std::string SaltOf(const std::string& hash, const storage::RevisionJump& jump) {
-  return absl::StrCat(kSaltOfRestore, absl::BytesToHexString(hash), " +", jump.by,
-                      jump.compact ? " compacted" : "");
+  return SaltOfRestore(
+      absl::StrCat(absl::BytesToHexString(hash), " +", jump.by, jump.compact ? " compacted" : ""));
 }
 
 absl::StatusOr<FilledStore> Unpack(storage::FileSystem* fs, const RestoreRequest& request,
@@ -125,12 +124,6 @@ absl::StatusOr<RestoredMember> Restore(
 }
 
 }  // namespace
-
-bool IsSaltOfRestore(const std::string& id_salt) { return id_salt.starts_with(kSaltOfRestore); }
-
-bool IsNewlyRestoredAlone(const stelepb::BootRecord& boot) {
-  return boot.newly_restored() && IsSaltOfRestore(boot.id_salt()) && boot.founders_size() == 1;
-}
 
 absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved) {

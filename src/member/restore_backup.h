@@ -14,12 +14,6 @@
 
 namespace stele::server {
 
-// Whether a cluster with this BootRecord.id_salt was restored from a backup.
-bool IsSaltOfRestore(const std::string& id_salt);
-
-// Whether the member was restored as the only one of its cluster, and has not served yet.
-bool IsNewlyRestoredAlone(const stelepb::BootRecord& boot);
-
 struct RestoreRequest {
   std::string backup;        // the file: ours, or a snapshot of etcd
   std::string data_dir;      // new or empty

@@ -24,7 +24,6 @@
 #include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/srv_discovery.h"
-#include "src/server/node/cluster_search.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/node/node.h"
 #include "src/server/recovery/etcd_origin.h"
@@ -33,6 +32,7 @@
 #include "src/server/runtime/open_files.h"
 #include "src/server/runtime/service_notify.h"
 #include "src/server/runtime/service_report.h"
+#include "src/server/runtime/system_host.h"
 
 // Read by jemalloc before main(). What a burst of work took goes back to the system a second later,
 // even if nothing happens any more: without a thread of its own, jemalloc gives back only while it
@@ -180,21 +180,28 @@ absl::Status TakeOverFromEtcd(stele::server::Options* options) {
   return stele::server::DataDir::Open(&fs, options->data_dir).status();
 }
 
-// For a member that finds its cluster by itself. Null unless it manages its certificates.
-absl::StatusOr<std::unique_ptr<stele::server::MemberPki>> JoinByItself(
-    stele::server::Options* options) {
+struct Configuration {
+  stele::server::Options options;
+  std::unique_ptr<stele::server::MemberPki> pki;  // null unless the member manages its certificates
+};
+
+// Completes the flags with the paths, addresses and certificates that follow from the disk and from
+// DNS. None of this tells the member whether to found or to join.
+absl::StatusOr<Configuration> Configure(stele::server::Options options, stele::server::Host* host) {
+  absl::Status status = TakeOverFromEtcd(&options);
+  if (status.ok()) status = stele::server::DiscoverMembers(&options, kDiscoveryTimeout, StopAsked);
+  if (!status.ok()) return status;
+  ResolveOwnPeerUrls(&options);
   const stele::server::BootTimeClock clock;
   stele::server::StartReport report(&clock, stele::server::NotifyServiceManager);
   const auto give_up = [&report] {
     report.Turn("looking for the cluster", false);
     return StopAsked();
   };
-  static stele::server::SystemHost host;
   auto pki = stele::server::StartSecurely(
-      options, {stele::server::CheckAddresses, give_up, stele::server::NoHttpRoutes(), &host});
-  if (!pki.ok() || (*pki == nullptr && options->replicas == 0)) return pki;
-  if (absl::Status found = stele::server::FindCluster(options, give_up); !found.ok()) return found;
-  return pki;
+      &options, {stele::server::CheckAddresses, give_up, stele::server::NoHttpRoutes(), host});
+  if (!pki.ok()) return pki.status();
+  return Configuration{std::move(options), *std::move(pki)};
 }
 
 int ReportImport(const stele::server::CommandLine& command_line) {
@@ -290,9 +297,8 @@ int main(int argc, char** argv) {
   if (command_line->outcome == stele::server::CommandLineOutcome::kCheckImport) {
     return ReportImport(*command_line);
   }
-  stele::server::Options& options = command_line->options;
   // Only a start by the operator or the supervisor forces a new cluster again.
-  if (TakeRestartMark()) options.force_new_cluster_at_every_start = false;
+  if (TakeRestartMark()) command_line->options.force_new_cluster_at_every_start = false;
   umask(077);
   stele::server::RaiseOpenFileLimit();
   std::signal(SIGPIPE, SIG_IGN);
@@ -300,28 +306,22 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread; main waits for them
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
-  absl::Status taken_over = stele::server::ListPods(&options);
-  if (taken_over.ok()) taken_over = TakeOverFromEtcd(&options);
-  if (absl::IsCancelled(taken_over)) DieOf(PendingStopSignal());
-  if (!taken_over.ok()) return FailToStart(Describe(options, taken_over));
-  // Only now that signals wait: the resolver may take its time.
-  if (absl::Status status = stele::server::DiscoverMembers(&options, kDiscoveryTimeout, StopAsked);
-      !status.ok()) {
-    if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
-    return FailToStart(std::string(status.message()));
-  }
-  ResolveOwnPeerUrls(&options);
-  const auto pki = JoinByItself(&options);
-  if (absl::IsCancelled(pki.status())) DieOf(PendingStopSignal());
-  if (!pki.ok()) return FailToStart(Describe(options, pki.status()));
-  stele::server::Node node(&options, pki->get());
+  static stele::server::SystemHost host;
+  // Only now that signals wait: an import and the resolver may take their time.
+  const absl::StatusOr<Configuration> configured = Configure(command_line->options, &host);
+  if (absl::IsCancelled(configured.status())) DieOf(PendingStopSignal());
+  if (!configured.ok()) return FailToStart(Describe(command_line->options, configured.status()));
+  const stele::server::Options& options = configured->options;
+  stele::server::Node node(&options, &host, configured->pki.get());
   node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
   static Replacement replacement(argv);
   node.lifecycle().set_start_over([] { replacement.Ask(); });
   const stele::server::BootTimeClock clock;
   stele::server::StartReport start_report(&clock, stele::server::NotifyServiceManager);
-  const auto stop_start = [&start_report] {
-    start_report.Turn("opening the data directory", false);
+  const bool searches = (options.replicas > 0 || options.manages_certificates) &&
+                        !stele::server::DataDir::IsBootstrapped(options.data_dir);
+  const auto stop_start = [&start_report, searches] {
+    start_report.Turn(searches ? "looking for the cluster" : "opening the data directory", false);
     return StopAsked();
   };
   if (absl::Status status = node.Start(stop_start); !status.ok()) {

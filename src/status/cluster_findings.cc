@@ -215,6 +215,10 @@ class Findings {
       Add("history-conflict", name, name + " has refused a member with a different history",
           "its log names the command; " + read_log);
     }
+    for (const std::string& error : report.failing_tasks()) {
+      Add("task-failing", name, absl::StrCat(name, ": ", text::Printable(error)),
+          "remove that cause; the member tries again by itself");
+    }
     if (report.set_aside_directories() > 0) {
       Add("set-aside", name, name + " keeps data that a repair has set aside",
           "its log names the directory; save it with: stele snapshot save --data-dir DIR FILE, "

@@ -63,6 +63,7 @@ inline constexpr auto kKinds = std::to_array<KindRow>({
     {"slow-network", KindRow::kNote, KindRow::kClient},
     {"slow-watchers", KindRow::kNote, KindRow::kMember},
     {"set-aside", KindRow::kNote, KindRow::kMember},
+    {"task-failing", KindRow::kNote, KindRow::kMember},
     {"quota-refusing", KindRow::kNote, KindRow::kMember},
     {"certificate-ageing", KindRow::kNote, KindRow::kMember},
     {"client-certificates", KindRow::kNote, KindRow::kMember},

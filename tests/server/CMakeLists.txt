@@ -39,8 +39,8 @@ stele_test(stele_server_disk_test
 stele_unity_group(maintenance/scrub_test.cc)
 # Spares, the cluster's own certificates, and the steps of a switch to a follower.
 stele_test(stele_joining_test
-  SOURCES enrolment/pki_test.cc enrolment/start_plan_test.cc follow/switch_rules_test.cc
+  SOURCES enrolment/pki_test.cc start/start_plan_test.cc follow/switch_rules_test.cc
           follow/source_rules_test.cc membership/spares_test.cc
-  LIBS stele_follow stele_membership)
+  LIBS stele_enrolment stele_follow stele_membership)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -1,4 +1,4 @@
-// The progress of a cluster that adopts managed TLS (docs/internals/secure_start.md). The functions
+// The progress of a cluster that adopts managed TLS (docs/internals/starting.md). The functions
 // that change it block, and can be repeated after an error.
 #pragma once
 

@@ -2,9 +2,7 @@
 
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "src/base/prefix.h"
 #include "src/pki/authorities.h"
 #include "src/server/enrolment/join_service.h"
@@ -17,8 +15,6 @@ namespace stele::server {
 namespace {
 
 constexpr absl::Duration kJoinCallTimeout = absl::Seconds(8);
-// Part of the protocol.
-constexpr char kHostIsEmpty[] = "this host has no data, and waits for a token";
 
 }  // namespace
 
@@ -39,23 +35,21 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
   return response;
 }
 
-Greetings GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own) {
-  std::vector<std::string> failures;
+Survey GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own) {
+  Survey survey;
   for (const std::string& address : addresses) {
     const auto greeting = AskJoinPort(pki::ParseAddress(address)->JoinUrl(), "", {});
     if (greeting.ok()) {
       const stelepb::Authorities& theirs = greeting->authorities();
       const bool is_same =
           own.has_current() && pki::IdOf(theirs.current()) == pki::IdOf(own.current());
-      return {is_same ? OtherHosts::kSameCluster : OtherHosts::kOtherCluster,
+      return {is_same ? PeerAnswer::kOwnCluster : PeerAnswer::kOtherCluster,
               absl::StrCat(address, " is a member of cluster ", absl::Hex(theirs.cluster_id()))};
     }
-    if (!absl::EndsWith(greeting.status().message(), kHostIsEmpty)) {
-      failures.push_back(absl::StrCat(address, " does not answer: ", greeting.status().message()));
-    }
+    survey.AddFailure(Prefix(address + " does not answer: ", greeting.status()));
   }
-  if (failures.empty()) return {OtherHosts::kAllEmpty, "the other hosts have no data"};
-  return {OtherHosts::kSilent, absl::StrJoin(failures, "; ")};
+  if (survey.answer == PeerAnswer::kEmpty) survey.details = "the other hosts have no data";
+  return survey;
 }
 
 FrontOptions JoinFrontOptions(const std::string& listen_address, std::shared_ptr<StreamLayer> tls) {

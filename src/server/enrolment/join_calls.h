@@ -8,8 +8,8 @@
 #include "absl/status/statusor.h"
 #include "proto/cluster.pb.h"
 #include "src/server/api/method_rows.h"
-#include "src/server/enrolment/start_plan.h"
 #include "src/server/front/front.h"
+#include "src/server/start/peer_survey.h"
 
 namespace stele::server {
 
@@ -18,13 +18,8 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
                                                   const std::string& ca_file,
                                                   const stelepb::JoinRequest& request);
 
-struct Greetings {
-  OtherHosts others = OtherHosts::kSilent;
-  std::string details;  // for the log
-};
-
 // Greets each of the valid `addresses`. The answers are not authenticated.
-Greetings GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own);
+Survey GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own);
 
 // The limits of a port to which anybody may connect.
 FrontOptions JoinFrontOptions(const std::string& listen_address, std::shared_ptr<StreamLayer> tls);

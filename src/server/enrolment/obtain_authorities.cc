@@ -11,11 +11,12 @@
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/prefix.h"
-#include "src/member/restore_backup.h"
+#include "src/member/data_origin.h"
 #include "src/pki/authorities.h"
 #include "src/pki/join_client.h"
 #include "src/pki/private_file.h"
 #include "src/server/enrolment/join_calls.h"
+#include "src/server/start/obstacle.h"
 
 namespace stele::server {
 namespace {
@@ -66,7 +67,7 @@ class AuthoritySearch {
   bool BelongsWithOthers() const {
     const stelepb::BootRecord boot = BootRecordIn(options_.data_dir);
     return state_.belongs_with_others() || !state_.peer_urls().empty() || boot.members_size() > 1 ||
-           (!boot.id_salt().empty() && !is_restored_) ||
+           (DataOrigin::Of(boot).IsDerived() && !is_restored_) ||
            pki::ReadPrivateFile(pki_ + kUsedTokenName).ok();
   }
 
@@ -94,31 +95,33 @@ class AuthoritySearch {
                         .has_authorities = state_.has_authorities(),
                         .has_data = *has_data,
                         .has_data_beside = !beside.empty()};
-    Greetings greetings;
+    Survey greetings = {PeerAnswer::kSilent};
     if (!facts.has_token && (facts.has_init || facts.has_authorities)) {
       greetings = GreetHosts(others_, is_restored_ ? stelepb::Authorities() : state_.authorities());
     }
-    facts.others = greetings.others;
-    switch (PlanStart(facts)) {
-      case StartStep::kEnrol:
-        return EnrolFirstTime(*has_data);
-      case StartStep::kRunOwnCluster:
-        state_.set_belongs_with_others(facts.others != OtherHosts::kSilent);
-        return facts.has_authorities ? absl::OkStatus() : MakeAuthorities();
-      case StartStep::kWait:
-        if (is_first_ && facts.others == OtherHosts::kAllEmpty) return WaitBecauseOf(beside);
-        return Wait(*has_data, greetings);
-      case StartStep::kRefuse:
-        break;
+    storage::PosixFileSystem fs;
+    const RefusalRecord record(&fs, options_.data_dir + "/member", PeerAnswer::kOtherCluster,
+                               {BootRecordIn(options_.data_dir).cluster_id(), {}});
+    facts.recorded = record.Read().answer;
+    facts.others = greetings.answer;
+    const StartPlan plan = PlanStart(facts);
+    if (plan.step == StartStep::kEnrol) return EnrolFirstTime(*has_data);
+    if (plan.obstacle == StartObstacle::kNone) {
+      state_.set_belongs_with_others(facts.others != PeerAnswer::kSilent);
+      return facts.has_authorities ? absl::OkStatus() : MakeAuthorities();
     }
-    if (!facts.has_authorities) return token_.status();
-    return absl::FailedPreconditionError(fmt::format(
-        "--join: {} has a single-member cluster of its own, and {}. To join, give "
-        "--join-token-file with a token from `stele member invite`; to keep it, remove --join",
-        options_.data_dir, greetings.details));
+    if (plan.obstacle == StartObstacle::kNoToken) {
+      return plan.step == StartStep::kWait ? Wait(*has_data, greetings) : token_.status();
+    }
+    if (plan.step == StartStep::kWait) {
+      return absl::UnavailableError(Explain(plan.obstacle, beside, options_));
+    }
+    record.Write(greetings);
+    greetings.Add(record.Read());
+    return absl::FailedPreconditionError(Explain(plan.obstacle, greetings.details, options_));
   }
 
-  absl::Status Wait(bool has_data, const Greetings& greetings) {
+  absl::Status Wait(bool has_data, const Survey& greetings) {
     // Two hosts that each list themselves first must not take each other for empty.
     if (!is_first_ && !has_data && empty_port_ == nullptr) {
       empty_port_ = std::make_unique<EmptyHostPort>();
@@ -127,9 +130,8 @@ class AuthoritySearch {
                              options_.data_dir + "/fixtures/join", start_.no_routes);
       if (!status.ok()) return absl::FailedPreconditionError(status.message());
     }
-    std::string text = fmt::format("{}. Waiting for a token from `stele member invite` in {}",
-                                   greetings.details, TokenPlace());
-    if (greetings.others != OtherHosts::kOtherCluster) {
+    std::string text = Explain(StartObstacle::kNoToken, greetings.details, options_);
+    if (greetings.answer != PeerAnswer::kOtherCluster) {
       text += fmt::format(
           ". {} starts a new cluster once all other hosts answer that they have no data and no "
           "token",
@@ -142,19 +144,6 @@ class AuthoritySearch {
           "the others, and take lost hosts out of the list";
     }
     return absl::UnavailableError(text);
-  }
-
-  absl::Status WaitBecauseOf(const std::string& data_beside) const {
-    return absl::UnavailableError(fmt::format(
-        "no new cluster is started, because {0} has a member's data while {1} has none. To serve "
-        "that data or a backup, stop this member and put it in place of {1}. To start an empty "
-        "cluster, move {0} to another parent directory",
-        data_beside, options_.data_dir));
-  }
-
-  std::string TokenPlace() const {
-    return options_.join_token_file.empty() ? "--join-token-file, which is not given"
-                                            : options_.join_token_file;
   }
 
   absl::Status MakeAuthorities() {
@@ -187,12 +176,13 @@ class AuthoritySearch {
     if (absl::IsUnavailable(status)) {
       return absl::UnavailableError(absl::StrCat(
           status.message(), "; retrying. That member must run, and have --init or --join",
-          options_.init ? ". If the token's cluster is gone, remove " + TokenPlace() : ""));
+          options_.init ? ". If the token's cluster is gone, remove " + options_.join_token_file
+                        : ""));
     }
     // With the flags of all hosts, a wiped one still has the token of its first start.
     if (options_.init && !is_of_other_cluster_) {
-      return absl::UnavailableError(
-          absl::StrCat(status.message(), ". Waiting for a valid token in ", TokenPlace()));
+      return absl::UnavailableError(absl::StrCat(
+          status.message(), ". Waiting for a valid token in ", options_.join_token_file));
     }
     return token_.ok() ? Prefix("--join: ", status) : status;
   }
@@ -257,7 +247,7 @@ class AuthoritySearch {
   UsedDirectory& directory_;
   stelepb::Enrolment& state_;
   const std::string pki_ = PkiDirectory(options_.data_dir);
-  const bool is_restored_ = IsNewlyRestoredAlone(BootRecordIn(options_.data_dir));
+  const bool is_restored_ = DataOrigin::Of(BootRecordIn(options_.data_dir)).IsNewlyRestoredAlone();
   std::vector<std::string> others_;  // the addresses of --join but this host's
   bool is_first_ = false;
   absl::StatusOr<pki::Token> token_ =

@@ -1,5 +1,5 @@
 // Settles whose CAs a member with --init or --join uses: new ones, those that a token leads to, or
-// those that it has (docs/internals/secure_start.md).
+// those that it has (docs/internals/starting.md).
 #pragma once
 
 #include "absl/status/status.h"

@@ -87,9 +87,9 @@ absl::Status Protection::PrepareAuth(const storage::ReadView& view) const {
   // During an adoption, members without the CAs still serve the former clients.
   const bool is_postponed = !has_password && IsAdopting(around_.pki->state());
   const bool has_copied_pki =
-      around_.pki != nullptr && !around_.is_forced &&
+      around_.pki != nullptr && !around_.origin.keeps_force_flag &&
       around_.pki->state().authorities().cluster_id() != replica.facts->cluster_id();
-  const bool is_newly_asked = HasNewAuthorities() || around_.is_newly_restored || ran_open ||
+  const bool is_newly_asked = HasNewAuthorities() || around_.origin.IsNewlyRestored() || ran_open ||
                               ((has_password || has_copied_pki) && !IsAuthDecided(view));
   absl::Status status;
   if (is_newly_asked && !is_postponed) status = EnableAuth(replica, around_.root_password_hash);

@@ -1,5 +1,5 @@
 // Puts the protection that a member's flags ask for in force before it serves clients, and reports
-// a cluster that lacks it (docs/internals/secure_start.md).
+// a cluster that lacks it (docs/internals/starting.md).
 #pragma once
 
 #include <functional>
@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "src/member/data_origin.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/replication/blocking_replica.h"
 #include "src/server/runtime/repeating_task.h"
@@ -24,8 +25,7 @@ class Protection {
     BlockingReplica replica;
     MemberPki* pki;                  // null unless the member manages its certificates
     std::string root_password_hash;  // empty without --initial-root-password-file
-    bool is_newly_restored;
-    bool is_forced;  // by --force-new-cluster
+    DataOrigin origin;
     std::function<void()> close_former_transport;
   };
 

@@ -216,11 +216,16 @@ void SetCluster(const stelepb::Enrolment& state, Options* options) {
         "until all members have adopted managed TLS, this one needs --adopt and its former flags "
         "to reach the others");
   }
-  std::vector<std::string> peer_urls;
-  if (!state.is_founding()) peer_urls = options->join_peer_urls;
-  peer_urls.insert(peer_urls.end(), state.peer_urls().begin(), state.peer_urls().end());
-  ListKnownMembers(peer_urls, options);
-  options->initial_cluster_state = state.is_founding() ? "new" : "existing";
+  std::set<std::string> urls(state.peer_urls().begin(), state.peer_urls().end());
+  if (!state.is_founding()) {
+    urls.insert(options->join_peer_urls.begin(), options->join_peer_urls.end());
+  }
+  std::vector<std::string> own = options->initial_advertise_peer_urls;
+  std::ranges::sort(own);
+  options->initial_members = {{options->name, own}};
+  for (const std::string& url : urls) {
+    if (std::ranges::count(own, url) == 0) options->initial_members.push_back({"", {url}});
+  }
   options->initial_cluster_token = pki::IdOf(state.authorities().current());
 }
 
@@ -263,15 +268,6 @@ absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
 
 std::string JoinListenAddress(const pki::Address& address) {
   return ParseUrl(ListenAddressOf(address).JoinUrl())->HostPort();
-}
-
-void ListKnownMembers(const std::vector<std::string>& peer_urls, Options* options) {
-  std::vector<std::string> own = options->initial_advertise_peer_urls;
-  std::ranges::sort(own);
-  options->initial_members = {{options->name, own}};
-  for (const std::string& url : std::set(peer_urls.begin(), peer_urls.end())) {
-    if (std::ranges::count(own, url) == 0) options->initial_members.push_back({"", {url}});
-  }
 }
 
 }  // namespace stele::server

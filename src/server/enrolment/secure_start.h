@@ -23,14 +23,11 @@ struct SecureStart {
 };
 
 // Null for a member that does not manage its certificates. Otherwise `options` gets the URLs, the
-// TLS files and the known members; initial_cluster_state is "new" only for the cluster's founder.
+// TLS files and the known members.
 absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
                                                          const SecureStart& start);
 
 // HOST:PORT of the join port.
 std::string JoinListenAddress(const pki::Address& address);
-
-// Sets initial_members to this member and one unnamed member for each of `peer_urls`.
-void ListKnownMembers(const std::vector<std::string>& peer_urls, Options* options);
 
 }  // namespace stele::server

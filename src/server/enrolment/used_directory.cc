@@ -10,6 +10,7 @@
 #include "src/member/offline_backup.h"
 #include "src/member/set_aside.h"
 #include "src/server/enrolment/member_pki.h"
+#include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
 
@@ -22,8 +23,7 @@ stelepb::BootRecord BootRecordIn(const std::string& data_dir) {
 
 bool LacksMemberData(const std::string& data_dir) {
   storage::PosixFileSystem fs;
-  return !HasEntries(&fs, data_dir + "/member/wal") && !fs.Exists(data_dir + "/member/store") &&
-         !BootRecordIn(data_dir).has_repair();
+  return LacksMemberData(&fs, data_dir);
 }
 
 std::string DataBeside(const std::string& data_dir) {

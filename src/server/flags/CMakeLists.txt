@@ -1,9 +1,9 @@
 # The command line, the environment and the configuration file.
 stele_library(stele_flags
   SOURCES command_line.cc command_words.cc config_file.cc environment.cc feature_gates.cc
-          flag_table.cc flag_value.cc go_value.cc help_text.cc memory_budget.cc
+          flag_table.cc flag_value.cc go_value.cc help_text.cc memory_budget.cc pod_names.cc
           options.cc rows_clients.cc rows_follow.cc rows_join.cc rows_member.cc rows_observe.cc rows_security.cc rows_storage.cc
           tls_options.cc adjusted_values.cc srv_discovery.cc unknown_keys.cc yaml_text.cc
-  LIBS stele_api stele_maintenance stele_text stele_tls yaml-cpp)
+  LIBS stele_api stele_maintenance stele_pki stele_text stele_tls yaml-cpp)
 stele_unity_group(feature_gates.cc tls_options.cc)
 stele_optimize(1 stele_flags)

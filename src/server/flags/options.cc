@@ -10,6 +10,7 @@
 #include "google/protobuf/stubs/common.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/flags/memory_budget.h"
+#include "src/server/flags/pod_names.h"
 #include "src/server/flags/tls_options.h"
 
 namespace stele::server {
@@ -233,7 +234,7 @@ absl::Status Check(Options* options) {
   if (status.ok()) status = CheckTlsUnlessManaged(*options);
   if (status.ok()) status = CheckInitialCluster(options);
   if (status.ok()) TakePeerUrls(options);
-  return status;
+  return status.ok() ? ListPods(options) : status;
 }
 
 }  // namespace

@@ -51,6 +51,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_disk_level(static_cast<stelepb::ReportResponse::DiskLevel>(values.disk_level));
   report->set_out_of_service(OutageText(values.outage));
   report->set_unconfirmed_checks(values.unconfirmed_checks);
+  for (const std::string& task : values.failing_tasks) report->add_failing_tasks(task);
   report->set_in_quarantine(values.in_repair);
   report->set_history_conflicts(as_signed(values.history_conflicts));
   report->set_set_aside_directories(as_signed(values.set_aside_directories));

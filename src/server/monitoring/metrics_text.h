@@ -82,6 +82,7 @@ struct MetricValues {
   std::vector<etcdserverpb::AlarmMember> alarms;
   std::uint64_t state_checks_agreed = 0;
   std::int64_t unconfirmed_checks = 0;
+  std::vector<std::string> failing_tasks;
   Outage outage = Outage::kNone;
   stelepb::FollowReport follow;
   std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off

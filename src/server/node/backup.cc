@@ -4,6 +4,7 @@
 
 #include "src/archive/sealed_authorities.h"
 #include "src/server/enrolment/member_pki.h"
+#include "src/server/monitoring/metrics_text.h"
 
 namespace stele::server {
 
@@ -24,18 +25,24 @@ Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, const Me
               .hold_bytes = common->memory_budget.cache_bytes(),
               .open_location = std::move(open_location),
               .facts = &member->replica(),
-              .is_forced = member->boot().record().forced(),
+              .is_forced = member->boot().origin().keeps_force_flag,
               .authorities =
                   [pki](const storage::ReadView& view) {
                     return pki == nullptr ? "" : archive::PackAuthorities(pki->state(), view);
                   },
               .source_seen_ms = member->replica().source_seen_ms()} {
   archiver_.OnSettings();
-}
-
-void Backup::Stop() {
-  reader_.Stop();
-  archiver_.Stop();
+  Feature feature;
+  feature.settings_changed = [this] { archiver_.OnSettings(); };
+  feature.report = [this](MetricValues* values) {
+    values->backup = std::make_shared<stelepb::BackupReport>();
+    archiver_.Report(values->backup.get());
+  };
+  feature.stop = [this] {
+    reader_.Stop();
+    archiver_.Stop();
+  };
+  member->Attach(std::move(feature));
 }
 
 }  // namespace stele::server

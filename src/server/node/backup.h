@@ -15,10 +15,7 @@ class Backup {
   Backup(const Common* common, Disk* disk, ClusterMember* member, const MemberPki* pki,
          OpenLocation open_location = archive::OpenLocation);
 
-  Archiver& archiver() { return archiver_; }
   ArchiveReader& reader() { return reader_; }
-  // Before the member stops.
-  void Stop();
 
  private:
   const BackupMember member_;

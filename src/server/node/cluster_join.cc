@@ -11,10 +11,8 @@
 #include "src/raft/check.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
-#include "src/server/recovery/successor_check.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
-#include "src/server/runtime/logging.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -44,6 +42,7 @@ ClusterJoin::ClusterJoin(const Surroundings& around)
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
       bootstrapper_(*around.bootstrapper),
+      guard_(*around.guard),
       storage_(*around.storage),
       replica_(*around.replica),
       peers_(*around.peers),
@@ -64,7 +63,7 @@ Admission ClusterJoin::MakeAdmission(absl::Duration patience) const {
     admitted_epoch = std::max(admitted_epoch, member.boot_epoch());
   }
   return Admission({identity_.self, boot.epoch(), at_start.last, replica_.View()->history_id(),
-                    boot.newly_restored(), peers_.KnowsOnlyItself(), admitted_epoch,
+                    !boot_.origin().is_confirmed, peers_.KnowsOnlyItself(), admitted_epoch,
                     boot.outdated(), 4 * ElectionTimeout(options_)},
                    std::move(config), host_.Now(), patience);
 }
@@ -92,12 +91,17 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
 }
 
 absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
-  const SuccessorCheck successor(options_, storage_.advice().member_dir, identity_, network_);
-  if (absl::Status known = successor.Recall(); !known.ok()) return known;
-  if (absl::Status only = bootstrapper_.CheckIsOnlyRestore(); !only.ok()) return only;
-  const std::optional<BootstrapPlan> founding = PlanOfNewFounder();
+  const bool founding = replica_.facts().last_index == 0 && bootstrapper_.IsFounder(identity_);
+  if (absl::Status first = founding ? bootstrapper_.AwaitRefusalLifted(give_up) : absl::OkStatus();
+      !first.ok()) {
+    return first;
+  }
   Admission admission = MakeAdmission(
-      founding && founding->members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
+      founding && options_.initial_members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
+  const auto check_others = [&](Quorum without_leader) {
+    if (founding) return absl::OkStatus();
+    return guard_.CheckOthers(admission.knows_leader() ? Quorum::kLeader : without_leader);
+  };
   absl::Status ends_with;
   const absl::Duration began = host_.Now();
   absl::Duration report_at = began + kFirstReportAfter;
@@ -113,16 +117,14 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
       ends_with = conflicts_.ConflictError();
     }
     if (ends_with.ok() && founding && now >= look_at) {
-      ends_with = bootstrapper_.CheckIsFirstStart(*founding);
+      ends_with = bootstrapper_.CheckIsFirstStart();
       look_at = host_.Now() + kFirstReportAfter;
     }
-    if (ends_with.ok() && now >= report_at && !admission.knows_leader()) {
-      ends_with = successor.Search(boot_.members());
-    }
+    if (ends_with.ok() && now >= report_at) ends_with = check_others(Quorum::kNone);
     if (!ends_with.ok()) return true;
     if (now >= report_at) {
       report_at = now + kReportInterval;
-      ReportWaiting(admission, founding.has_value());
+      ReportWaiting(admission);
       if (now >= began + kReportInterval) spdlog::warn("{}", storage_.advice().NoQuorum());
     }
     // Who says so may be nobody whom this member could ask.
@@ -130,13 +132,13 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
     return now >= removed_until || give_up();
   };
   const Admission::Verdict verdict = SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting);
-  if (ends_with.ok() && verdict == Admission::Verdict::kAdmitted && !admission.knows_leader()) {
-    ends_with = successor.Search(boot_.members());
+  if (ends_with.ok() && verdict == Admission::Verdict::kAdmitted) {
+    ends_with = check_others(Quorum::kMajority);
   }
   return ends_with.ok() ? Conclude(verdict, admission) : ends_with;
 }
 
-void ClusterJoin::ReportWaiting(const Admission& admission, bool is_founding) {
+void ClusterJoin::ReportWaiting(const Admission& admission) const {
   spdlog::info("waiting for other members: {} of {} voters have responded, including this one",
                admission.voters_satisfied(), admission.config().voters.size());
   if (!admission.cause().empty()) {
@@ -144,7 +146,6 @@ void ClusterJoin::ReportWaiting(const Admission& admission, bool is_founding) {
         "data directory {}: {}. Waiting for a leader that replaces this member, or for all voters",
         options_.data_dir, admission.cause());
   }
-  if (!is_founding) TellOtherClusters();
 }
 
 absl::Status ClusterJoin::Conclude(Admission::Verdict verdict, const Admission& admission) {
@@ -177,38 +178,12 @@ absl::Status ClusterJoin::Conclude(Admission::Verdict verdict, const Admission& 
   STELE_CHECK(false);
 }
 
-// The plan of a founder that has not yet heard of anybody: the others may all have been away when
-// it made sure that it was one.
-std::optional<BootstrapPlan> ClusterJoin::PlanOfNewFounder() const {
-  if (options_.initial_cluster_state == "existing" || replica_.facts().last_index != 0) {
-    return std::nullopt;
-  }
-  BootstrapPlan plan = PlanBootstrap(options_);
-  const bool is_of_flags =
-      plan.identity.cluster_id == identity_.cluster_id && plan.identity.self == identity_.self;
-  return is_of_flags ? std::optional(std::move(plan)) : std::nullopt;
-}
-
-// Waiting does not help when the others went on without this member, or began anew.
-void ClusterJoin::TellOtherClusters() {
-  for (const std::string& url : UrlsOfOthers(boot_.members(), identity_.self)) {
-    const auto list = ListOfOtherCluster(url, network_, identity_.cluster_id);
-    if (!list) continue;
-    spdlog::warn(
-        "{}: the member at {} belongs to another cluster, {:x}, at revision {}, and this member is "
-        "at revision {}. {}",
-        kClusterIdMismatch, url, list->cluster_id(),
-        list->has_history() ? fmt::to_string(list->history().revision()) : "unknown",
-        replica_.View()->current_revision(), storage_.advice().KeepOrJoin());
-  }
-}
-
 // The others say that this member was removed. If it never met them, that is the founder with
 // its URLs; since then another member may have had them, whose data is what is missing here.
 absl::Status ClusterJoin::FindFormerSelf(std::vector<stelepb::MemberRecord> members) {
   lifecycle_.set_removed(true);
   const bool has_met_them = replica_.facts().last_index != 0 && !peers_.KnowsOnlyItself();
-  if (has_met_them && !boot_.record().newly_restored()) return MemberRemovedError();
+  if (has_met_them && boot_.origin().is_confirmed) return MemberRemovedError();
   if (members.empty()) {
     const std::vector<std::string> urls = UrlsOfOthers(boot_.members(), identity_.self);
     const absl::StatusOr<stelepb::MemberList> list = FetchMembers(urls, network_, kListTimeout);

@@ -16,7 +16,8 @@
 #include "src/server/node/peers.h"
 #include "src/server/node/replica.h"
 #include "src/server/peer/admission.h"
-#include "src/server/recovery/bootstrapper.h"
+#include "src/server/start/bootstrapper.h"
+#include "src/server/start/data_guard.h"
 
 namespace stele::server {
 
@@ -29,6 +30,7 @@ class ClusterJoin {
     Lifecycle* lifecycle;
     BootState* boot;
     Bootstrapper* bootstrapper;
+    const DataGuard* guard;
     const MemberStorage* storage;
     Replica* replica;
     Peers* peers;
@@ -53,10 +55,8 @@ class ClusterJoin {
  private:
   Admission MakeAdmission(absl::Duration patience) const;
   AdmissionSurroundings WayToOthers() const;
-  void ReportWaiting(const Admission& admission, bool is_founding);
+  void ReportWaiting(const Admission& admission) const;
   absl::Status Conclude(Admission::Verdict verdict, const Admission& admission);
-  std::optional<BootstrapPlan> PlanOfNewFounder() const;
-  void TellOtherClusters();
   absl::Status FindFormerSelf(std::vector<stelepb::MemberRecord> members);
   absl::Status OtherLifeError() const;
   bool IsAnnounced() const;
@@ -68,6 +68,7 @@ class ClusterJoin {
   Lifecycle& lifecycle_;
   BootState& boot_;
   Bootstrapper& bootstrapper_;
+  const DataGuard& guard_;
   const MemberStorage& storage_;
   Replica& replica_;
   Peers& peers_;

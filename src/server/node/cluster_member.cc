@@ -19,18 +19,27 @@ constexpr int kAdviceEverySeconds = 600;
 ClusterMember::ClusterMember(Surroundings around)
     : around_(std::move(around)),
       lifecycle_(*around_.lifecycle),
+      network_(&around_.common->options, around_.network),
       boot_(around_.disk->files(), around_.data_dir, &lifecycle_),
-      bootstrapper_(&around_.common->options, around_.network, &boot_),
+      start_{around_.common->options,
+             DiscoveryOf(around_.common->options, around_.is_founding),
+             &around_.common->host,
+             around_.disk->files(),
+             around_.data_dir,
+             &network_,
+             &boot_,
+             around_.open_peer_port},
       storage_({&around_.common->options, &around_.common->memory_budget, &around_.common->host,
-                around_.disk, around_.data_dir, &lifecycle_, &boot_, &bootstrapper_},
+                around_.disk, around_.data_dir, &lifecycle_, &boot_,
+                [this] { return bootstrapper_.Begin(give_up_); }},
                StorageOutputs()),
-      threads_(&around_.common->host, &around_.network->loop()) {
+      threads_(&around_.common->host, &network_.loop()) {
   const auto step_down = [this] {
     if (replica_->facts().is_leader) leadership_->LetAnotherLead("damaged");
   };
   repair_ = std::make_unique<Repair>(
-      Repair::Surroundings{&around_.common->options, &around_.common->host, around_.network,
-                           &lifecycle_, &boot_, &storage_, step_down});
+      Repair::Surroundings{&around_.common->options, &around_.common->host, &network_, &lifecycle_,
+                           &boot_, &storage_, step_down});
 }
 
 MemberStorage::Outputs ClusterMember::StorageOutputs() {
@@ -44,28 +53,26 @@ MemberStorage::Outputs ClusterMember::StorageOutputs() {
 }
 
 absl::Status ClusterMember::Recover(const std::function<bool()>& give_up) {
+  give_up_ = give_up;
   absl::Status status = storage_.WatchDisk(give_up);
-  if (status.ok()) status = repair_->RecoverOrHeal(give_up);
-  if (status.ok() && around_.common->options.force_new_cluster) {
-    status = storage_.ForceNewCluster(give_up);
-  }
-  if (!status.ok()) return status;
-  const Options& options = around_.common->options;
-  status = CheckIsNoCopy(options, boot_.members(), storage_.identity(), around_.network);
-  if (!status.ok()) {
-    return absl::FailedPreconditionError(fmt::format("data directory {}: {}. {}", options.data_dir,
-                                                     std::string(status.message()),
-                                                     storage_.advice().JoinOrRestore()));
-  }
-  MakeParts();
-  return absl::OkStatus();
+  const bool forces = status.ok() && guard_.Forces();
+  if (status.ok()) status = repair_->RecoverOrHeal(forces, give_up);
+  if (status.ok() && forces) status = storage_.ForceNewCluster(give_up);
+  if (status.ok()) status = guard_.CheckOwnData();
+  if (status.ok()) MakeParts();
+  return status;
+}
+
+BlockingReplica ClusterMember::blocking_replica() const {
+  return {replica_.get(), &replica_->reads(), &replica_->proposals(), &peers_->membership(),
+          &around_.common->host};
 }
 
 void ClusterMember::MakeParts() {
   const Common* const common = around_.common;
   replica_ = std::make_unique<Replica>(common, &storage_);
   peers_ = std::make_unique<Peers>(Peers::Surroundings{
-      common, around_.network, &lifecycle_, &boot_, &storage_, &threads_, replica_.get(),
+      common, &network_, &lifecycle_, &boot_, &storage_, &threads_, replica_.get(),
       [this] { lifecycle_.StopWith(conflicts_->ConflictError()); }});
   PeerTransport* const transport = &peers_->transport();
   replica_->Connect(transport, transport, ReplicaOutputs());
@@ -81,7 +88,7 @@ void ClusterMember::MakeParts() {
   replacer_ = std::make_unique<Replacer>(common, &threads_.peer_loop(), replica_.get(),
                                          &peers_->membership());
   join_ = std::make_unique<ClusterJoin>(ClusterJoin::Surroundings{
-      common, around_.network, &lifecycle_, &boot_, &bootstrapper_, &storage_, replica_.get(),
+      common, &network_, &lifecycle_, &boot_, &bootstrapper_, &guard_, &storage_, replica_.get(),
       peers_.get(), conflicts_.get(), leadership_.get()});
   peers_->MakeMethods(&maintenance_->state_watch());
   AttachThreads();
@@ -96,13 +103,15 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
     if (!output->state_checks.empty()) {
       maintenance_->state_watch().OnChecks(std::move(output->state_checks));
     }
-    around_.applied(*output);
+    Tell(&Feature::applied, *output);
+    if (output->settings_changed) Tell(&Feature::settings_changed);
   };
   outputs.store_replaced = [this] {
     peers_->OnMembersChanged();
     OnSettingsChanged();
     maintenance_->TellAlarms();
-    around_.store_replaced();
+    Tell(&Feature::store_replaced);
+    Tell(&Feature::settings_changed);
   };
   outputs.compacted = [this] { maintenance_->ReclaimIfDue(); };
   outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
@@ -178,6 +187,10 @@ absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
   threads_.peer_loop().Post([this] { EverySecond(); });
   peers_->link_monitor().Start();
   maintenance_->Start();
+  if (start_.discovery == Discovery::kPods) {
+    pod_watch_ = std::make_unique<PodWatch>(PodWatch::Surroundings{
+        &start_.options, blocking_replica(), peers_.get(), &guard_, &lifecycle_});
+  }
   return absl::OkStatus();
 }
 
@@ -186,7 +199,25 @@ absl::Status ClusterMember::AwaitReady(const std::function<bool()>& give_up) {
   if (status.ok()) status = join_->AwaitVote(give_up);
   if (status.ok()) status = join_->AwaitApplyOutputs(give_up);
   if (status.ok()) service_->Start();
-  return status.ok() ? repair_->ConcludeRepair() : status;
+  if (status.ok()) status = repair_->ConcludeRepair();
+  return status.ok() ? PrepareFeatures(give_up) : status;
+}
+
+absl::Status ClusterMember::PrepareFeatures(const std::function<bool()>& give_up) {
+  for (absl::Status logged;;) {
+    absl::Status status;
+    for (const Feature& feature : features_) {
+      if (!status.ok() || !feature.prepare) continue;
+      status = feature.prepare();
+      if (!status.ok() && feature.is_final && feature.is_final(status)) return status;
+    }
+    if (status.ok()) return status;
+    if (std::exchange(logged, status) != status) {
+      spdlog::warn("cannot set up the cluster: {}; retrying", std::string(status.message()));
+    }
+    if (give_up()) return absl::CancelledError("asked to stop");
+    around_.common->host.Sleep(absl::Milliseconds(200));
+  }
 }
 
 bool ClusterMember::Return(const std::function<bool()>& give_up) {
@@ -194,7 +225,7 @@ bool ClusterMember::Return(const std::function<bool()>& give_up) {
   const bool waits = options.replicas > 0 ||
                      (storage_.store() != nullptr &&
                       ClusterSettings::Read(*storage_.View()).policy.replace_after_ms() > 0);
-  return AskToReturn({&options, &around_.common->host, around_.network, &boot_, waits}, give_up);
+  return AskToReturn({&options, &around_.common->host, &network_, &boot_, waits}, give_up);
 }
 
 std::string ClusterMember::RemovedMessage() const {
@@ -204,6 +235,7 @@ std::string ClusterMember::RemovedMessage() const {
 
 void ClusterMember::Stop(const std::function<void()>& close_client_ports,
                          const std::function<void()>& close_other_ports) {
+  Tell(&Feature::stop);
   *lifecycle_.stopping() = true;
   leadership_->TransferLeadership();
   if (lifecycle_.removed()) {
@@ -213,6 +245,8 @@ void ClusterMember::Stop(const std::function<void()>& close_client_ports,
   }
   replica_->watch_hub().EndAllStreams(StoppedError());
   close_client_ports();
+  Tell(&Feature::drained);
+  pod_watch_.reset();
   replica_->proposals().Shutdown();
   replica_->reads().Shutdown();
   close_other_ports();

@@ -11,14 +11,19 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "src/server/node/cluster_join.h"
 #include "src/server/node/common.h"
 #include "src/server/node/conflict_watch.h"
+#include "src/server/node/feature.h"
 #include "src/server/node/leadership.h"
 #include "src/server/node/maintenance.h"
 #include "src/server/node/peers.h"
+#include "src/server/node/pod_network.h"
+#include "src/server/node/pod_watch.h"
 #include "src/server/node/replacer.h"
 #include "src/server/node/replica.h"
 #include "src/server/node/service_monitor.h"
@@ -36,9 +41,8 @@ class ClusterMember {
     PeerNetwork* network;
     DataDir* data_dir;
     Lifecycle* lifecycle;
-    // On the apply thread, before watches hear of the same change.
-    std::function<void(const storage::ApplyOutput&)> applied;
-    std::function<void()> store_replaced;
+    OpenPeerPort open_peer_port;  // while the member has no data
+    bool is_founding = false;     // see DiscoveryOf
   };
 
   explicit ClusterMember(Surroundings around);
@@ -48,9 +52,11 @@ class ClusterMember {
   // Recovers the WAL and the store and makes all parts. Damaged data is repaired first, which waits
   // for the other members. The owner then serves peers().methods() on the peer port.
   absl::Status Recover(const std::function<bool()>& give_up);
+  // Between Recover and Join. What the hooks use must live until Stop has returned.
+  void Attach(Feature feature) { features_.push_back(std::move(feature)); }
   // Asks the others whether this member's data is the latest it had, and then runs Raft.
   absl::Status Join(const std::function<bool()>& give_up);
-  // Returns when this member is known to a cluster with a leader, and may serve clients.
+  // Returns when this member is known to a cluster with a leader, and its features are prepared.
   absl::Status AwaitReady(const std::function<bool()>& give_up);
   // Hands leadership over and makes everything durable. `close_client_ports` lets running calls
   // finish. REQUIRES: Recover was successful, and this is the first call.
@@ -72,8 +78,17 @@ class ClusterMember {
   ServiceMonitor& service() const { return *service_; }
   Maintenance& maintenance() const { return *maintenance_; }
   const Replacer& replacer() const { return *replacer_; }
+  BlockingReplica blocking_replica() const;
+  void Report(MetricValues* values) const { Tell(&Feature::report, values); }
 
  private:
+  template <class Hook, class... Arguments>
+  void Tell(Hook Feature::*hook, const Arguments&... arguments) const {
+    for (const Feature& feature : features_) {
+      if (feature.*hook) (feature.*hook)(arguments...);
+    }
+  }
+  absl::Status PrepareFeatures(const std::function<bool()>& give_up);
   MemberStorage::Outputs StorageOutputs();
   void MakeParts();
   Replica::Outputs ReplicaOutputs();
@@ -85,10 +100,15 @@ class ClusterMember {
   // A part uses those above it, and is destroyed before them.
   const Surroundings around_;
   Lifecycle& lifecycle_;
+  std::vector<Feature> features_;
+  PodNetwork network_;
   BootState boot_;
-  Bootstrapper bootstrapper_;
+  const StartContext start_;
+  std::function<bool()> give_up_;  // of Recover
+  Bootstrapper bootstrapper_{&start_};
   std::unique_ptr<Repair> repair_;  // the store's threads report to it until the store is closed
   MemberStorage storage_;
+  const DataGuard guard_{&start_, &storage_};
   Threads threads_;
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<Peers> peers_;
@@ -98,6 +118,7 @@ class ClusterMember {
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<Replacer> replacer_;
   std::unique_ptr<ClusterJoin> join_;
+  std::unique_ptr<PodWatch> pod_watch_;
   int leaderless_seconds_ = 0;  // peer loop
 };
 

@@ -20,14 +20,15 @@
 #include "src/member/etcd_dir.h"
 #include "src/member/import_staging.h"
 #include "src/member/wal_dir.h"
+#include "src/server/flags/pod_names.h"
 #include "src/server/node/listeners.h"
 #include "src/server/node/security.h"
 #include "src/server/peer/import_service.h"
 #include "src/server/recovery/advice.h"
-#include "src/server/recovery/bootstrapper.h"
 #include "src/server/recovery/import_check.h"
 #include "src/server/recovery/import_plan.h"
 #include "src/server/recovery/import_survey.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/server/runtime/system_host.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/imported_state.h"
@@ -166,18 +167,14 @@ class MemberImport {
  private:
   void AddUrls(const stelepb::EtcdLog& log) {
     const std::vector<stelepb::MemberRecord> members(log.members().begin(), log.members().end());
-    for (std::string& url : UrlsOfOthers(members, {etcd_.log.member_id()})) {
-      urls_.insert(std::move(url));
+    for (const std::string& url : UrlsOfOthers(members, {etcd_.log.member_id()})) {
+      urls_.insert(CurrentUrl(options_, url));
     }
   }
 
   // For a member that had joined, but had not received an entry.
   void AddUrlsOfFlags() {
-    for (const InitialMember& member : options_.initial_members) {
-      if (member.name != options_.name) {
-        urls_.insert(member.peer_urls.begin(), member.peer_urls.end());
-      }
-    }
+    for (const std::string& url : OtherInitialUrls(options_)) urls_.insert(url);
   }
 
   // None while this member must wait.
@@ -427,13 +424,15 @@ absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
   return status;
 }
 
-absl::Status AwaitEtcdStopped(storage::FileSystem* fs, const std::string& member_dir,
-                              const PeerDialer& dialer, const std::function<bool()>& give_up) {
+absl::Status AwaitEtcdStopped(const Options& options, storage::FileSystem* fs,
+                              const std::string& member_dir, const PeerDialer& dialer,
+                              const std::function<bool()>& give_up) {
   // A missing or corrupt boot record is for the recovery to deal with.
   const stelepb::BootRecord boot =
       ReadBootRecord(fs, member_dir).value_or(std::nullopt).value_or(stelepb::BootRecord());
-  const std::vector<std::string> urls =
+  std::vector<std::string> urls =
       UrlsOfOthers({boot.members().begin(), boot.members().end()}, {boot.member_id()});
+  for (std::string& url : urls) url = CurrentUrl(options, url);
   WaitLog waiting;
   while (!give_up()) {
     const std::vector<std::string> found =

@@ -22,7 +22,8 @@ absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
 
 // Returns when no etcd of this cluster responds at the peer URLs in the boot record of
 // `member_dir`.
-absl::Status AwaitEtcdStopped(storage::FileSystem* fs, const std::string& member_dir,
-                              const PeerDialer& dialer, const std::function<bool()>& give_up);
+absl::Status AwaitEtcdStopped(const Options& options, storage::FileSystem* fs,
+                              const std::string& member_dir, const PeerDialer& dialer,
+                              const std::function<bool()>& give_up);
 
 }  // namespace stele::server

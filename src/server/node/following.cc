@@ -6,6 +6,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/base/url.h"
+#include "src/server/monitoring/metrics_text.h"
 #include "src/server/recovery/node_parts.h"
 
 namespace stele::server {
@@ -21,18 +22,10 @@ bool ServesWithoutCertificate(const Options& options) {
          std::ranges::any_of(options.listen_client_http_urls, is_open);
 }
 
-}  // namespace
-
-BlockingReplica BlockingReplicaOf(const Common& common, const ClusterMember& member) {
-  Replica& replica = member.replica();
-  return {&replica, &replica.reads(), &replica.proposals(), &member.peers().membership(),
-          &common.host};
-}
-
 Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember* member,
                                             Source* source) {
   return {
-      .replica = BlockingReplicaOf(common, *member),
+      .replica = member->blocking_replica(),
       .leases = &member->replica().lease_keeper(),
       .source = source,
       .is_leader = [member] { return member->replica().facts().is_leader.load(); },
@@ -58,6 +51,21 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
       .confirmed_ms = member->replica().source_seen_ms(),
       .is_read_only = common.options.follow_read_only,
       .is_open = ServesWithoutCertificate(common.options) && !common.options.follow_admit_anyone};
+}
+
+}  // namespace
+
+std::unique_ptr<Follower> AttachFollower(const Common& common, ClusterMember* member,
+                                         Source* source) {
+  auto owned = std::make_unique<Follower>(FollowerSurroundings(common, member, source));
+  Follower* const follower = owned.get();
+  member->Attach({.applied = [follower](const auto& output) { follower->OnApplied(output); },
+                  .store_replaced = [follower] { follower->OnPlanChanged(); },
+                  .prepare = [follower] { return follower->Prepare(); },
+                  .is_final = Follower::IsFinal,
+                  .report = [follower](MetricValues* values) { follower->Report(&values->follow); },
+                  .drained = [follower] { follower->Stop(); }});
+  return owned;
 }
 
 }  // namespace stele::server

@@ -23,28 +23,26 @@ constexpr absl::Duration kDrainPatience = absl::Seconds(5);
 
 }  // namespace
 
-Node::Node(const Options* options, MemberPki* pki)
-    : common_{*options, host_}, pki_(pki), security_(&common_) {}
+Node::Node(const Options* options, Host* host, MemberPki* pki)
+    : common_{*options, *host}, pki_(pki), security_(&common_) {}
 
 Node::~Node() { Stop(); }
 
 absl::Status Node::Start(const std::function<bool()>& give_up) {
   absl::Status status = Open();
   if (status.ok() && data_dir_->KeepsEtcdFiles()) {
-    status = AwaitEtcdStopped(&file_system_, data_dir_->member(), *security_.dialer(), give_up);
+    status = AwaitEtcdStopped(common_.options, &file_system_, data_dir_->member(),
+                              *security_.dialer(), give_up);
   }
   if (!status.ok()) return status;
   network_ = std::make_unique<GrpcPeerNetwork>(security_.dialer());
-  member_ = std::make_unique<ClusterMember>(
-      ClusterMember::Surroundings{&common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
-                                  [this](const storage::ApplyOutput& output) { OnApplied(output); },
-                                  [this] {
-                                    security_.OnStoreReplaced();
-                                    OnSettings();
-                                    follower_->OnPlanChanged();
-                                  }});
+  member_ = std::make_unique<ClusterMember>(ClusterMember::Surroundings{
+      &common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
+      [this](const MethodRows* methods) { return OpenEmptyPeerPort(methods); },
+      pki_ != nullptr && pki_->state().is_founding()});
   status = member_->Recover(give_up);
   if (!status.ok()) return status;
+  AttachProtection();
   if (status = MakeFollower(); !status.ok()) return status;
   security_.MakeAuth(&member_->replica());
   latency_ = std::make_unique<LatencyMonitor>(&common_, member_.get());
@@ -55,15 +53,10 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
       &member_->maintenance(), [this] { return Metrics(); }, &backup_->reader(),
       &follower_->forwarder(), pki_ != nullptr});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get());
-  const stelepb::BootRecord& boot = member_->boot().record();
-  protection_ = std::make_unique<Protection>(
-      Protection::Surroundings{BlockingReplicaOf(common_, *member_), pki_, root_password_hash_,
-                               boot.newly_restored() && !boot.forced(), boot.forced(),
-                               [this] { security_.CloseFormerTransport(); }});
+  AttachQuotas();
   if (pki_ != nullptr) {
     AddFetchKeysMethod(pki_, member_->peers().mutable_methods());
-    join_port_ =
-        std::make_unique<JoinPort>(pki_, BlockingReplicaOf(common_, *member_), network_.get());
+    join_port_ = std::make_unique<JoinPort>(pki_, member_->blocking_replica(), network_.get());
     status = join_port_->Bind(common_.options);
   }
   if (status.ok()) status = listeners_->BindFronts(member_->peers().methods());
@@ -102,18 +95,6 @@ absl::Status Node::Open() {
 absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
   absl::Status status = member_->AwaitReady(give_up);
   if (!status.ok()) return status;
-  for (absl::Status logged;; logged = status) {
-    if (absl::Status unusable = protection_->CheckNewAuthorities(); !unusable.ok()) return unusable;
-    status = PrepareCluster();
-    if (status.ok()) status = follower_->Prepare();
-    if (status.ok()) break;
-    if (Follower::IsFinal(status)) return status;
-    if (status != logged) {
-      spdlog::warn("cannot set up the cluster: {}; retrying", std::string(status.message()));
-    }
-    if (give_up()) return absl::CancelledError("asked to stop");
-    host_.Sleep(absl::Milliseconds(200));
-  }
   protection_->Watch();
   if (join_port_ != nullptr) status = join_port_->Serve();
   if (status.ok()) status = listeners_->ServeClients();
@@ -130,8 +111,7 @@ absl::Status Node::MakeFollower() {
                       member_->replica().cluster_id()});
   if (!source.ok()) return source.status();
   source_ = *std::move(source);
-  follower_ =
-      std::make_unique<Follower>(FollowerSurroundings(common_, member_.get(), source_.get()));
+  follower_ = AttachFollower(common_, member_.get(), source_.get());
   member_->maintenance().CompactThrough(&follower_->forwarder());
   return absl::OkStatus();
 }
@@ -152,29 +132,47 @@ absl::Status Node::PrepareCluster() {
 void Node::Stop() {
   if (stopped_ || listeners_ == nullptr) return;
   stopped_ = true;
-  backup_->Stop();
-  protection_.reset();
-  join_port_.reset();
-  const auto close_client_ports = [this] {
-    listeners_->CloseClientPorts(kDrainPatience);
-    follower_->Stop();
+  member_->Stop([this] { listeners_->CloseClientPorts(kDrainPatience); },
+                [this] { listeners_->CloseOtherPorts(); });
+}
+
+absl::StatusOr<std::shared_ptr<void>> Node::OpenEmptyPeerPort(const MethodRows* methods) const {
+  auto port = std::make_shared<Front>(PeerFrontOptions(common_.options, security_.peer_tls()));
+  if (absl::Status status = port->Start(methods, NoHttpRoutes()); !status.ok()) return status;
+  return port;
+}
+
+void Node::AttachProtection() {
+  protection_ = std::make_unique<Protection>(Protection::Surroundings{
+      member_->blocking_replica(), pki_, root_password_hash_, member_->boot().origin(),
+      [this] { security_.CloseFormerTransport(); }});
+  member_->Attach({.applied = [this](const auto& output) { security_.OnAuthOutput(output); },
+                   .store_replaced = [this] { security_.OnStoreReplaced(); },
+                   .prepare = [this] { return protection_->CheckNewAuthorities(); },
+                   .is_final = [](const absl::Status& /*status*/) { return true; }});
+  const auto stop = [this] {
+    protection_.reset();
+    join_port_.reset();
   };
-  member_->Stop(close_client_ports, [this] { listeners_->CloseOtherPorts(); });
+  member_->Attach({.prepare = [this] { return PrepareCluster(); }, .stop = stop});
 }
 
-void Node::OnApplied(const storage::ApplyOutput& output) {
-  security_.OnAuthOutput(output);
-  if (output.settings_changed) OnSettings();
-  follower_->OnApplied(output);
-  // Only the member that took a request counts it, as with refusals.
-  for (const auto& [request, excess] : output.quota_warnings) {
-    if (member_->replica().proposals().IsAwaited(request)) services_->quotas().NoteWarning(excess);
-  }
-}
-
-void Node::OnSettings() {
-  backup_->archiver().OnSettings();
-  services_->quotas().OnSettings(*member_->replica().View());
+void Node::AttachQuotas() {
+  Replica* const replica = &member_->replica();
+  auto* const quotas = &services_->quotas();
+  Feature feature;
+  feature.applied = [=](const storage::ApplyOutput& output) {
+    // Only the member that took a request counts it, as with refusals.
+    for (const auto& [request, excess] : output.quota_warnings) {
+      if (replica->proposals().IsAwaited(request)) quotas->NoteWarning(excess);
+    }
+  };
+  feature.settings_changed = [=] { quotas->OnSettings(*replica->View()); };
+  feature.report = [=](MetricValues* values) {
+    values->quotas =
+        std::make_shared<std::vector<stelepb::QuotaUse>>(quotas->Use(*replica->View()));
+  };
+  member_->Attach(std::move(feature));
 }
 
 MetricValues Node::Metrics() const {
@@ -208,11 +206,9 @@ MetricValues Node::Metrics() const {
   values.alarms = view->Alarms();
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
   values.unconfirmed_checks = member_->maintenance().state_watch().unconfirmed();
+  values.failing_tasks = common_.host.task_failures().Lasting();
   values.outage = replica.service().outage;
-  values.backup = std::make_shared<stelepb::BackupReport>();
-  backup_->archiver().Report(values.backup.get());
-  follower_->Report(&values.follow);
-  values.quotas = std::make_shared<std::vector<stelepb::QuotaUse>>(services_->quotas().Use(*view));
+  member_->Report(&values);
   values.scrub_rounds = member_->maintenance().scrub().rounds();
   values.scrub_bytes = member_->maintenance().scrub().bytes();
   values.limit_hits = common_.limit_hits.get();

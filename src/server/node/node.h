@@ -19,7 +19,6 @@
 #include "src/server/node/listeners.h"
 #include "src/server/node/security.h"
 #include "src/server/peer/grpc_peer_network.h"
-#include "src/server/runtime/system_host.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::server {
@@ -31,8 +30,8 @@ class Source;
 
 class Node {
  public:
-  // Both outlive the node. `pki` is null unless the member manages its certificates.
-  Node(const Options* options, MemberPki* pki);
+  // All outlive the node. `pki` is null unless the member manages its certificates.
+  Node(const Options* options, Host* host, MemberPki* pki);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -62,18 +61,18 @@ class Node {
   absl::Status MakeFollower();
   absl::Status PrepareCluster();
   MetricValues Metrics() const;
-  void OnApplied(const storage::ApplyOutput& output);
-  void OnSettings();  // on the apply thread
+  absl::StatusOr<std::shared_ptr<void>> OpenEmptyPeerPort(const MethodRows* methods) const;
+  void AttachProtection();
+  void AttachQuotas();
   void AddClusterValues(const storage::ReadView& view, MetricValues* values) const;
 
   // A part uses those above it, and is destroyed before them.
-  SystemHost host_;
   const Common common_;
   MemberPki* const pki_;
   std::string root_password_hash_;  // of --initial-root-password-file
   storage::PosixFileSystem file_system_;
   LocalDisk disk_{&file_system_};
-  Lifecycle lifecycle_{&host_};
+  Lifecycle lifecycle_{&common_.host};
   std::unique_ptr<DataDir> data_dir_;
   Security security_;  // its audit log outlives every call
   std::unique_ptr<GrpcPeerNetwork> network_;

@@ -8,8 +8,8 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
-#include "src/member/import_record.h"
 #include "src/member/stored_history.h"
+#include "src/server/flags/pod_names.h"
 #include "src/server/peer/peer_service.h"
 #include "src/server/recovery/moved_member.h"
 #include "src/server/runtime/mutation.h"
@@ -27,7 +27,7 @@ Peers::Peers(Surroundings around)
       identity_(storage_.identity()) {
   history_guard_ = std::make_unique<HistoryGuard>(HistoryGuard::Surroundings{
       .self = identity_.self,
-      .restored = !boot_.record().id_salt().empty(),
+      .restored = boot_.origin().IsDerived(),
       .clock = &common_.clock,
       .history = [this] { return replica_.View()->history(); },
       .leader = [this] { return raft::NodeId{replica_.facts().leader}; },
@@ -180,6 +180,11 @@ void Peers::MakeMethods(StateWatch* state_watch) {
     link_monitor_->OnProbe(from, probe);
   };
   outputs.check_history = [this](HistoryGuard::Caller caller) {
+    // A cached DNS answer can lead here from a copy of this cluster, or from its original.
+    const std::vector<std::string>& urls = caller.peer_urls;
+    if (!urls.empty() && CurrentUrl(options_, urls.front()) != urls.front()) {
+      return absl::FailedPreconditionError(urls.front() + " is not a pod of this StatefulSet");
+    }
     return history_guard_->CheckCaller(std::move(caller));
   };
   outputs.is_foreign = [this](std::uint64_t history_id) {
@@ -238,12 +243,12 @@ void Peers::OnRemoved() {
 bool Peers::KnowsOnlyItself() const {
   const std::shared_ptr<const storage::ReadView> view = replica_.View();
   const std::vector only_itself{identity_.self};
-  const stelepb::BootRecord& boot = boot_.record();
+  const DataOrigin& origin = boot_.origin();
   // A copy of etcd's files is imported again as easily as an empty disk bootstraps again. It may
   // list members that etcd had removed.
-  const bool began_alone = ImportOfSalt(boot.id_salt())
-                               ? boot.founders_size() == 1
-                               : boot.id_salt().empty() && view->RemovedMembers().empty();
+  const bool began_alone = origin.kind == DataOrigin::Kind::kImported
+                               ? origin.began_alone
+                               : !origin.IsDerived() && view->RemovedMembers().empty();
   return began_alone && replica_.at_start().conf.voters == only_itself &&
          replica_.at_start().conf.learners.empty() && VotersOf(view->Members()) == only_itself;
 }

@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "src/member/import_staging.h"
 #include "src/member/member_switch.h"
+#include "src/server/flags/pod_names.h"
 
 namespace stele::server {
 namespace {
@@ -52,12 +53,21 @@ constexpr char kUndoCommand[] = "`stele migrate undo --discard-writes --data-dir
 Advice Advice::For(const Options& options, const DataDir& data_dir) {
   // The operator's shell has another working directory.
   return {std::filesystem::absolute(data_dir.member()),
-          std::filesystem::absolute(data_dir.FreeDiscardPath()), options.from_file,
+          std::filesystem::absolute(data_dir.FreeDiscardPath()),
+          options.from_file,
           options.force_new_cluster && !options.force_new_cluster_at_every_start,
-          ContentsToMove(data_dir.member())};
+          ContentsToMove(data_dir.member()),
+          options.replicas > 0 ? options.name : "",
+          OwnOrdinal(options).value_or(0)};
 }
 
 std::string Advice::Keep() const {
+  if (!pod.empty()) {
+    return fmt::format(
+        "To keep the data of this pod as a new cluster, if no other has newer data: upgrade with "
+        "forceNewClusterOnPod={} (--force-new-cluster-on){}, and delete all pods",
+        ordinal, force_is_set ? ", which acts only after a start without it" : "");
+  }
   return fmt::format(
       "To keep the data of this member as a new cluster, if no other has newer data: stop the "
       "other members, start this one "
@@ -69,6 +79,10 @@ std::string Advice::Keep() const {
 }
 
 std::string Advice::Join() const {
+  if (!pod.empty()) {
+    return fmt::format(
+        "To discard its data and join the others, run `kubectl delete pvc/data-{0} pod/{0}`", pod);
+  }
   const std::string command =
       contents.empty() ? fmt::format("`mv {} {}`", ShellWord(member_dir), ShellWord(discard_path))
                        : MoveContentsCommand(member_dir, contents, discard_path);

@@ -19,6 +19,8 @@ struct Advice {
   bool force_is_set = false;  // so giving the flag again would change nothing
   // If member_dir cannot be renamed: the names of its data, which move instead.
   std::vector<std::string> contents = {};
+  std::string pod = {};  // its name, if the member is one of a StatefulSet
+  std::uint32_t ordinal = 0;
 
   static Advice For(const Options& options, const DataDir& data_dir);
 

@@ -76,6 +76,7 @@ absl::Status BootState::CountStart(const storage::ReadView& view, const storage:
   is_outdated_ = !boot_.outdated().empty();
   has_vote_floor_ = boot_.has_vote_floor();
   boot_.set_forced(boot_.forced() && force_new_cluster);
+  origin_ = DataOrigin::Of(boot_);
   // A member that has not caught up knows less than what it was told when it joined.
   if (HasMember(members, self_)) SetMembers(members, view);
   return NoteLogEnd(end);

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "proto/boot.pb.h"
 #include "src/member/data_dir.h"
+#include "src/member/data_origin.h"
 #include "src/member/identity.h"
 #include "src/server/peer/vote_floor.h"
 #include "src/server/recovery/join_plan.h"
@@ -38,6 +39,8 @@ class BootState {
   const stelepb::BootRecord& record() const { return boot_; }
   Members members() const { return {boot_.members().begin(), boot_.members().end()}; }
   // Any thread.
+  // As it was when this start was counted.
+  const DataOrigin& origin() const { return origin_; }
   bool in_repair() const { return in_repair_; }
   bool is_outdated() const { return is_outdated_; }
   std::optional<VoteFloor> vote_floor() const;
@@ -96,6 +99,7 @@ class BootState {
   std::atomic<bool> in_repair_ = false;  // boot_ speaks of a repair
   std::atomic<bool> is_outdated_ = false;
   std::atomic<bool> has_vote_floor_ = false;
+  DataOrigin origin_;
   raft::NodeId self_;  // of this start
 };
 

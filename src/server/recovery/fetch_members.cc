@@ -8,8 +8,6 @@
 namespace stele::server {
 namespace {
 
-constexpr absl::Duration kFetchTimeout = absl::Seconds(10);
-
 absl::StatusOr<stelepb::MemberList> FetchFrom(const std::string& url, PeerNetwork* network,
                                               absl::Duration timeout,
                                               const stelepb::MemberListQuestion& question) {
@@ -36,29 +34,14 @@ absl::StatusOr<stelepb::MemberList> FetchMembers(const std::vector<std::string>&
   return failure;
 }
 
-absl::StatusOr<JoinPlan> PlanJoin(const Options& options, PeerNetwork* network) {
-  std::vector<std::string> urls;
-  for (const InitialMember& member : options.initial_members) {
-    if (member.name == options.name) continue;
-    urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
-  }
-  absl::Status unreachable = absl::UnavailableError("no other member is named");
-  absl::Status unmatched;
-  // One of them may have become a cluster of its own, by a restore or --force-new-cluster.
-  for (const std::string& url : urls) {
-    const absl::StatusOr<stelepb::MemberList> cluster = FetchMembers({url}, network, kFetchTimeout);
-    if (!cluster.ok()) {
-      unreachable = cluster.status();
-      continue;
-    }
-    absl::StatusOr<JoinPlan> plan = MatchMembers(options, *cluster);
-    if (plan.ok()) return plan;
-    unmatched.Update(plan.status());
-  }
-  if (!unmatched.ok()) return unmatched;
-  return absl::Status(unreachable.code(),
-                      fmt::format("--initial-cluster: cannot fetch cluster info from peer urls: {}",
-                                  std::string(unreachable.message())));
+absl::Status AskMemberChange(const std::string& url, PeerNetwork* network, std::uint64_t cluster_id,
+                             const stelepb::Command& change, absl::Duration timeout) {
+  stelepb::MemberChangeQuestion question;
+  question.set_cluster_id(cluster_id);
+  *question.mutable_change() = change;
+  return network
+      ->CallOnce(url, "/stelepb.Peer/ChangeMembers", question.SerializeAsString(), timeout)
+      .status();
 }
 
 }  // namespace stele::server

@@ -19,7 +19,8 @@ absl::StatusOr<stelepb::MemberList> FetchMembers(const std::vector<std::string>&
                                                  PeerNetwork* network, absl::Duration timeout,
                                                  const stelepb::MemberListQuestion& question = {});
 
-// Asks the other members of --initial-cluster and matches the answer. The error is one line.
-absl::StatusOr<JoinPlan> PlanJoin(const Options& options, PeerNetwork* network);
+// Asks the member at `url` to have its cluster add or replace a member. Blocks.
+absl::Status AskMemberChange(const std::string& url, PeerNetwork* network, std::uint64_t cluster_id,
+                             const stelepb::Command& change, absl::Duration timeout);
 
 }  // namespace stele::server

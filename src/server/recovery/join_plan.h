@@ -27,6 +27,10 @@ struct JoinPlan {
   stelepb::History history;  // committed, as of the list of members
 };
 
+inline std::vector<std::string> PeerUrlsOf(const stelepb::MemberRecord& member) {
+  return {member.peer_urls().begin(), member.peer_urls().end()};
+}
+
 // Whether it is to be found at exactly these, in any order.
 bool HasPeerUrls(const stelepb::MemberRecord& member, const std::vector<std::string>& urls);
 

@@ -13,6 +13,7 @@
 #include "src/member/new_member.h"
 #include "src/member/replay_log.h"
 #include "src/member/stored_history.h"
+#include "src/server/recovery/ignored_flags.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/open_files.h"
@@ -43,7 +44,7 @@ MemberStorage::MemberStorage(const Surroundings& around, Outputs outputs)
       data_dir_(*around.data_dir),
       lifecycle_(*around.lifecycle),
       boot_(*around.boot),
-      bootstrapper_(*around.bootstrapper),
+      begin_(around.begin),
       outputs_(std::move(outputs)),
       kept_data_(around.disk, around.data_dir),
       wal_location_(options_, around.disk, around.data_dir) {}
@@ -70,9 +71,9 @@ absl::Status MemberStorage::Recover() {
   if (status.ok()) status = boot_.Check(identity_, log_->end());
   if (status.ok()) status = OpenStore();
   if (status.ok()) status = ReplayKnown();
-  if (status.ok()) status = bootstrapper_.CheckCluster(identity_, *View(), advice());
   if (status.ok()) status = CheckNotRemoved();
   if (status.ok()) status = boot_.CountStart(*View(), log_->end(), options_.force_new_cluster);
+  if (status.ok()) WarnOfIgnoredFlags(options_, boot_.origin(), identity_, *View());
   return status;
 }
 
@@ -90,11 +91,8 @@ absl::Status MemberStorage::OpenLog() {
 }
 
 absl::Status MemberStorage::Bootstrap() {
-  absl::StatusOr<BootstrapPlan> plan = bootstrapper_.PlanBeginning();
+  absl::StatusOr<BootstrapPlan> plan = begin_();
   if (!plan.ok()) return plan.status();
-  if (options_.initial_cluster_state != "existing") {
-    if (absl::Status lost = bootstrapper_.CheckIsFirstStart(*plan); !lost.ok()) return lost;
-  }
   identity_ = plan->identity;
   bootstrap_members_ = std::move(plan->members);
   if (absl::Status noted = boot_.Found(identity_, bootstrap_members_); !noted.ok()) return noted;
@@ -155,10 +153,10 @@ absl::Status MemberStorage::FoundStore() {
   }
   if (bootstrap_members_.empty()) {
     // The log was made, and a crash took what the store had not flushed.
-    absl::StatusOr<BootstrapPlan> plan = bootstrapper_.PlanBeginning();
+    absl::StatusOr<BootstrapPlan> plan = begin_();
     if (!plan.ok()) return plan.status();
     if (plan->identity.cluster_id != identity_.cluster_id) {
-      return bootstrapper_.AnotherCluster(identity_, *plan);
+      return AnotherClusterError(options_, identity_, *plan);
     }
     bootstrap_members_ = std::move(plan->members);
   }
@@ -198,7 +196,7 @@ InitialMember MemberStorage::OnlyMember() const {
 absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up) {
   // Forcing a member that is alone already would only give it new ids.
   const bool acts_again = options_.force_new_cluster_at_every_start && View()->Members().size() > 1;
-  if (boot_.record().forced() && !acts_again) {
+  if (boot_.origin().keeps_force_flag && !acts_again) {
     spdlog::warn("--force-new-cluster has done its work: remove the flag");
     return absl::OkStatus();
   }
@@ -210,7 +208,8 @@ absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up
   NewMember member;
   member.forced = true;
   member.wal_dir = wal_location_.wal_dir();
-  member.id_salt = fmt::format(" forced {:016x}{:016x}", host_.RandomBits(), host_.RandomBits());
+  member.id_salt =
+      SaltOfForce(fmt::format("{:016x}{:016x}", host_.RandomBits(), host_.RandomBits()));
   const InitialMember self = OnlyMember();
   member.plan = PlanFounding({self}, self.name, options_.initial_cluster_token, member.id_salt);
   const std::string dir = data_dir_.restoring();

@@ -16,8 +16,8 @@
 #include "src/server/flags/memory_budget.h"
 #include "src/server/flags/options.h"
 #include "src/server/maintenance/disk_space.h"
+#include "src/server/recovery/advice.h"
 #include "src/server/recovery/boot_state.h"
-#include "src/server/recovery/bootstrapper.h"
 #include "src/server/recovery/kept_data.h"
 #include "src/server/recovery/lifecycle.h"
 #include "src/server/recovery/wal_location.h"
@@ -29,6 +29,9 @@ namespace stele::server {
 
 class MemberStorage {
  public:
+  // Finds out who a member without data is. kDataLoss: it must be repaired.
+  using Begin = std::function<absl::StatusOr<BootstrapPlan>()>;
+
   // All outlive this object.
   struct Surroundings {
     const Options* options;
@@ -38,7 +41,7 @@ class MemberStorage {
     DataDir* data_dir;
     Lifecycle* lifecycle;
     BootState* boot;
-    Bootstrapper* bootstrapper;
+    Begin begin;
   };
   // Any thread.
   struct Outputs {
@@ -96,7 +99,7 @@ class MemberStorage {
   DataDir& data_dir_;
   Lifecycle& lifecycle_;
   BootState& boot_;
-  Bootstrapper& bootstrapper_;
+  const Begin begin_;
   const Outputs outputs_;
   storage::FlushFence flush_fence_;  // outlives the store
   std::atomic<int> compaction_slowdown_ = 1;

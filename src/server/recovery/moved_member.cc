@@ -4,15 +4,10 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/join_plan.h"
 
 namespace stele::server {
-namespace {
 
-constexpr absl::Duration kFormerUrlTimeout = absl::Seconds(1);
-
-// The member's own entry, if it has moved. The default URL is no statement about where it is.
 const stelepb::MemberRecord* EntryIfMoved(const Options& options,
                                           const std::vector<stelepb::MemberRecord>& members,
                                           raft::NodeId self) {
@@ -21,8 +16,6 @@ const stelepb::MemberRecord* EntryIfMoved(const Options& options,
                          !HasPeerUrls(*own, options.initial_advertise_peer_urls);
   return has_moved ? &*own : nullptr;
 }
-
-}  // namespace
 
 std::vector<std::string> OwnPeerUrls(const Options& options,
                                      const std::vector<stelepb::MemberRecord>& members,
@@ -60,36 +53,14 @@ std::vector<PeerAddress> OthersByFlags(const Options& options,
   return others;
 }
 
-absl::Status CheckIsNoCopy(const Options& options,
-                           const std::vector<stelepb::MemberRecord>& members,
-                           const PeerIdentity& identity, PeerNetwork* network) {
-  const stelepb::MemberRecord* const own = EntryIfMoved(options, members, identity.self);
-  if (own == nullptr || members.size() == 1) return absl::OkStatus();
-  const auto is_meant = [&](const stelepb::MemberRecord& member) {
-    return member.name() == options.name ||
-           HasPeerUrls(member, options.initial_advertise_peer_urls);
-  };
-  if (own->name() != options.name && std::ranges::any_of(members, is_meant)) {
-    return absl::FailedPreconditionError(
-        fmt::format("holds the data of member {:x} '{}', but the flags are those of another member",
-                    own->id(), own->name()));
-  }
-  stelepb::MemberListQuestion question;
-  question.set_serializable(true);
-  for (const std::string& url : own->peer_urls()) {
-    const auto list = FetchMembers({url}, network, kFormerUrlTimeout, question);
-    if (list.ok() && list->cluster_id() == identity.cluster_id && list->member_id() == own->id()) {
-      return absl::FailedPreconditionError(
-          fmt::format("is a copy: another process runs as member {:x} at {}", own->id(), url));
-    }
-  }
-  return absl::OkStatus();
-}
-
 void WarnIfMoved(const Options& options, const std::vector<stelepb::MemberRecord>& members,
                  raft::NodeId self) {
   const stelepb::MemberRecord* const own = EntryIfMoved(options, members, self);
   if (own == nullptr) return;
+  if (options.replicas > 0) {
+    return spdlog::info("this volume comes from {}; it now belongs to this StatefulSet",
+                        fmt::join(own->peer_urls(), ","));
+  }
   if (options.manages_certificates) {
     return spdlog::info(
         "this member has moved from {} to {}. If the others have moved too, give their new "

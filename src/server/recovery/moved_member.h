@@ -5,13 +5,16 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "proto/command.pb.h"
 #include "src/member/identity.h"
 #include "src/server/flags/options.h"
-#include "src/server/peer/peer_network.h"
 
 namespace stele::server {
+
+// The member's own entry, if it has moved. The default URL is no statement about where it is.
+const stelepb::MemberRecord* EntryIfMoved(const Options& options,
+                                          const std::vector<stelepb::MemberRecord>& members,
+                                          raft::NodeId self);
 
 // What the member announces: the URLs of its flags, then those of its entry in `members`.
 std::vector<std::string> OwnPeerUrls(const Options& options,
@@ -22,12 +25,6 @@ std::vector<std::string> OwnPeerUrls(const Options& options,
 std::vector<PeerAddress> OthersByFlags(const Options& options,
                                        const std::vector<stelepb::MemberRecord>& members,
                                        raft::NodeId self);
-
-// Two processes with one member ID would vote twice. So this fails, with the cause, if the member
-// has moved and its data looks like a copy. REQUIRES: its peer port is not open yet.
-absl::Status CheckIsNoCopy(const Options& options,
-                           const std::vector<stelepb::MemberRecord>& members,
-                           const PeerIdentity& identity, PeerNetwork* network);
 
 void WarnIfMoved(const Options& options, const std::vector<stelepb::MemberRecord>& members,
                  raft::NodeId self);

@@ -1,5 +1,8 @@
 #include "src/server/recovery/node_parts.h"
 
+#include "src/member/boot_record.h"
+#include "src/member/data_dir.h"
+
 namespace stele::server {
 namespace {
 
@@ -48,6 +51,43 @@ absl::Duration SlowAfter(const Options& options) {
 
 std::int64_t QuotaBytes(const Options& options) {
   return options.quota_backend_bytes == 0 ? kQuotaBytesDefault : options.quota_backend_bytes;
+}
+
+absl::Status CheckIsNamed(const Options& options) {
+  if (options.Given("initial-cluster") && !options.initial_cluster_given) {
+    return absl::FailedPreconditionError(
+        "--initial-cluster: is empty, perhaps a variable that is not set; leave the flag out for a "
+        "cluster of this member alone");
+  }
+  absl::Status status =
+      CheckIsFounder(options.initial_members, options.name, options.initial_advertise_peer_urls);
+  if (status.ok()) return status;
+  return absl::FailedPreconditionError(WithOrigin(options, std::string(status.message())));
+}
+
+std::vector<std::string> UrlsOfOthers(const std::vector<stelepb::MemberRecord>& members,
+                                      raft::NodeId self) {
+  std::vector<std::string> urls;
+  for (const PeerAddress& other : OthersOf(members, self)) {
+    urls.insert(urls.end(), other.urls.begin(), other.urls.end());
+  }
+  return urls;
+}
+
+std::vector<std::string> OtherInitialUrls(const Options& options) {
+  std::vector<std::string> urls;
+  for (const InitialMember& member : options.initial_members) {
+    if (member.name == options.name) continue;
+    urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
+  }
+  return urls;
+}
+
+bool LacksMemberData(storage::FileSystem* fs, const std::string& data_dir) {
+  const std::string member = data_dir + "/member";
+  if (HasEntries(fs, member + "/wal") || fs->Exists(member + "/store")) return false;
+  const auto boot = ReadBootRecord(fs, member).value_or(std::nullopt);
+  return !boot || !boot->has_repair();
 }
 
 }  // namespace stele::server

@@ -13,6 +13,7 @@
 #include "src/member/identity.h"
 #include "src/raft/raw_node.h"
 #include "src/server/flags/options.h"
+#include "src/storage/file_system.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {
@@ -33,5 +34,15 @@ std::size_t MaxPeerMessageBytes(const Options& options);
 absl::Duration SlowAfter(const Options& options);
 // What --quota-backend-bytes stands for; negative: no quota.
 std::int64_t QuotaBytes(const Options& options);
+
+// Whether the flags name this member. One that has data knows who it is without them.
+absl::Status CheckIsNamed(const Options& options);
+
+std::vector<std::string> OtherInitialUrls(const Options& options);
+std::vector<std::string> UrlsOfOthers(const std::vector<stelepb::MemberRecord>& members,
+                                      raft::NodeId self);
+
+// Whether a start would have to bootstrap or join a cluster.
+bool LacksMemberData(storage::FileSystem* fs, const std::string& data_dir);
 
 }  // namespace stele::server

@@ -8,7 +8,6 @@
 #include "spdlog/spdlog.h"
 #include "src/server/maintenance/scrub.h"
 #include "src/server/recovery/advice.h"
-#include "src/server/recovery/bootstrapper.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/recovery/replace_self.h"
@@ -41,7 +40,7 @@ Repair::Repair(Surroundings around)
       storage_(*around.storage),
       step_down_(std::move(around.step_down)) {}
 
-absl::Status Repair::RecoverOrHeal(const std::function<bool()>& give_up) {
+absl::Status Repair::RecoverOrHeal(bool forces, const std::function<bool()>& give_up) {
   absl::Status status = storage_.Recover();
   if (absl::IsDataLoss(status) && MayBeIntact()) {
     spdlog::warn("checking the data again, because Stele 0.4.0 took a power cut for corruption");
@@ -53,7 +52,7 @@ absl::Status Repair::RecoverOrHeal(const std::function<bool()>& give_up) {
   }
   // Who forces a new cluster has given the others up, and damaged data makes no new beginning.
   if (!absl::IsDataLoss(status)) return status;
-  if (options_.force_new_cluster) {
+  if (forces) {
     return absl::DataLossError(
         fmt::format("{}; --force-new-cluster needs intact data: remove the flag. {}",
                     std::string(status.message()), storage_.advice().JoinOrRestore()));

@@ -32,7 +32,7 @@ class Repair {
 
   // Recovers the log and the store. If they are damaged, it first has this member replaced, which
   // waits for the others. Of the thread that starts the node, as is ConcludeRepair.
-  absl::Status RecoverOrHeal(const std::function<bool()>& give_up);
+  absl::Status RecoverOrHeal(bool forces, const std::function<bool()>& give_up);
   // This member has caught up and votes again.
   absl::Status ConcludeRepair();
 

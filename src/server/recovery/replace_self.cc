@@ -29,14 +29,11 @@ bool Has(const stelepb::MemberList& cluster, std::uint64_t id) {
 
 absl::Status AskForReplacement(const std::string& url, PeerNetwork* network,
                                const stelepb::BootRecord& record) {
-  stelepb::MemberChangeQuestion question;
-  question.set_cluster_id(record.cluster_id());
-  stelepb::MemberReplace* replace = question.mutable_change()->mutable_member_replace();
+  stelepb::Command change;
+  stelepb::MemberReplace* replace = change.mutable_member_replace();
   replace->set_old_member_id(record.member_id());
   *replace->mutable_new_member() = SuccessorOf(record);
-  return network
-      ->CallOnce(url, "/stelepb.Peer/ChangeMembers", question.SerializeAsString(), kChangeTimeout)
-      .status();
+  return AskMemberChange(url, network, record.cluster_id(), change, kChangeTimeout);
 }
 
 // Says each reason once, not at every attempt.

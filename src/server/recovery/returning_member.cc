@@ -9,9 +9,9 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/member/member_ids.h"
-#include "src/server/recovery/bootstrapper.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/kept_data.h"
+#include "src/server/recovery/node_parts.h"
 #include "src/server/recovery/replace_self.h"
 #include "src/server/rpc/errors.h"
 
@@ -89,20 +89,15 @@ class Return {
   }
 
   absl::Status AskAt(const std::string& url) const {
-    stelepb::MemberChangeQuestion question;
-    question.set_cluster_id(record().cluster_id());
-    stelepb::Command* const change = question.mutable_change();
+    stelepb::Command change;
     if (member_.options->replicas > 0) {
-      *change->mutable_member_add()->mutable_member() = successor_;
+      *change.mutable_member_add()->mutable_member() = successor_;
     } else {
       // The leader turns this into an addition if a spare has replaced the old member.
-      change->mutable_member_replace()->set_old_member_id(old_id_);
-      *change->mutable_member_replace()->mutable_new_member() = successor_;
+      change.mutable_member_replace()->set_old_member_id(old_id_);
+      *change.mutable_member_replace()->mutable_new_member() = successor_;
     }
-    return member_.network
-        ->CallOnce(url, "/stelepb.Peer/ChangeMembers", question.SerializeAsString(),
-                   kReturnCallTimeout)
-        .status();
+    return AskMemberChange(url, member_.network, record().cluster_id(), change, kReturnCallTimeout);
   }
 
   const ReturningMember member_;

@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/pump.h"
+#include "src/server/runtime/task_failures.h"
 
 namespace stele::server {
 
@@ -64,6 +65,11 @@ class Host : public Clock {
 
   // Ends the process at once with exit code 1. Does not return.
   virtual void Exit() = 0;
+
+  TaskFailures& task_failures() { return task_failures_; }
+
+ private:
+  TaskFailures task_failures_;
 };
 
 }  // namespace stele::server

@@ -25,6 +25,9 @@ enum class Mutation : std::uint8_t {
   // Recovery. With both, members do not compare their histories.
   kRepairErases,    // a repair removes the data that it replaced, unchecked
   kSnapshotErases,  // a snapshot does
+  // Starting.
+  kSilenceIsEmpty,    // pod 0 founds a cluster although others have not answered
+  kSuccessorIgnored,  // pods serve beside the cluster that has replaced theirs
   // Apply.
   kEarlyBootRecord,  // the boot record names entries that the WAL has not synced
   // CA rotation.

@@ -1,4 +1,5 @@
-// Runs a task again and again on a thread of its own, and logs each new error once.
+// Runs a task again and again on a thread of its own, and logs each new error once. One that
+// lasts becomes a finding.
 #pragma once
 
 #include <atomic>
@@ -20,7 +21,8 @@ class RepeatingTask {
   // returns Cancelled has found out nothing new.
   RepeatingTask(Host* host, std::string what, absl::Duration interval,
                 std::function<absl::Status()> task, std::string thread_name = "pki")
-      : what_(std::move(what)),
+      : host_(*host),
+        what_(std::move(what)),
         interval_(interval),
         task_(std::move(task)),
         stopped_(host->MakeWakeup()),
@@ -41,13 +43,16 @@ class RepeatingTask {
     absl::Status previous;
     for (stopped_->Wait(interval_); !is_stopping_; stopped_->Wait(interval_)) {
       const absl::Status status = task_();
-      if (absl::IsCancelled(status)) continue;
+      const bool is_idle = absl::IsCancelled(status);
+      host_.task_failures().Note(what_, is_idle ? absl::OkStatus() : status, host_.Now());
+      if (is_idle) continue;
       if (std::exchange(previous, status) != status && !status.ok() && !is_stopping_) {
         spdlog::warn("{}: {}; retrying", what_, std::string(status.message()));
       }
     }
   }
 
+  Host& host_;
   const std::string what_;
   const absl::Duration interval_;
   const std::function<absl::Status()> task_;

@@ -81,6 +81,13 @@ class ClusterAuthCommand {
       return absl::OkStatus();
     }
     if (!known.ok() || !known->enabled()) {
+      const absl::StatusOr<bool> shares_users = SharesUsersWithSource(caller);
+      if (!shares_users.ok()) return shares_users.status();
+      if (*shares_users) {
+        return absl::FailedPreconditionError(
+            "this would also change root's password at the source, because both clusters have the "
+            "same users. Change it at the source");
+      }
       absl::Status status =
           caller.client->UserChangePassword("root", password, caller.options).status();
       if (status.ok() && known.ok()) status = (*root)->AuthEnable(caller.options).status();

@@ -16,6 +16,8 @@ stele_python_test(stele_upgrade_test upgrade_test.py TIMEOUT 300 WEIGHT 2 LONG
 stele_python_test(stele_from_etcd_test from_etcd_test.py TIMEOUT 120)
 stele_python_test(stele_spares_test spares_test.py TIMEOUT 240
   SHORT_ARGS SparesTest.test_two_voters_are_lost_in_turn_and_one_returns)
+stele_python_test(stele_start_outcomes_test start_test.py TIMEOUT 300
+  SHORT_ARGS RefusalsTest PodsTest)
 stele_python_test(stele_unnoticed_test unnoticed_test.py TIMEOUT 120)
 stele_python_test(stele_finalize_test finalize_test.py TIMEOUT 400 SHORT_ARGS OneProgramTest
   ARGS --release ${previous_release})

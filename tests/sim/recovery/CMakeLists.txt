@@ -2,10 +2,11 @@
 stele_library(stele_sim_recovery_world
   SOURCES daemon.cc etcd_model.cc fiber.cc image_disk.cc ledger.cc machine.cc mishaps.cc process_log.cc
           recovery_history.cc runbook.cc sim_host.cc site.cc spare_history.cc switchboard.cc wire.cc
-          feature_history.cc power_cut_history.cc rotation_model.cc sim_bucket.cc
+          feature_history.cc power_cut_history.cc rotation_model.cc sim_bucket.cc pod_history.cc
           follow_clients.cc follow_history.cc sim_etcd.cc
   LIBS stele_engine_mem stele_node stele_sim_world)
 stele_unity_group(follow_clients.cc follow_history.cc sim_etcd.cc)
+stele_unity_group(pod_history.cc)
 add_executable(stele_sim_recovery stele_sim_recovery.cc)
 stele_optimize(1 stele_sim_recovery)
 target_link_libraries(stele_sim_recovery PRIVATE stele_sim_recovery_world CLI11::CLI11)
@@ -18,6 +19,8 @@ stele_sim_run(stele_sim_recovery.features stele_sim_recovery --features --seeds=
 stele_sim_run(stele_sim_recovery.follow stele_sim_recovery --follow --seeds=2000 --threads=2
               TIMEOUT 1200 LONG)
 stele_sim_run(stele_sim_recovery.power_cuts stele_sim_recovery --power-cuts --seeds=5000 --threads=2
+              TIMEOUT 1200 LONG)
+stele_sim_run(stele_sim_recovery.pods stele_sim_recovery --pods --seeds=2000 --threads=2
               TIMEOUT 1200 LONG)
 stele_sim_run(stele_sim_recovery.planted_bugs stele_sim_recovery --mutants TIMEOUT 300 WEIGHT 2
               SHORT_ARGS --from-known-seeds)
@@ -35,4 +38,6 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
                  COMMAND stele_sim_recovery --power-cuts --seeds=40 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.early_boot_record_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --early-boot-records --seeds=60 TIMEOUT 600)
+  stele_add_test(stele_sim_recovery.pod_seeds LABELS sim WEIGHT 2
+                 COMMAND stele_sim_recovery --pods --seeds=20 TIMEOUT 600)
 endif()

@@ -68,16 +68,13 @@ absl::Status Daemon::Start() {
   auto data_dir = server::DataDir::Open(around_.disk->files(), options_.data_dir);
   if (!data_dir.ok()) return data_dir.status();
   data_dir_ = *std::move(data_dir);
-  const auto applied = [this](const storage::ApplyOutput& output) {
-    if (output.settings_changed) backup_->archiver().OnSettings();
-    if (follower_ != nullptr) follower_->OnApplied(output);
-  };
-  const auto replaced = [this] {
-    backup_->archiver().OnSettings();
-    if (follower_ != nullptr) follower_->OnPlanChanged();
+  const auto open_port = [this](const server::MethodRows* methods) {
+    const std::string& url = options_.initial_advertise_peer_urls.front();
+    around_.switchboard->Listen(url, {around_.machine, scheduler_, methods});
+    return std::shared_ptr<void>(nullptr, [this, url](void*) { around_.switchboard->Close(url); });
   };
   member_ = std::make_unique<server::ClusterMember>(server::ClusterMember::Surroundings{
-      &common_, around_.disk, &network_, data_dir_.get(), &lifecycle_, applied, replaced});
+      &common_, around_.disk, &network_, data_dir_.get(), &lifecycle_, open_port});
   if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
   has_parts_ = true;
   backup_ = std::make_unique<server::Backup>(
@@ -85,17 +82,12 @@ absl::Status Daemon::Start() {
       [this](const auto&...) { return around_.program.open_archive(&host_); });
   if (around_.program.open_source) {
     source_ = around_.program.open_source(scheduler_, &host_);
-    follower_ = std::make_unique<server::Follower>(
-        server::FollowerSurroundings(common_, member_.get(), source_.get()));
+    follower_ = server::AttachFollower(common_, member_.get(), source_.get());
   }
-  around_.switchboard->Listen(options_.listen_peer_urls.front(),
+  around_.switchboard->Listen(options_.initial_advertise_peer_urls.front(),
                               {around_.machine, scheduler_, member_->peers().methods()});
   absl::Status status = member_->Join(give_up);
-  if (status.ok()) status = member_->AwaitReady(give_up);
-  while (status.ok() && follower_ != nullptr && !follower_->Prepare().ok() && !give_up()) {
-    host_.Sleep(absl::Milliseconds(200));
-  }
-  return status;
+  return status.ok() ? member_->AwaitReady(give_up) : status;
 }
 
 void Daemon::Main() {
@@ -105,11 +97,7 @@ void Daemon::Main() {
     host_.StartWorker("background", [this] { around_.program.background(this); });
   }
   while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
-  if (lifecycle_.raft_runs()) {
-    backup_->Stop();
-    if (follower_ != nullptr) follower_->Stop();
-    member_->Stop([this] { is_ready_ = false; }, [] {});
-  }
+  if (lifecycle_.raft_runs()) member_->Stop([this] { is_ready_ = false; }, [] {});
   if (lifecycle_.removed()) {
     stop_asked_ = false;  // that was the member's own signal
     if (member_->Return([this] { return stop_asked_; })) End(/*starts_over=*/true);

@@ -7,11 +7,15 @@
 namespace stele::sim {
 
 std::vector<std::string> MemberFlags::Arguments() const {
-  std::vector<std::string> arguments = {
-      "--name=" + name, "--data-dir=" + data_dir, "--listen-peer-urls=" + peer_url,
-      "--initial-advertise-peer-urls=" + peer_url, "--initial-cluster=" + initial_cluster};
+  std::vector<std::string> arguments = {"--name=" + name, "--data-dir=" + data_dir,
+                                        "--listen-peer-urls=http://0.0.0.0:2380",
+                                        "--initial-advertise-peer-urls=" + peer_url,
+                                        replicas > 0 ? "--replicas=" + std::to_string(replicas)
+                                                     : "--initial-cluster=" + initial_cluster};
   if (joins) arguments.emplace_back("--initial-cluster-state=existing");
-  if (force_new_cluster) arguments.emplace_back("--force-new-cluster");
+  if (force_new_cluster) {
+    arguments.push_back(replicas > 0 ? "--force-new-cluster-on=" + name : "--force-new-cluster");
+  }
   arguments.insert(arguments.end(), others.begin(), others.end());
   return arguments;
 }

@@ -23,6 +23,7 @@ struct MemberFlags {
   bool joins = false;  // --initial-cluster-state existing
   bool force_new_cluster = false;
   std::vector<std::string> others = {};
+  std::size_t replicas = 0;  // of a pod, in place of `initial_cluster`
 
   std::vector<std::string> Arguments() const;
 };

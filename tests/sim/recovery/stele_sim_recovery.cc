@@ -21,6 +21,7 @@
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/feature_history.h"
 #include "tests/sim/recovery/follow_history.h"
+#include "tests/sim/recovery/pod_history.h"
 #include "tests/sim/recovery/power_cut_history.h"
 #include "tests/sim/recovery/process_log.h"
 #include "tests/sim/recovery/recovery_history.h"
@@ -103,6 +104,7 @@ int Main(int argc, char** argv) {
   bool spares = false;
   bool features = false;
   bool follows = false;
+  bool pods = false;
   bool power_cuts = false;
   bool early_records = false;
   bool mutants = false;
@@ -117,6 +119,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--features", features,
                "Histories with backup, CA rotation, a quota and an upgrade");
   app.add_flag("--follow", follows, "Histories in which the cluster follows and replaces an etcd");
+  app.add_flag("--pods", pods, "Histories of a StatefulSet with lost, copied and restored volumes");
   app.add_flag("--power-cuts", power_cuts, "Histories in which slow members lose power");
   app.add_flag("--early-boot-records", early_records, "The same with release 0.4.0's boot records");
   app.add_flag("--mutants", mutants, "Search for the planted bugs");
@@ -130,6 +133,7 @@ int Main(int argc, char** argv) {
     RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
     if (features) run = RunFeatureHistory;
     if (follows) run = RunFollowHistory;
+    if (pods) run = RunPodHistory;
     if (power_cuts) run = RunPowerCutHistory;
     if (early_records) {
       server::planted_mutation = server::Mutation::kEarlyBootRecord;
@@ -160,11 +164,16 @@ int Main(int argc, char** argv) {
   const bool by_record =
       FindMutant("a boot record is written before the sync", server::Mutation::kEarlyBootRecord, 1,
                  RunPowerCutHistory, "ahead:");
+  const bool by_start =
+      FindMutant("pod 0 takes silence for an empty volume", server::Mutation::kSilenceIsEmpty, 1,
+                 RunPodHistory, "founded:") &&
+      FindMutant("old pods serve beside their successor", server::Mutation::kSuccessorIgnored, 1,
+                 RunPodHistory, "split:");
   storage::planted_mutation = storage::Mutation::kRetentionForgetsChunks;
   const bool by_retention = FindMutant("retention removes needed chunks", server::Mutation::kNone,
                                        1, RunFeatureHistory, "unrestorable:");
   return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_fallback &&
-                 by_record && by_retention
+                 by_record && by_start && by_retention
              ? 0
              : 1;
 }

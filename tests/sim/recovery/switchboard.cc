@@ -89,6 +89,16 @@ class OneCall final : public server::ConnectionOwner, public server::ClientStrea
 
 }  // namespace
 
+void Switchboard::Close(const std::string& url) {
+  const auto port = listeners_.extract(url);
+  *port.mapped().is_open = false;
+  for (const std::shared_ptr<Wire>& wire : wires_) {
+    if (wire->server().scheduler != port.mapped().scheduler) continue;
+    wire->Break(0);
+    wire->CloseAtServer();
+  }
+}
+
 void Switchboard::Hangup(const Scheduler* process, bool silently) {
   for (const std::shared_ptr<Wire>& wire : wires_) {
     const bool is_server = wire->server().scheduler.get() == process;

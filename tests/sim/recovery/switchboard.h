@@ -21,7 +21,8 @@ namespace stele::sim {
 struct Endpoint {
   int machine = 0;
   std::shared_ptr<Scheduler> scheduler;
-  const server::MethodTable* methods = nullptr;  // once it listens
+  const server::MethodTable* methods = nullptr;                  // once it listens
+  std::shared_ptr<bool> is_open = std::make_shared<bool>(true);  // `methods` still exists
 };
 
 class Wire;
@@ -31,6 +32,8 @@ class Switchboard {
   explicit Switchboard(std::uint64_t seed) : random_(seed, "network") {}
 
   void Listen(const std::string& url, const Endpoint& endpoint) { listeners_[url] = endpoint; }
+  // Also ends the connections to that port.
+  void Close(const std::string& url);
   // A process has ended. After a power cut, the others find out only by their keepalive.
   void Hangup(const Scheduler* process, bool silently);
   // Which connections between the machines of a partition and the others fail.

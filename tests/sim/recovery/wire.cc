@@ -118,7 +118,9 @@ class Wire::ServerCall final : public server::Call {
 };
 
 void Wire::Stream::Begin(const server::Method* method) {
-  STELE_CHECK(method != nullptr);
+  if (method == nullptr) {  // the port of a member without data has only one
+    return ServerCall(shared_from_this()).Finish(absl::UnimplementedError("unknown method"));
+  }
   method_ = method;
   if (!has_ended_at_server_ && method->kind == server::MethodKind::kBidiStream) {
     handler_ = method->on_stream(std::make_shared<ServerCall>(shared_from_this()));
@@ -152,7 +154,9 @@ std::shared_ptr<server::ClientStream> Wire::Open(const std::string& path,
   auto stream = std::make_shared<Stream>(weak_from_this(), metadata, events);
   streams_.push_back(stream);
   if (is_closed_at_server_) stream->Abort();
-  ToServer([stream, path, methods = server_.methods] { stream->Begin(methods->Find(path)); });
+  ToServer([stream, path, methods = server_.methods, is_open = server_.is_open] {
+    if (*is_open) stream->Begin(methods->Find(path));
+  });
   if (timeout != absl::InfiniteDuration()) {
     client_.scheduler->After(absl::ToInt64Microseconds(timeout), [stream] { stream->Expire(); });
   }

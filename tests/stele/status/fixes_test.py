@@ -199,6 +199,16 @@ class SecurityTest(FixCase):
 
 
 class SlowTest(FixCase):
+    def test_a_task_keeps_failing(self):
+        member = self.init("--cert-lifetime=1m")
+        blocked = member.data_dir / "pki/peer-ca.crt"
+        blocked.unlink()
+        blocked.mkdir()
+        member.wait_for_log("cannot renew")
+        self.assertIn("remove that cause", self.await_fix("task-failing"))
+        blocked.rmdir()
+        self.await_end("task-failing")
+
     @runs("follow", "stele follow promote --force", "stele follow finish", "stele follow status")
     def test_a_lost_source_returns_with_more_writes(self):
         source = self.source()

@@ -1,0 +1,45 @@
+// Asks other hosts on their peer ports, and turns what they say into a PeerAnswer.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "proto/peer.pb.h"
+#include "src/server/flags/options.h"
+#include "src/server/peer/peer_network.h"
+#include "src/server/start/start_plan.h"
+
+namespace stele::server {
+
+// The errors of a host without data, on its peer port and its join port. Part of the protocol.
+inline constexpr char kMemberIsEmpty[] = "this member has no data, and waits for a cluster";
+inline constexpr char kHostIsEmpty[] = "this host has no data, and waits for a token";
+
+struct Survey {
+  PeerAnswer answer = PeerAnswer::kEmpty;
+  std::string details = {};  // for the log
+  // Of the host whose answer counts.
+  std::string url = {};
+  stelepb::MemberList cluster = {};
+
+  void Add(Survey other);
+  void AddFailure(const absl::Status& status);
+};
+
+// The member that asks.
+struct Surveyor {
+  const Options& options;
+  stelepb::MemberList own;  // what it would answer itself; without data, only the cluster's ID
+  bool has_leader = false;
+  bool is_restored_alone = false;  // and has not served since
+};
+
+// Pure.
+PeerAnswer Classify(const Surveyor& self, const stelepb::MemberList& other, bool other_has_leader);
+
+// Both block for a few seconds for each URL at most. The second ends at the first kLeader.
+Survey SurveyPeers(const Surveyor& self, const std::vector<std::string>& urls,
+                   PeerNetwork* network);
+Survey FindLeader(const std::vector<std::string>& urls, PeerNetwork* network);
+
+}  // namespace stele::server

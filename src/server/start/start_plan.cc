@@ -1,0 +1,81 @@
+#include "src/server/start/start_plan.h"
+
+#include <algorithm>
+
+#include "src/server/runtime/mutation.h"
+
+namespace stele::server {
+namespace {
+
+// Silence does not disprove what an earlier start has seen.
+bool KnowsOtherCluster(const StartFacts& facts) {
+  return (facts.others == PeerAnswer::kSilent ? facts.recorded : facts.others) >=
+         PeerAnswer::kOtherCluster;
+}
+
+bool IsFirstOfEmptyHosts(const StartFacts& facts) {
+  return facts.is_first &&
+         (facts.others == PeerAnswer::kEmpty ||
+          (facts.others == PeerAnswer::kSilent && Planted(Mutation::kSilenceIsEmpty)));
+}
+
+StartPlan PlanEnrolment(const StartFacts& facts) {
+  // A token proves that there is a cluster, whereas silence does not prove that there is none.
+  if (facts.has_token) return {StartStep::kEnrol};
+  if (facts.others == PeerAnswer::kOwnCluster) return {StartStep::kResume};
+  if (facts.has_init) {
+    if (!IsFirstOfEmptyHosts(facts)) return {StartStep::kWait, StartObstacle::kNoToken};
+    if (facts.has_authorities || facts.has_data) return {StartStep::kResume};
+    if (facts.has_data_beside) return {StartStep::kWait, StartObstacle::kDataBeside};
+    return {StartStep::kFound};
+  }
+  if (!facts.has_authorities) return {StartStep::kRefuse, StartObstacle::kNoToken};
+  // The first member may have been given the flags of the others after its start with --init.
+  if ((facts.is_listed || facts.has_data) && !KnowsOtherCluster(facts)) return {StartStep::kResume};
+  return {StartStep::kRefuse, StartObstacle::kOwnCluster};
+}
+
+StartPlan PlanWithoutData(const StartFacts& facts) {
+  if (facts.others == PeerAnswer::kKnowsSelf) return {StartStep::kRepair};
+  if (facts.discovery == Discovery::kNewList) {
+    // As in etcd, it need not hear from all. It serves only with a majority of the list.
+    if (!KnowsOtherCluster(facts)) return {StartStep::kFound};
+    return {facts.others == PeerAnswer::kSilent ? StartStep::kWait : StartStep::kRefuse,
+            StartObstacle::kOtherCluster};
+  }
+  if (facts.others == PeerAnswer::kLeader) return {StartStep::kJoin};
+  if (facts.discovery == Discovery::kExistingList) {
+    return {StartStep::kRefuse, StartObstacle::kNotAdded};
+  }
+  if (facts.discovery == Discovery::kPods && IsFirstOfEmptyHosts(facts)) return {StartStep::kFound};
+  return {StartStep::kWait, StartObstacle::kNoLeader};
+}
+
+bool YieldsToSuccessor(const StartFacts& facts) {
+  // One Service leads to all pods. Elsewhere, a mistake on one host must not stop a cluster.
+  if (facts.discovery == Discovery::kPods) return !Planted(Mutation::kSuccessorIgnored);
+  if (facts.discovery == Discovery::kEnrolled) return facts.quorum != Quorum::kLeader;
+  return facts.quorum == Quorum::kMajority;  // a minority keeps running, as in etcd
+}
+
+StartPlan PlanWithData(const StartFacts& facts) {
+  if (facts.forces && (facts.discovery != Discovery::kPods || facts.others < PeerAnswer::kLeader)) {
+    return {StartStep::kForce};
+  }
+  if (facts.is_misplaced) return {StartStep::kRefuse, StartObstacle::kMisplaced};
+  const bool is_ignored = facts.others == PeerAnswer::kSuccessor && !YieldsToSuccessor(facts);
+  const PeerAnswer known = is_ignored ? facts.recorded : std::max(facts.recorded, facts.others);
+  if (known == PeerAnswer::kOriginal) return {StartStep::kRefuse, StartObstacle::kCopy};
+  if (known == PeerAnswer::kSuccessor) return {StartStep::kRefuse, StartObstacle::kSuperseded};
+  if (known == PeerAnswer::kTwin) return {StartStep::kRefuse, StartObstacle::kTwin};
+  return {StartStep::kResume};
+}
+
+}  // namespace
+
+StartPlan PlanStart(const StartFacts& facts) {
+  if (facts.discovery == Discovery::kJoinList) return PlanEnrolment(facts);
+  return facts.has_data ? PlanWithData(facts) : PlanWithoutData(facts);
+}
+
+}  // namespace stele::server
