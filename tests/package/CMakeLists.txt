@@ -16,6 +16,8 @@ foreach(name IN ITEMS tarball image helm)
   stele_add_test(stele_${name}_test TIMEOUT 900 LONG WEIGHT 2
     COMMAND ${python} ${here}/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
+stele_add_test(stele_kubelet_test TIMEOUT 2400 LONG WEIGHT 4
+  COMMAND ${python} ${here}/kubelet_test.py ${CMAKE_BINARY_DIR})
 stele_add_test(stele_chart_values_test TIMEOUT 300 LONG
   COMMAND ${python} ${here}/chart_values_test.py ${CMAKE_SOURCE_DIR}/build/long/helm/bin/helm)
 stele_add_test(stele_without_fleet_test TIMEOUT 1800 LONG WEIGHT 4 COMMAND ${here}/without_fleet_test.sh)
