@@ -36,6 +36,10 @@ void CallAttempts::Resume(Connection connection, std::string token) {
 
 bool CallAttempts::Retry(absl::Status* status) {
   if (stage_ == Stage::kConnect || kind_ == CallKind::kOnce) return false;
+  if (stage_ == Stage::kResponse) {
+    connections_.MarkFailed(connection_, *status);
+    return false;
+  }
   const bool was_sent = stage_ == Stage::kRequest;
   if (!IsEndpointFailure(*status)) {
     connection_.record->Trust(BootTime());

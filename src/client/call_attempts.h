@@ -26,6 +26,8 @@ class CallAttempts {
   absl::Status Begin(grpc::ClientContext* context);
   // Replaces Begin for an attempt on a stream that is already open.
   void Resume(Connection connection, std::string token);
+  // A part of the response has reached the caller, so no other attempt may follow.
+  void MarkDelivered() { stage_ = Stage::kResponse; }
 
   // Takes the error of Begin, or else the outcome of the request. Returns true, perhaps after a
   // pause, if another attempt is to follow. Otherwise `*status` is the result of the call.
@@ -35,7 +37,7 @@ class CallAttempts {
   const std::string& token() const { return token_; }
 
  private:
-  enum class Stage { kConnect, kLogin, kRequest };
+  enum class Stage { kConnect, kLogin, kRequest, kResponse };
 
   bool RetryAfterRefusal(absl::Status* status);
   void Pause(absl::Duration pause) const;

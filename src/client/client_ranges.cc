@@ -49,10 +49,9 @@ absl::Status Client::RangeStream(const etcdserverpb::RangeRequest& request,
     etcdserverpb::KV::Stub stub(attempts.connection().channel);
     const auto stream = stub.RangeStream(&context, sent);
     etcdserverpb::RangeStreamResponse piece;
-    bool started = false;
     bool wanted = true;
     while (wanted && stream->Read(&piece)) {
-      started = true;
+      attempts.MarkDelivered();
       StripPrefixFrom(key_prefix_, *piece.mutable_range_response());
       wanted = take(piece.range_response());
     }
@@ -60,10 +59,6 @@ absl::Status Client::RangeStream(const etcdserverpb::RangeRequest& request,
     const grpc::Status answer = stream->Finish();
     if (answer.ok() || !wanted) return absl::OkStatus();
     status = ToStatus(answer, attempts.connection().endpoint);
-    if (started) {
-      connections_->MarkFailed(attempts.connection(), status);
-      break;
-    }
   } while (attempts.Retry(&status));
   return status;
 }

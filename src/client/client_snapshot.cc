@@ -18,9 +18,8 @@ absl::Status Client::Snapshot(
     const auto stream = stub.Snapshot(&context, etcdserverpb::SnapshotRequest());
     etcdserverpb::SnapshotResponse piece;
     absl::Status taken;
-    bool started = false;
     while (taken.ok() && stream->Read(&piece)) {
-      started = true;
+      attempts.MarkDelivered();
       taken = take(piece);
     }
     if (!taken.ok()) context.TryCancel();
@@ -28,10 +27,6 @@ absl::Status Client::Snapshot(
     if (!taken.ok()) return taken;
     if (answer.ok()) return absl::OkStatus();
     status = ToStatus(answer, attempts.connection().endpoint);
-    if (started) {
-      connections_->MarkFailed(attempts.connection(), status);
-      break;
-    }
   } while (attempts.Retry(&status));
   return status;
 }

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/resumption.h"
+#include "src/client/retry.h"
 #include "src/client/txn_builder.h"
 #include "src/client/watcher.h"
 
@@ -12,12 +13,11 @@ using etcdserverpb::RangeRequest;
 
 // Repeats a read that no member has served. A member may fail at any moment of a long wait, and
 // that must not cost the place in the queue.
-absl::StatusOr<etcdserverpb::RangeResponse> ReadDespiteOutage(Session& session,
-                                                              const RangeRequest& request,
-                                                              const TimeLimit& limit) {
+template <typename Read>
+auto ReadDespiteOutage(Session& session, const TimeLimit& limit, const Read& read) {
   while (true) {
-    auto response = session.client().Range(request);
-    if (!IsOutage(response.status()) || limit.IsOver() ||
+    auto response = read();
+    if (!IsEndpointFailure(response.status()) || limit.IsOver() ||
         session.WaitUntilOver(absl::Now() + absl::Milliseconds(100))) {
       return response;
     }
@@ -61,6 +61,11 @@ absl::StatusOr<bool> QueuePlace::Enter(const std::string& value) {
   return first.empty() || first[0].create_revision() == create_revision_;
 }
 
+absl::StatusOr<bool> QueuePlace::Adopt(const std::string& value) {
+  return ReadDespiteOutage(session_, TimeLimit(absl::InfiniteDuration()),
+                           [&] { return Enter(value); });
+}
+
 absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
   const TimeLimit limit(deadline);
   while (true) {
@@ -69,7 +74,8 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
                                              .order = RangeRequest::DESCEND,
                                              .sort_by = RangeRequest::CREATE,
                                              .max_create_revision = create_revision_ - 1});
-    auto in_front = ReadDespiteOutage(session_, next, limit);
+    auto in_front =
+        ReadDespiteOutage(session_, limit, [&] { return session_.client().Range(next); });
     if (!in_front.ok()) return Explained(in_front.status());
     turn_revision_ = in_front->header().revision();
     turn_term_ = in_front->header().raft_term();
@@ -79,7 +85,8 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
     if (!gone.ok()) return gone;
   }
   // The wait may have been longer than the lease's life.
-  auto own = ReadDespiteOutage(session_, GetOf(KeyRange::One(key_)), limit);
+  auto own = ReadDespiteOutage(session_, limit,
+                               [&] { return session_.client().Get(KeyRange::One(key_)); });
   if (own.ok() && (own->kvs().empty() || own->kvs(0).create_revision() != create_revision_)) {
     create_revision_ = 0;
     return Explained(

@@ -26,6 +26,8 @@ class QueuePlace {
   // Takes a place at the end of the queue with `value` in it, or keeps the place that this session
   // has already; see `value_in_place`. Answers whether the turn has come.
   absl::StatusOr<bool> Enter(const std::string& value);
+  // The same after the caller has written key(). That only reads, so it outlasts an outage.
+  absl::StatusOr<bool> Adopt(const std::string& value);
 
   // Waits until the turn has come. Checks at the end that the place is still there. Errors:
   // DeadlineExceeded; the session's failure when that ends first; NotFound when the place was

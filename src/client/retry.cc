@@ -41,6 +41,10 @@ absl::Status OutOfServiceError() {
       "without a quorum; run `stele status` to see why");
 }
 
+bool IsOutOfServiceError(const absl::Status& status) {
+  return status.message() == OutOfServiceError().message();
+}
+
 bool IsEndpointFailure(const absl::Status& status) {
   return MayReopenStream(status) || absl::IsDeadlineExceeded(status) || IsRefusedByLearner(status);
 }

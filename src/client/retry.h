@@ -26,6 +26,8 @@ bool IsRefusedOutOfService(const absl::Status& status);
 // The result of a call that was refused in that way until its deadline. It is a DeadlineExceeded,
 // as with servers that hold requests while they have no quorum.
 absl::Status OutOfServiceError();
+// Also recognizes it after a command has given it another code.
+bool IsOutOfServiceError(const absl::Status& status);
 
 // Whether the error is about the endpoint rather than the request, so that another may do better.
 bool IsEndpointFailure(const absl::Status& status);

@@ -249,7 +249,7 @@ absl::StatusOr<std::vector<std::string>> EndpointsToAsk(Session& session, bool w
 }
 
 std::string ShortReason(const absl::Status& status) {
-  if (status.message() == client::OutOfServiceError().message()) {
+  if (client::IsOutOfServiceError(status)) {
     return "context deadline exceeded: the member is out of service";
   }
   if (absl::IsDeadlineExceeded(status)) return "context deadline exceeded";
@@ -259,7 +259,7 @@ std::string ShortReason(const absl::Status& status) {
 absl::Status CallFailure(const Session& session, const absl::Status& status) {
   const bool answered = !client::EndpointOf(status).empty();
   const std::string message(status.message());
-  if (message == client::OutOfServiceError().message()) return Failure(kExitError, message);
+  if (client::IsOutOfServiceError(status)) return Failure(kExitError, message);
   if (absl::IsDeadlineExceeded(status)) {
     return Failure(
         kExitError,

@@ -33,7 +33,7 @@ stelepb::ReportResponse ReportOfStatus(const etcdserverpb::StatusResponse& statu
 }
 
 Refusal RefusalOf(const absl::Status& status) {
-  if (status.message() == client::OutOfServiceError().message()) return Refusal::kOutOfService;
+  if (client::IsOutOfServiceError(status)) return Refusal::kOutOfService;
   // A member that waits for a quorum at its start accepts connections and stays silent.
   if (absl::StrContains(status.message(), "the server sent nothing")) return Refusal::kNone;
   if (absl::StartsWith(status.message(), "TLS handshake")) return Refusal::kTls;

@@ -2,9 +2,7 @@
 
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "src/client/queue_place.h"
-#include "src/client/retry.h"
 #include "src/client/txn_builder.h"
 #include "src/stele/status/queues.h"
 #include "src/system/host_name.h"
@@ -84,12 +82,8 @@ absl::Status QueueClaim::Hold() {
       .Then(client::PutOf(place.key(), options_.value, {.lease = session->lease_id()}));
   const bool has_key =
       client::Commit({&client_}, entry.request(), status::kHostNote + HostName()).ok();
-  absl::StatusOr<bool> is_first = place.Enter(options_.value);
-  // Enter then only reads, so it can be repeated at another member.
-  while (has_key && client::IsEndpointFailure(is_first.status()) &&
-         !session->WaitUntilOver(absl::Now() + client::RetryPause(1))) {
-    is_first = place.Enter(options_.value);
-  }
+  const absl::StatusOr<bool> is_first =
+      has_key ? place.Adopt(options_.value) : place.Enter(options_.value);
   absl::Status waited =
       is_first.value_or(true) ? is_first.status() : place.WaitForTurn(absl::InfiniteFuture());
   if (!waited.ok()) return waited;
