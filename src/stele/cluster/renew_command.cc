@@ -20,13 +20,15 @@ class RenewCommand {
   void Register(cli::FlagSet& flags) {
     flags.Add("watch", &options_.watches, "Keep running, and renew whenever it is due");
     flags.Add("exec", &command_, "Run this shell command after a renewal, or when a CA is dropped");
-    flags.Add("keep-key", &options_.keeps_key, "Renew the certificate without making a new key");
+    flags.Add("keep-key", &options_.keeps_key, "Renew only the certificate");
+    flags.Add("new-key", &makes_key_, "Also replace client.key when the certificate is renewed");
   }
 
   absl::Status Run(const cli::Session& session, const cli::Arguments& arguments) {
     if (arguments.size() != 1) {
       return cli::Failure(cli::kExitBadArguments, "cert renew needs one directory");
     }
+    if (makes_key_) options_.keeps_key = false;
     files_.directory = arguments[0];
     if (const auto key = pki::ReadPrivateFile(files_.key()); !key.ok()) {
       return cli::Failure(
@@ -69,7 +71,9 @@ class RenewCommand {
   }
 
   pki::ClientFiles files_;
-  pki::RenewalOptions options_;
+  // Scripts of release 0.3.0 distribute only client.crt.
+  pki::RenewalOptions options_ = {.keeps_key = true};
+  bool makes_key_ = false;
   std::string command_;
 };
 

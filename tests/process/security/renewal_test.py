@@ -26,7 +26,7 @@ class RenewalTest(SecureClientsTest):
         _, agent_log = self.start_agent()
         agent_files = self.root / "agent/pki"
         self.stele("cert", "issue", "alice", "--role=root", f"--ttl={LIFETIME_S}s")
-        self.background("stele", "cert", "renew", "alice", "--watch")
+        self.background("stele", "cert", "renew", "alice", "--watch", "--new-key")
         self.first.wait_until("had the agent", self.host_record)
         registered = self.host_record()
         for words in ["put", "/other", "1"], ["member", "invite"], ["user", "list"]:
