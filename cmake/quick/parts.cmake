@@ -21,7 +21,8 @@ stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc pod_wat
   conflict_watch.cc etcd_import.cc following.cc join_port.cc latency_monitor.cc leadership.cc
   listeners.cc maintenance.cc node.cc replacer.cc security.cc service_monitor.cc)
 stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
-  history_conflict.cc import_service.cc snapshot_files.cc snapshot_receiver.cc snapshot_sender.cc)
+  history_conflict.cc import_service.cc local_address.cc snapshot_files.cc snapshot_receiver.cc
+  snapshot_sender.cc)
 stele_split(stele_tls cold cipher_suites.cc pem_files.cc self_signed.cc shared_authority.cc
   tls_context.cc watched_files.cc)
 set(messages backup boot follow health reflection reflection_v1alpha setting stele)

@@ -61,6 +61,8 @@ class ProtobufPrinter : public Printer {
 
 class TablePrinter : public Printer {
  public:
+  explicit TablePrinter(OutputRelease release) : release_(release) {}
+
   std::string Range(const etcdserverpb::RangeResponse& /*response*/) const override { return ""; }
   std::string Put(const etcdserverpb::PutResponse& /*response*/) const override { return ""; }
   std::string Delete(const etcdserverpb::DeleteRangeResponse& /*response*/) const override {
@@ -87,32 +89,37 @@ class TablePrinter : public Printer {
     return "";
   }
   std::string MemberList(const etcdserverpb::MemberListResponse& response) const override {
-    return Draw(MemberTable(response));
+    return Draw(MemberTable(response), release_);
   }
   std::string Done(const google::protobuf::Message& /*response*/,
                    const std::string& /*sentence*/) const override {
     return "";
   }
   std::string Status(const std::vector<EndpointStatus>& statuses) const override {
-    return Draw(StatusTable(statuses));
+    return Draw(StatusTable(statuses, release_), release_);
   }
   std::string Health(const std::vector<EndpointHealth>& healths) const override {
-    return Draw(HealthTable(healths));
+    return Draw(HealthTable(healths), release_);
   }
   std::string Hashes(const std::vector<EndpointHash>& hashes) const override {
-    return Draw(HashTable(hashes));
+    return Draw(HashTable(hashes, release_), release_);
   }
   std::string Alarms(const etcdserverpb::AlarmResponse& /*response*/) const override { return ""; }
   std::string Snapshot(const SnapshotStatus& status) const override {
-    return Draw(SnapshotTable(status));
+    return Draw(SnapshotTable(status, release_), release_);
   }
+
+ private:
+  const OutputRelease release_;
 };
 
 }  // namespace
 
 std::unique_ptr<Printer> MakeProtobufPrinter() { return std::make_unique<ProtobufPrinter>(); }
 
-std::unique_ptr<Printer> MakeTablePrinter() { return std::make_unique<TablePrinter>(); }
+std::unique_ptr<Printer> MakeTablePrinter(const PrinterOptions& options) {
+  return std::make_unique<TablePrinter>(options.release);
+}
 
 std::optional<Format> FormatNamed(const std::string& name) {
   if (name == "simple") return Format::kSimple;
@@ -126,13 +133,13 @@ std::optional<Format> FormatNamed(const std::string& name) {
 std::unique_ptr<Printer> MakePrinter(Format format, const PrinterOptions& options) {
   switch (format) {
     case Format::kFields:
-      return MakeFieldsPrinter();
+      return MakeFieldsPrinter(options);
     case Format::kJson:
       return MakeJsonPrinter(options);
     case Format::kProtobuf:
       return MakeProtobufPrinter();
     case Format::kTable:
-      return MakeTablePrinter();
+      return MakeTablePrinter(options);
     case Format::kSimple:
       break;
   }

@@ -37,6 +37,7 @@ struct SnapshotStatus {
   int64_t revision = 0;
   uint64_t keys = 0;
   uint64_t bytes = 0;
+  std::string storage_version = {};
 };
 
 class Printer {
@@ -77,17 +78,21 @@ enum class Format { kSimple, kFields, kJson, kProtobuf, kTable };
 // The format of that name, none when there is no such format.
 std::optional<Format> FormatNamed(const std::string& name);
 
+// The release of etcdctl and etcdutl whose output is printed.
+enum class OutputRelease : uint8_t { k34, k36, k37 };
+
 struct PrinterOptions {
   bool hex = false;          // bytes as \xNN in the simple format, members' ids as text in JSON
   bool values_only = false;  // no keys, in the simple format
+  OutputRelease release = OutputRelease::k34;
 };
 
 std::unique_ptr<Printer> MakeSimplePrinter(const PrinterOptions& options);
-std::unique_ptr<Printer> MakeFieldsPrinter();
+std::unique_ptr<Printer> MakeFieldsPrinter(const PrinterOptions& options = {});
 std::unique_ptr<Printer> MakeJsonPrinter(const PrinterOptions& options = {});
 std::unique_ptr<Printer> MakeProtobufPrinter();
 // Knows members, endpoints and backups only; everything else is empty text.
-std::unique_ptr<Printer> MakeTablePrinter();
+std::unique_ptr<Printer> MakeTablePrinter(const PrinterOptions& options = {});
 
 std::unique_ptr<Printer> MakePrinter(Format format, const PrinterOptions& options);
 

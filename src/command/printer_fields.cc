@@ -51,6 +51,8 @@ class Lines {
 
 class FieldsPrinter : public Printer {
  public:
+  explicit FieldsPrinter(OutputRelease release) : is_newer_(release >= OutputRelease::k36) {}
+
   std::string Range(const etcdserverpb::RangeResponse& response) const override {
     Lines lines;
     lines.Header(response.header());
@@ -146,17 +148,25 @@ class FieldsPrinter : public Printer {
   std::string Status(const std::vector<EndpointStatus>& statuses) const override {
     Lines lines;
     for (const auto& [endpoint, status] : statuses) {
-      lines.Header(status.header())
-          .Quoted("Version", status.version())
-          .Number("DBSize", status.dbsize())
-          .Number("Leader", status.leader())
+      lines.Header(status.header()).Quoted("Version", status.version());
+      if (is_newer_) lines.Quoted("StorageVersion", status.storageversion());
+      lines.Number("DBSize", status.dbsize());
+      if (is_newer_) {
+        lines.Number("DBSizeInUse", status.dbsizeinuse())
+            .Number("DBSizeQuota", status.dbsizequota());
+      }
+      lines.Number("Leader", status.leader())
           .Bool("IsLearner", status.islearner())
           .Number("RaftIndex", status.raftindex())
           .Number("RaftTerm", status.raftterm())
           .Number("RaftAppliedIndex", status.raftappliedindex())
           .Plain("Errors", absl::StrCat("[", absl::StrJoin(status.errors(), " "), "]"))
-          .Quoted("Endpoint", endpoint)
-          .Blank();
+          .Quoted("Endpoint", endpoint);
+      if (is_newer_) {
+        lines.Quoted("DowngradeTargetVersion", status.downgradeinfo().targetversion())
+            .Bool("DowngradeEnabled", status.downgradeinfo().enabled());
+      }
+      lines.Blank();
     }
     return lines.Take();
   }
@@ -176,7 +186,9 @@ class FieldsPrinter : public Printer {
   std::string Hashes(const std::vector<EndpointHash>& hashes) const override {
     Lines lines;
     for (const auto& [endpoint, hash] : hashes) {
-      lines.Header(hash.header()).Quoted("Endpoint", endpoint).Number("Hash", hash.hash()).Blank();
+      lines.Header(hash.header()).Quoted("Endpoint", endpoint).Number("Hash", hash.hash());
+      if (is_newer_) lines.Number("HashRevision", hash.hash_revision());
+      lines.Blank();
     }
     return lines.Take();
   }
@@ -193,12 +205,13 @@ class FieldsPrinter : public Printer {
   }
 
   std::string Snapshot(const SnapshotStatus& status) const override {
-    return Lines()
-        .Number("Hash", status.hash)
+    Lines lines;
+    lines.Number("Hash", status.hash)
         .Number("Revision", status.revision)
         .Number("Keys", status.keys)
-        .Number("Size", status.bytes)
-        .Take();
+        .Number("Size", status.bytes);
+    if (is_newer_) lines.Plain("Version", status.storage_version);
+    return lines.Take();
   }
 
  private:
@@ -210,10 +223,14 @@ class FieldsPrinter : public Printer {
         .Number("TTL", response.ttl())
         .Take();
   }
+
+  const bool is_newer_;
 };
 
 }  // namespace
 
-std::unique_ptr<Printer> MakeFieldsPrinter() { return std::make_unique<FieldsPrinter>(); }
+std::unique_ptr<Printer> MakeFieldsPrinter(const PrinterOptions& options) {
+  return std::make_unique<FieldsPrinter>(options.release);
+}
 
 }  // namespace stele::cli

@@ -24,7 +24,8 @@ Json WithHexIds(Json json) {
 
 class JsonPrinter : public Printer {
  public:
-  explicit JsonPrinter(const PrinterOptions& options) : hex_(options.hex) {}
+  explicit JsonPrinter(const PrinterOptions& options)
+      : hex_(options.hex), release_(options.release) {}
 
   std::string Range(const etcdserverpb::RangeResponse& response) const override {
     return Line(ToJson(response));
@@ -130,14 +131,17 @@ class JsonPrinter : public Printer {
   }
 
   std::string Snapshot(const SnapshotStatus& status) const override {
-    return Line({{"hash", status.hash},
-                 {"revision", status.revision},
-                 {"totalKey", status.keys},
-                 {"totalSize", status.bytes}});
+    nlohmann::ordered_json fields = {{"hash", status.hash},
+                                     {"revision", status.revision},
+                                     {"totalKey", status.keys},
+                                     {"totalSize", status.bytes}};
+    if (release_ >= OutputRelease::k36) fields["version"] = status.storage_version;
+    return Line(fields);
   }
 
  private:
   const bool hex_;
+  const OutputRelease release_;
 };
 
 }  // namespace

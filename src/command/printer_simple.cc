@@ -95,7 +95,7 @@ class SimplePrinter : public Printer {
   }
 
   std::string Status(const std::vector<EndpointStatus>& statuses) const override {
-    return Lines(StatusTable(statuses));
+    return Lines(StatusTable(statuses, options_.release));
   }
 
   std::string Health(const std::vector<EndpointHealth>& healths) const override {
@@ -113,7 +113,7 @@ class SimplePrinter : public Printer {
   }
 
   std::string Hashes(const std::vector<EndpointHash>& hashes) const override {
-    return Lines(HashTable(hashes));
+    return Lines(HashTable(hashes, options_.release));
   }
 
   std::string Alarms(const etcdserverpb::AlarmResponse& response) const override {
@@ -126,7 +126,7 @@ class SimplePrinter : public Printer {
   }
 
   std::string Snapshot(const SnapshotStatus& status) const override {
-    return Lines(SnapshotTable(status));
+    return Lines(SnapshotTable(status, options_.release));
   }
 
  private:

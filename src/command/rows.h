@@ -16,12 +16,12 @@ struct Table {
 };
 
 Table MemberTable(const etcdserverpb::MemberListResponse& response);
-Table StatusTable(const std::vector<EndpointStatus>& statuses);
+Table StatusTable(const std::vector<EndpointStatus>& statuses, OutputRelease release);
 Table HealthTable(const std::vector<EndpointHealth>& healths);
-Table SnapshotTable(const SnapshotStatus& status);
-Table HashTable(const std::vector<EndpointHash>& hashes);
+Table SnapshotTable(const SnapshotStatus& status, OutputRelease release);
+Table HashTable(const std::vector<EndpointHash>& hashes, OutputRelease release);
 
 // With borders; headings centred, cells to the right.
-std::string Draw(const Table& table);
+std::string Draw(const Table& table, OutputRelease release = OutputRelease::k34);
 
 }  // namespace stele::cli

@@ -37,6 +37,15 @@ const char* FromEnvironment(const std::string& flag) {
   return nullptr;
 }
 
+std::optional<OutputRelease> ChosenOutputRelease() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
+  const char* const value = std::getenv("STELE_ETCDCTL_OUTPUT");
+  const std::string name = value == nullptr ? "" : value;
+  if (name.empty() || name == "3.4" || name == "3.5") return OutputRelease::k34;
+  if (name == "3.6") return OutputRelease::k36;
+  return name == "3.7" ? std::optional(OutputRelease::k37) : std::nullopt;
+}
+
 absl::StatusOr<std::vector<std::string>> DiscoverEndpoints(const GlobalFlags& flags) {
   absl::StatusOr<std::vector<std::string>> urls =
       server::DiscoverUrls({.service = "etcd-client",
@@ -112,6 +121,9 @@ absl::Status GlobalFlags::ReadEnvironment(const FlagSet& global, FlagSet& flags)
 
 absl::Status GlobalFlags::Check() const {
   if (!FormatNamed(write_out)) return Failure(kExitBadFeature, "unsupported output format");
+  if (!ChosenOutputRelease()) {
+    return Failure(kExitBadArguments, "STELE_ETCDCTL_OUTPUT must be 3.4, 3.5, 3.6 or 3.7");
+  }
   if (cert.empty() != key.empty()) {
     return Failure(kExitBadArguments, cert.empty() ? "--key must be given with --cert"
                                                    : "--cert must be given with --key");
@@ -161,6 +173,10 @@ Session::Session(const GlobalFlags& flags, std::string_view argv0)
     : flags_(flags),
       program_name_(server::ProgramNameOf(argv0)),
       format_(FormatNamed(flags.write_out).value_or(Format::kSimple)) {}
+
+OutputRelease Session::output_release() {
+  return ChosenOutputRelease().value_or(OutputRelease::k34);
+}
 
 absl::Status Session::Refuse(Format format) const {
   if (format_ != format) return absl::OkStatus();
@@ -223,7 +239,7 @@ absl::StatusOr<std::unique_ptr<client::Client>> Session::ClientOf(
 }
 
 std::unique_ptr<Printer> Session::MakePrinter(bool values_only) const {
-  return cli::MakePrinter(format_, {flags_.hex, values_only});
+  return cli::MakePrinter(format_, {flags_.hex, values_only, output_release()});
 }
 
 void Session::Write(const std::string& text) {

@@ -75,6 +75,8 @@ class Session {
 
   const GlobalFlags& flags() const { return flags_; }
   Format format() const { return format_; }
+  // By $STELE_ETCDCTL_OUTPUT.
+  static OutputRelease output_release();
 
   // Refuses the formats that a command cannot be printed in.
   absl::Status Refuse(Format format) const;

@@ -37,14 +37,12 @@ class Place {
 class SnapshotStream : public std::enable_shared_from_this<SnapshotStream> {
  public:
   SnapshotStream(const SnapshotLimits& limits, ClientPorts ports, CallPtr call,
-                 std::unique_ptr<Place> place, std::unique_ptr<storage::BackupSource> source)
+                 std::unique_ptr<Place> place, std::unique_ptr<storage::SnapshotContent> source)
       : ports_(std::move(ports)),
         call_(std::move(call)),
         place_(std::move(place)),
         source_(std::move(source)),
-        bytes_left_(source_->content_bytes()),
         pace_(limits.bytes_per_second, ports_.now()) {
-    FillHeader(*ports_.facts, source_->header().revision(), message_.mutable_header());
     message_.set_version(kStorageVersion);
   }
 
@@ -57,6 +55,17 @@ class SnapshotStream : public std::enable_shared_from_this<SnapshotStream> {
   }
   SnapshotStream(const SnapshotStream&) = delete;
   SnapshotStream& operator=(const SnapshotStream&) = delete;
+
+  // In steps, so that the files of other transfers get their turns.
+  void Prepare() {
+    if (call_->ended()) return;
+    const absl::StatusOr<bool> is_ready = source_->Prepare();
+    if (!is_ready.ok()) return call_->Finish(is_ready.status());
+    if (!*is_ready) return ports_.with_files([self = shared_from_this()] { self->Prepare(); });
+    bytes_left_ = source_->content_bytes();
+    FillHeader(*ports_.facts, source_->revision(), message_.mutable_header());
+    Go();
+  }
 
   void Go() {
     if (call_->queued_bytes() > kQueuedBytesMax) return AwaitClient();
@@ -104,8 +113,8 @@ class SnapshotStream : public std::enable_shared_from_this<SnapshotStream> {
   const ClientPorts ports_;
   const CallPtr call_;
   std::unique_ptr<Place> place_;
-  std::unique_ptr<storage::BackupSource> source_;
-  std::uint64_t bytes_left_;
+  std::unique_ptr<storage::SnapshotContent> source_;
+  std::uint64_t bytes_left_ = 0;
   storage::TransferPace pace_;
   pb::SnapshotResponse message_;  // the next one
   std::atomic<std::uint64_t> turn_ = 0;
@@ -127,11 +136,11 @@ void AddSnapshotMethod(const SnapshotLimits& limits, const ClientPorts& ports, M
         }
         ports.make_backup(
             [limits, ports, call, place = std::move(place)](
-                absl::StatusOr<std::unique_ptr<storage::BackupSource>> source) mutable {
+                absl::StatusOr<std::unique_ptr<storage::SnapshotContent>> source) mutable {
               if (!source.ok()) return call->Finish(source.status());
               std::make_shared<SnapshotStream>(limits, ports, call, std::move(place),
                                                *std::move(source))
-                  ->Go();
+                  ->Prepare();
             });
       });
 }

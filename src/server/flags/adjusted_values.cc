@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/go_value.h"
+#include "src/server/runtime/log_rotation.h"
 
 namespace stele::server {
 namespace {
@@ -32,6 +33,7 @@ class ValueAdjuster {
     DefaultIfUnset(&Options::log_level);
     DefaultIfUnset(&Options::log_format);
     DefaultIfUnset(&Options::log_outputs);
+    DefaultIfUnset(&Options::log_rotation_config_json);
     DefaultIfUnset(&Options::metrics);
   }
 
@@ -89,6 +91,14 @@ class ValueAdjuster {
     retention = revisions;
   }
 
+  // Earlier releases started with any value.
+  void AdjustLogRotation() {
+    const absl::Status status = ParseLogRotation(options_.log_rotation_config_json).status();
+    if (status.ok()) return;
+    Warn("log-rotation-config-json", std::string(status.message()) + "; using the default");
+    options_.log_rotation_config_json = defaults_.log_rotation_config_json;
+  }
+
  private:
   template <typename Value>
   void DefaultIfUnset(Value Options::*field) {
@@ -127,6 +137,7 @@ void AdjustValues(Options* options, std::vector<std::string>* warnings) {
   adjuster.AdjustNumbers();
   adjuster.AdjustDurations();
   adjuster.AdjustRetention();
+  adjuster.AdjustLogRotation();
 }
 
 }  // namespace stele::server

@@ -28,6 +28,10 @@ bool NeedsNoValue(FlagKind kind) { return kind == FlagKind::kBool || kind == Fla
 
 absl::Status Stray(const std::string& word, const GivenFlag* before) {
   std::string advice;
+  if (word == "grpc-proxy" || word == "gateway") {
+    advice =
+        fmt::format(": Stele has no {0}, but etcd's own `etcd {0}` works in front of it", word);
+  }
   if (before != nullptr && NeedsNoValue(before->row->kind)) {
     advice = fmt::format(" ({} takes a value only after '=')", before->origin);
   }

@@ -31,9 +31,8 @@ absl::Status Unknown(std::string_view name) {
       fmt::format("unrecognized feature gate: {}{}", name, DidYouMean(name, names)));
 }
 
-}  // namespace
-
-absl::Status CheckFeatureGates(std::string_view text, std::vector<std::string>* warnings) {
+absl::Status ReadGates(std::string_view text, std::set<std::string_view>* enabled,
+                       std::vector<std::string>* warnings) {
   for (const std::string& part : SplitList(text)) {
     const std::size_t equals = part.find('=');
     if (equals == std::string::npos) {
@@ -48,11 +47,34 @@ absl::Status CheckFeatureGates(std::string_view text, std::vector<std::string>* 
       return absl::InvalidArgumentError(
           fmt::format("{}: {}", name, std::string(wanted.status().message())));
     }
+    if (gate != nullptr && gate->fact.empty()) {
+      enabled->erase(gate->name);
+      if (*wanted) enabled->insert(gate->name);
+      continue;
+    }
     if (gate != nullptr && *wanted == gate->always) continue;
     warnings->push_back(fmt::format("feature gate {} is ignored: {}", part,
                                     gate == nullptr ? "there are no stages" : gate->fact));
   }
   return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckFeatureGates(std::string_view text, std::vector<std::string>* warnings) {
+  std::set<std::string_view> enabled;
+  return ReadGates(text, &enabled, warnings);
+}
+
+std::set<std::string_view> EnabledFeatureGates(const Options& options) {
+  std::set<std::string_view> enabled;
+  std::vector<std::string> warnings;
+  ReadGates(options.feature_gates, &enabled, &warnings).IgnoreError();  // checked at the start
+  if (options.lease_checkpoint || options.lease_checkpoint_persist ||
+      enabled.contains(kLeaseCheckpointGate) || enabled.contains(kLeaseCheckpointPersistGate)) {
+    enabled.insert({kLeaseCheckpointGate, kLeaseCheckpointPersistGate});
+  }
+  return enabled;
 }
 
 }  // namespace stele::server

@@ -100,6 +100,10 @@ struct Options {
   std::string auth_token;                // "simple", or "jwt,..." (auth/jwt.h)
   std::uint64_t auth_token_ttl_s = 0;
   std::uint64_t bcrypt_cost = 0;
+  std::string snapshot_format;  // "stele" or "etcd"
+  std::string feature_gates;
+  bool lease_checkpoint = false;
+  bool lease_checkpoint_persist = false;
   bool strict_reconfig_check = true;
   std::int64_t max_learners = 0;
   bool force_new_cluster = false;
@@ -146,6 +150,8 @@ struct Options {
   std::string log_level;
   std::string log_format;
   std::vector<std::string> log_outputs;
+  bool enable_log_rotation = false;
+  std::string log_rotation_config_json;
 
   // Set by the name under which the program was started (base/program_name.h).
   int removed_exit_code = kUnderOwnName.removed_exit_code;

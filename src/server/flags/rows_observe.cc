@@ -31,12 +31,14 @@ FlagGroup LoggingFlags() {
               .Choices("zap|capnslog|"),
           Ignored("log-package-levels", FlagKind::kText, "",
                   "--log-level applies to all components"),
-          Ignored("enable-log-rotation", FlagKind::kBool, "false",
-                  "rotate log files externally: rename them and send SIGHUP"),
-          Ignored("log-rotation-config-json", FlagKind::kText,
-                  R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, )"
-                  R"("compress": false})",
-                  "rotate log files externally: rename them and send SIGHUP"),
+          Works("enable-log-rotation", FlagKind::kBool, "false", &Options::enable_log_rotation,
+                "Rotate the files of --log-outputs."),
+          Works("log-rotation-config-json", FlagKind::kText,
+                R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, )"
+                R"("compress": false})",
+                &Options::log_rotation_config_json,
+                "The size of a log file in MiB, and for how many days and how many rotated files "
+                "are kept (0: no limit)."),
       },
   };
 }

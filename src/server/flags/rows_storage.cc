@@ -37,6 +37,10 @@ FlagGroup StorageFlags() {
                 "cgroup's limit."),
           Works("backup-bandwidth", FlagKind::kUint, "268435456", &Options::backup_bandwidth,
                 "Bytes per second at which a backup is sent to a client. 0: no limit."),
+          Works("snapshot-format", FlagKind::kText, "stele", &Options::snapshot_format,
+                "The format that `snapshot save` gets: stele, or etcd, which etcd's own etcdutl "
+                "also reads.")
+              .Choices("stele|etcd"),
           Works("scrub-interval", FlagKind::kUint, "86400", &Options::scrub_interval_s,
                 "Seconds between scrubs, which verify the checksums of all files. 0: never."),
           Ignored("backend-batch-interval", FlagKind::kDuration, "0s", kRocks),
@@ -62,7 +66,7 @@ FlagGroup IntegrityFlags() {
   return {
       "Integrity and features",
       {
-          Works("feature-gates", FlagKind::kText, "", std::monostate(),
+          Works("feature-gates", FlagKind::kText, "", &Options::feature_gates,
                 "etcd's feature gates: Name=true|false,... A warning explains each gate that has "
                 "no effect.")
               .Check(CheckFeatureGates),
@@ -74,10 +78,13 @@ FlagGroup IntegrityFlags() {
           Ignored("experimental-compact-hash-check-enabled", FlagKind::kBool, "false", kDigests),
           Ignored("downgrade-check-time", FlagKind::kDuration, "5s", "going back needs no check")
               .Former("experimental-downgrade-check-time"),
-          Ignored("experimental-enable-lease-checkpoint", FlagKind::kBool, "false",
-                  "a new leader resets every lease to its full TTL"),
-          Ignored("experimental-enable-lease-checkpoint-persist", FlagKind::kBool, "false",
-                  "a new leader resets every lease to its full TTL"),
+          Works("experimental-enable-lease-checkpoint", FlagKind::kBool, "false",
+                &Options::lease_checkpoint,
+                "Keep the remaining TTL of long leases across elections and restarts, as the "
+                "feature gate LeaseCheckpoint does."),
+          Works("experimental-enable-lease-checkpoint-persist", FlagKind::kBool, "false",
+                &Options::lease_checkpoint_persist,
+                "The same, because checkpoints are always stored."),
           Ignored("experimental-stop-grpc-service-on-defrag", FlagKind::kBool, "false",
                   "defragmentation does not block requests"),
           Ignored("experimental-txn-mode-write-with-shared-buffer", FlagKind::kBool, "true",

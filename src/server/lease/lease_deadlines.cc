@@ -9,10 +9,12 @@ void LeaseDeadlines::Clear() {
   by_deadline_.clear();
 }
 
-void LeaseDeadlines::Grant(std::int64_t id, std::int64_t ttl_seconds, absl::Duration now) {
+void LeaseDeadlines::Grant(std::int64_t id, std::int64_t ttl_seconds, absl::Duration now,
+                           std::uint64_t index) {
   auto [entry, inserted] = leases_.try_emplace(id);
   if (!inserted) return;
   entry->second.ttl_seconds = ttl_seconds;
+  entry->second.grant_index = index;
   entry->second.promised = now + absl::Seconds(ttl_seconds);
   SetDeadline(id, &entry->second, entry->second.promised);
 }
@@ -32,6 +34,7 @@ const LeaseDeadlines::Lease* LeaseDeadlines::Find(std::int64_t id) const {
 bool LeaseDeadlines::Renew(std::int64_t id, absl::Duration now) {
   auto entry = leases_.find(id);
   if (entry == leases_.end() || entry->second.expiring) return false;
+  entry->second.is_renewed = true;
   entry->second.promised = now + absl::Seconds(entry->second.ttl_seconds);
   SetDeadline(id, &entry->second, entry->second.promised);
   return true;
@@ -60,6 +63,12 @@ void LeaseDeadlines::Shorten(std::int64_t id, absl::Duration deadline) {
   if (entry == leases_.end() || entry->second.expiring) return;
   Lease& lease = entry->second;
   SetDeadline(id, &lease, std::min(lease.deadline, std::max(lease.promised, deadline)));
+}
+
+void LeaseDeadlines::Resume(std::int64_t id, absl::Duration deadline) {
+  auto entry = leases_.find(id);
+  if (entry != leases_.end() && !entry->second.is_renewed) entry->second.promised = deadline;
+  Shorten(id, deadline);
 }
 
 std::vector<std::int64_t> LeaseDeadlines::TakeExpired(absl::Duration now, std::size_t most) {

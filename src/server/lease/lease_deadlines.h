@@ -22,11 +22,14 @@ class LeaseDeadlines {
     bool expiring = false;  // its revoke has been proposed
     // A whole TTL after the last grant or renewal that this member saw.
     absl::Duration promised = {};
+    bool is_renewed = false;        // by this member, since it started
+    std::uint64_t grant_index = 0;  // 0: it was in the store at the start
   };
 
   void Clear();
   // A lease that exists already keeps its deadline: entries may be told twice after a restart.
-  void Grant(std::int64_t id, std::int64_t ttl_seconds, absl::Duration now);
+  void Grant(std::int64_t id, std::int64_t ttl_seconds, absl::Duration now,
+             std::uint64_t index = 0);
   void Remove(std::int64_t id);
 
   // nullptr when there is none. Valid until the next change.
@@ -46,6 +49,8 @@ class LeaseDeadlines {
   // Takes back what ExtendAll gave, once `deadline` is known to cover the promises of earlier
   // leaders. What this member has promised itself stays.
   void Shorten(std::int64_t id, absl::Duration deadline);
+  // The same for a deadline that is known to cover the grant too. Only renewals then count.
+  void Resume(std::int64_t id, absl::Duration deadline);
 
   // Marks up to `most` overdue leases as expiring and returns them, soonest first.
   std::vector<std::int64_t> TakeExpired(absl::Duration now, std::size_t most);
@@ -55,6 +60,7 @@ class LeaseDeadlines {
 
   std::optional<absl::Duration> NextDeadline() const;
   std::vector<std::int64_t> IdsByDeadline() const;
+  const absl::flat_hash_map<std::int64_t, Lease>& all() const { return leases_; }
   std::size_t size() const { return leases_.size(); }
 
  private:

@@ -73,6 +73,7 @@ bool LeaseKeeper::RunOnce() {
   batch_.clear();
   if (!waiting_.empty() && now >= retry_at_) RetryWaiting(now);
   if (is_leader_ && !is_stalled && !is_following_ && now >= expire_at_) ProposeExpired(now);
+  if (checkpoints_ != nullptr) checkpoints_->Poll();
   return worked;
 }
 
@@ -154,9 +155,11 @@ void LeaseKeeper::Handle(const Facts& facts) {
   const absl::Duration now = clock_->Now();
   for (const storage::LeaseChange& change : facts.changes) {
     if (change.kind == storage::LeaseChange::Kind::kGranted) {
-      deadlines_.Grant(change.id, change.ttl_seconds, now);
+      deadlines_.Grant(change.id, change.ttl_seconds, now, change.index.value);
+      known_index_ = std::max(known_index_, change.index);
     } else {
       deadlines_.Remove(change.id);
+      WithdrawFromCheckpoint(change.id);  // a client may use the ID again
     }
   }
   lease_count_ = deadlines_.size();
@@ -179,7 +182,9 @@ void LeaseKeeper::Handle(RaftLoop::RoleChange change) {
   if (is_deposed && now - paused_until_ < 3 * options_.election_timeout) {
     handover_ = MakeHandover(former_term, now);
   }
+  if (is_deposed) checkpoints_.reset();
   if (is_leader_ && (!was_leader || term_ != former_term)) {
+    BeginCheckpoints();
     if (!Planted(Mutation::kNewLeaderKeepsDeadlines)) {
       deadlines_.ExtendAll(now, options_.election_timeout);
     }
@@ -192,6 +197,28 @@ void LeaseKeeper::Handle(RaftLoop::RoleChange change) {
   retry_at_ = now;
   // A new leader gives every lease more time.
   for (Question& question : waiting_) question.awaits_revoke = false;
+}
+
+void LeaseKeeper::BeginCheckpoints() {
+  if (options_.checkpoint_interval == absl::ZeroDuration()) return;
+  const auto post = [this](std::function<void()> run) {
+    inputs_.Post(Input(Task{std::move(run)}));
+  };
+  const auto inherit = [this](const LeaseCheckpoint& checkpoint) {
+    if (is_following_ || !DirectlyFollows(checkpoint.term)) return;
+    expire_at_ = clock_->Now();
+    ResumeLeases(checkpoint, expire_at_ + options_.election_timeout, &deadlines_);
+  };
+  checkpoints_ = std::make_shared<CheckpointWriter>(
+      term_, options_.checkpoint_interval,
+      CheckpointWriter::Dependencies{clock_, proposer_, reader_, &deadlines_,
+                                     [this] { return known_index_; }, post, inherit});
+}
+
+bool LeaseKeeper::WithdrawFromCheckpoint(std::int64_t id) {
+  if (checkpoints_ == nullptr || !checkpoints_->MayList(id)) return false;
+  checkpoints_->Refresh();
+  return true;
 }
 
 // This member answers no renewal after it was deposed, so these times cover all that it promised.
@@ -287,6 +314,8 @@ void LeaseKeeper::Reload() {
   deadlines_.Clear();
   const absl::Duration now = clock_->Now();
   const Reader::View view = reader_->Serializable();
+  known_index_ = view->applied_index();
+  if (checkpoints_ != nullptr) checkpoints_->Refresh();
   is_following_ = !storage::ServesAlone(view->follow().plan());
   expire_at_ = now;
   for (const storage::LeaseChange& lease : view->Leases()) {
@@ -304,6 +333,12 @@ void LeaseKeeper::Answer(Question question) {
     // So that thousands of them do not keep a follower from asking for those that live.
     if (question.from_peer) return question.done(LeaseEndsError());
     // Its revoke is on the way: the answer is what comes of it.
+    if (waiting_.empty()) retry_at_ = now + options_.retry_interval;
+    waiting_.push_back(std::move(question));
+    return;
+  }
+  // The next leader would otherwise end the lease before the time that this renewal promises.
+  if (question.renew && WithdrawFromCheckpoint(question.lease_id)) {
     if (waiting_.empty()) retry_at_ = now + options_.retry_interval;
     waiting_.push_back(std::move(question));
     return;

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/server/lease/checkpoint_writer.h"
 #include "src/server/lease/lease_deadlines.h"
 #include "src/server/metrics/meter.h"
 #include "src/server/replication/raft_loop.h"
@@ -66,6 +67,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     // Reads::ConfirmRenewal. If it is empty, a renewal is an ordinary linearizable read.
     std::function<void(std::int64_t lease_id, Reader::Done, Reads::OnHeld, Reads::Witness)>
         confirm_renewal = {};
+    // Between two lease checkpoints. Zero: there are none.
+    absl::Duration checkpoint_interval = {};
   };
 
   LeaseKeeper(const Options& options, const Clock* clock, Proposer* proposer, Reader* reader,
@@ -129,8 +132,11 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   struct RevokeFailed {
     std::int64_t lease_id = 0;
   };
+  struct Task {
+    std::function<void()> run;
+  };
   using Input = std::variant<Question, ListWish, Facts, Replaced, RaftLoop::RoleChange, Confirmed,
-                             Held, Consulted, Forwarded, RevokeFailed, LeaseHandover>;
+                             Held, Consulted, Forwarded, RevokeFailed, LeaseHandover, Task>;
 
   void Handle(Question question);
   void Handle(ListWish wish);
@@ -143,7 +149,11 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void Handle(Forwarded forwarded);
   void Handle(RevokeFailed failed);
   void Handle(const LeaseHandover& handover);
+  static void Handle(const Task& task) { task.run(); }
 
+  void BeginCheckpoints();
+  // Whether a checkpoint may list the lease. If so, a new one is written.
+  bool WithdrawFromCheckpoint(std::int64_t id);
   void Reload();
   LeaseHandover MakeHandover(raft::Term term, absl::Duration now) const;
   bool DirectlyFollows(raft::Term term) const;
@@ -166,6 +176,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   Mailbox<Input> inputs_;
   std::vector<Input> batch_;
   LeaseDeadlines deadlines_;
+  raft::Index known_index_;                        // deadlines_ has all grants up to it
+  std::shared_ptr<CheckpointWriter> checkpoints_;  // while it leads, if they are on
   Counter renewals_;
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_
   bool is_following_ = false;                 // leases then expire in the followed cluster

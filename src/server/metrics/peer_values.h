@@ -15,6 +15,19 @@ struct TransferValues {
   HistogramReading seconds;
 };
 
+// The disk's part in the snapshots that members exchange. Any thread.
+struct SnapshotMeters {
+  struct Values {
+    HistogramReading save_seconds;
+    HistogramReading sync_seconds;
+  };
+
+  Histogram save_seconds{kDiskSeconds};  // of the checkpoint that a leader sends
+  Histogram sync_seconds{kDiskSeconds};  // from the last chunk until the snapshot is durable
+
+  Values Read() const { return {save_seconds.Read(), sync_seconds.Read()}; }
+};
+
 // One link to another member.
 struct PeerValues {
   std::uint64_t member_id = 0;

@@ -46,7 +46,7 @@ void AddServer(const MetricValues& values, Families* families) {
   families->Begin(MetricType::Gauge, "etcd_server_feature_enabled",
                   "Whether Stele behaves as etcd does with this feature gate on.");
   for (const EtcdFeature& feature : kEtcdFeatures) {
-    families->Sample(feature.always ? 1 : 0,
+    families->Sample(feature.always || values.enabled_gates.contains(feature.name) ? 1 : 0,
                      {{"name", std::string(feature.name)}, {"stage", std::string(feature.stage)}});
   }
 }
@@ -154,6 +154,8 @@ void AddStore(const MetricValues& values, Families* families) {
   families->Histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
                       "Total duration of a compaction.",
                       values.apply->compaction_milliseconds.Read());
+  families->Counter("etcd_debugging_mvcc_db_compaction_keys_total",
+                    "Versions of keys that compactions have removed.", values.compacted_versions);
   families->Gauge("etcd_debugging_mvcc_db_compaction_last",
                   "Unix time at which the last compaction finished; 0 after a start.",
                   values.apply->compacted_at_unix_seconds.load());
@@ -215,6 +217,12 @@ void AddDisk(const MetricValues& values, Families* families) {
   for (const PeerValues& peer : values.peers) received.Add(peer.snapshots_received.seconds);
   families->Histogram("etcd_snap_db_save_total_duration_seconds",
                       "Duration of receiving a snapshot and saving it to disk.", received);
+  families->Histogram("etcd_snap_db_fsync_duration_seconds",
+                      "Duration of making a received snapshot durable.",
+                      values.snapshots.sync_seconds);
+  families->Histogram("etcd_debugging_snap_save_total_duration_seconds",
+                      "Duration of making a snapshot for another member.",
+                      values.snapshots.save_seconds);
   families->Gauge("etcd_disk_defrag_inflight", "Defragmentations in flight.",
                   values.api->defragments_begun.value() - values.api->defragments_ended.value());
 }

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,9 @@ struct MetricValues {
   std::uint64_t slow_read_rounds = 0;
   std::int64_t current_revision = 0;
   std::int64_t compact_revision = 0;
+  std::uint64_t compacted_versions = 0;
+  std::set<std::string_view> enabled_gates;
+  SnapshotMeters::Values snapshots = SnapshotMeters().Read();
   std::uint64_t auth_revision = 0;
   std::uint64_t lease_renewals = 0;
   std::uint64_t client_connections = 0;

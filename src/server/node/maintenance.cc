@@ -9,6 +9,7 @@
 #include "src/server/maintenance/held_tables.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/backup/backup_source.h"
+#include "src/storage/backup/etcd_snapshot_source.h"
 #include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {
@@ -185,6 +186,9 @@ void Maintenance::MakeBackup(BackupDone done) {
           if (!copy.ok() || !storage::HasReadableKeys(copy->view->follow())) {
             storage_.file_system()->RemoveTree(dir).IgnoreError();
             return (*shared)(copy.ok() ? storage::IncompleteCopyError() : copy.status());
+          }
+          if (options_.snapshot_format == "etcd") {
+            return (*shared)(storage::OpenEtcdSnapshotSource(storage_.file_system(), dir));
           }
           stelepb::BackupHeader header;
           header.set_cluster_id(replica_.identity().cluster_id);

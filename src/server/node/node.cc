@@ -7,6 +7,7 @@
 #include "src/base/prefix.h"
 #include "src/pki/client_files.h"
 #include "src/server/enrolment/initial_auth.h"
+#include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/follow/grpc_source.h"
 #include "src/server/node/backup.h"
@@ -14,6 +15,7 @@
 #include "src/server/node/following.h"
 #include "src/server/node/latency_monitor.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/runtime/logging.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -24,7 +26,11 @@ constexpr absl::Duration kDrainPatience = absl::Seconds(5);
 }  // namespace
 
 Node::Node(const Options* options, Host* host, MemberPki* pki)
-    : common_{*options, *host}, pki_(pki), security_(&common_) {}
+    : common_{*options, *host}, pki_(pki), security_(&common_) {
+  if (options->enable_log_rotation) {
+    EnableLogRotation(ParseLogRotation(options->log_rotation_config_json).value_or(LogRotation()));
+  }
+}
 
 Node::~Node() { Stop(); }
 
@@ -192,6 +198,9 @@ MetricValues Node::Metrics() const {
   values.slow_read_rounds = replica.reads().slow_rounds();
   values.current_revision = view->current_revision();
   values.compact_revision = view->compact_revision();
+  values.compacted_versions = view->compacted_versions();
+  values.enabled_gates = EnabledFeatureGates(common_.options);
+  values.snapshots = member_->peers().snapshot_meters().Read();
   values.auth_revision = view->auth().revision();
   values.lease_renewals = replica.lease_keeper().renewals();
   values.client_connections = listeners_->client_front().connection_count();

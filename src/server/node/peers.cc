@@ -89,9 +89,12 @@ void Peers::MakeSnapshotSender() {
   around.make = [this](std::string dir,
                        absl::AnyInvocable<void(absl::StatusOr<SnapshotSender::Made>)> done) {
     auto shared = std::make_shared<decltype(done)>(std::move(done));
+    const absl::Duration began = common_.clock.Now();
     replica_.apply_loop().MakeSnapshot(
-        std::move(dir), [this, shared](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
+        std::move(dir), [this, shared, began](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
           if (!copy.ok()) return (*shared)(copy.status());
+          snapshot_meters_.save_seconds.ObserveFromAny(
+              absl::ToDoubleSeconds(common_.clock.Now() - began));
           replica_.raft_loop().Post(
               NodeInput{[shared, last = copy->last](const raft::RawNode& raft) {
                 if (!raft.IsLeader()) {
@@ -113,6 +116,9 @@ void Peers::MakeSnapshotSender() {
 
 void Peers::MakeSnapshotReceiver(std::function<void()> foreign_snapshot) {
   SnapshotReceiver::Outputs outputs;
+  outputs.synced = [this](absl::Duration took) {
+    snapshot_meters_.sync_seconds.ObserveFromAny(absl::ToDoubleSeconds(took));
+  };
   outputs.received = [this](raft::Message message) {
     // What was committed stays so. A leader that was elected again meanwhile would else have to
     // send all of it once more.

@@ -56,6 +56,7 @@ class Peers {
   LinkMonitor& link_monitor() const { return *link_monitor_; }
   PeerTransport& transport() const { return *transport_; }
   HistoryGuard& history_guard() const { return *history_guard_; }
+  const SnapshotMeters& snapshot_meters() const { return snapshot_meters_; }
   Membership& membership() const { return *membership_; }
   const MethodRows* methods() const { return &peer_methods_; }
   MethodRows* mutable_methods() { return &peer_methods_; }  // before the peer port is served
@@ -75,6 +76,7 @@ class Peers {
   Threads& threads_;
   Replica& replica_;
   const PeerIdentity identity_;
+  SnapshotMeters snapshot_meters_;
   std::unique_ptr<HistoryGuard> history_guard_;
   std::unique_ptr<AdmissionDesk> admission_desk_;
   std::unique_ptr<PeerTransport> transport_;

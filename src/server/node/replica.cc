@@ -7,6 +7,8 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/server/flags/feature_gates.h"
+#include "src/server/metrics/etcd_features.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/replication/entry_effects.h"
 #include "src/server/runtime/awaited.h"
@@ -138,6 +140,9 @@ ApplyStage::Options Replica::StageOptions() const {
   options.watch.memory = common_.answer_memory;
   options.watch.hits = common_.limit_hits;
   options.lease = {RequestTimeout(options_), ElectionTimeout(options_)};
+  if (EnabledFeatureGates(options_).contains(kLeaseCheckpointGate)) {
+    options.lease.checkpoint_interval = 30 * ElectionTimeout(options_);
+  }
   options.lease.is_stalled = [this] { return facts().leader_is_stalled.load(); };
   return options;
 }

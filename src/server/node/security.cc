@@ -14,7 +14,10 @@
 #include "src/pki/setting_names.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/enrolment/rotation.h"
+#include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"
+#include "src/server/metrics/etcd_features.h"
+#include "src/server/peer/local_address.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/tls/cipher_suites.h"
 #include "src/server/tls/self_signed.h"
@@ -120,6 +123,10 @@ absl::Status Security::OpenTls() {
                                          options_.peer_server_name.empty() ? nullptr : link_tls);
   if (status.ok() && options_.former != nullptr) status = AddFormerTransport(link_tls);
   if (!status.ok()) return status;
+  if (const auto local = LocalAddressOf(options_.initial_advertise_peer_urls);
+      local && EnabledFeatureGates(options_).contains(kLocalAddressGate)) {
+    dialer_ = std::make_unique<PeerDialer>(dialer_->From(*local));
+  }
   WarnOfBrokenSuites(options_);
   WarnOfSharedAuthority(options_);
   WarnOfPlainUrls("--listen-client-urls", options_.listen_client_urls, client_tls_ != nullptr);

@@ -2,6 +2,7 @@
 
 #include "src/base/url.h"
 #include "src/raft/check.h"
+#include "src/server/peer/local_address.h"
 
 namespace stele::server {
 
@@ -14,6 +15,10 @@ GrpcClientOptions PeerDialer::To(const std::string& url) const {
   options.max_receive_message_bytes = message_bytes_max_;
   options.max_queued_bytes = message_bytes_max_;
   return options;
+}
+
+PeerDialer PeerDialer::From(const SocketAddress& local) const {
+  return {BoundTo(local, tls_), message_bytes_max_, BoundTo(local, http_layer_)};
 }
 
 }  // namespace stele::server

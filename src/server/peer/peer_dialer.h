@@ -22,6 +22,8 @@ class PeerDialer {
 
   // The options of a connection to `url`, which was checked when it was parsed.
   GrpcClientOptions To(const std::string& url) const;
+  // The same dialer, whose connections have this source address.
+  PeerDialer From(const SocketAddress& local) const;
 
  private:
   const std::shared_ptr<StreamLayer> tls_;

@@ -30,8 +30,10 @@ struct Reception {
 
   void Take(const stelepb::SnapshotChunk& chunk) {
     if (over) return;
+    const absl::Duration arrived = record ? record->age() : absl::ZeroDuration();
     absl::Status status = chunk.has_header() ? Begin(chunk.header()) : files->Add(chunk);
     if (!status.ok()) return Fail(status);
+    if (record && files->complete()) receiver->outputs_.synced(record->age() - arrived);
     stelepb::SnapshotReceipt receipt;
     receipt.set_complete(files->complete());
     if (files->complete()) Announce();

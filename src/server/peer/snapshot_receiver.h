@@ -30,6 +30,8 @@ class SnapshotReceiver {
     std::function<void()> clean_up;
     SnapshotFiles::Check check;
     std::function<std::unique_ptr<TransferRecord>(raft::NodeId)> record;
+    // The time from the last chunk until the snapshot was durable.
+    std::function<void(absl::Duration)> synced = [](absl::Duration /*took*/) {};
   };
 
   // `store_dir`: where CurrentStore looks for stores. All pointers outlive the receiver and `work`.

@@ -38,6 +38,8 @@ class TransferRecord {
   TransferRecord(const TransferRecord&) = delete;
   TransferRecord& operator=(const TransferRecord&) = delete;
 
+  absl::Duration age() const { return clock_->Now() - began_; }
+
   // REQUIRES: not called before
   void Succeed() {
     meter_->seconds.ObserveFromAny(absl::ToDoubleSeconds(clock_->Now() - began_));

@@ -168,7 +168,8 @@ class NodeFacts {
 };
 
 // Gets a copy of this member's store, complete and unchanging.
-using BackupDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<storage::BackupSource>>)>;
+using BackupDone =
+    absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<storage::SnapshotContent>>)>;
 
 using FollowDone = absl::AnyInvocable<void(absl::StatusOr<stelepb::FollowResponse>)>;
 

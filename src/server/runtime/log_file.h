@@ -3,11 +3,13 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "spdlog/sinks/base_sink.h"
+#include "src/server/runtime/log_rotation.h"
 
 namespace stele::server {
 
@@ -19,6 +21,8 @@ class LogFile final : public spdlog::sinks::base_sink<std::mutex> {
 
   // Goes on in the file that has the name now. On an error, in the one from before.
   absl::Status Reopen();
+  // From now on, the file is rotated before it exceeds its size.
+  void EnableRotation(const LogRotation& rotation);
 
  protected:
   void sink_it_(const spdlog::details::log_msg& message) override;
@@ -27,8 +31,11 @@ class LogFile final : public spdlog::sinks::base_sink<std::mutex> {
  private:
   LogFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
 
+  void RotateIfFull(const LogRotation& rotation, std::int64_t more_bytes);
+
   const std::string path_;
-  int fd_;  // guarded by the sink's mutex
+  int fd_;                               // guarded by the sink's mutex
+  std::optional<LogRotation> rotation_;  // likewise
 };
 
 }  // namespace stele::server

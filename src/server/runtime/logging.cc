@@ -150,6 +150,13 @@ void ReopenLogs() {
   spdlog::info("reopened the log files");
 }
 
+void EnableLogRotation(const LogRotation& rotation) {
+  if (Files().empty()) {
+    spdlog::warn("--enable-log-rotation has no effect: --log-outputs names no file");
+  }
+  for (const std::shared_ptr<LogFile>& file : Files()) file->EnableRotation(rotation);
+}
+
 void LogServingStatus() { spdlog::info("{}", kServingMessage); }
 
 void StopLogging() {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/server/runtime/log_rotation.h"
 
 namespace stele::server {
 
@@ -24,6 +25,8 @@ absl::Status StartLogging(const LogOptions& options);
 // Opens files by their names again: somebody has renamed them. A file that cannot be opened is
 // written to as before. Any thread.
 void ReopenLogs();
+// Rotates the files among the outputs from now on.
+void EnableLogRotation(const LogRotation& rotation);
 // Logs the line that etcd logs when its gRPC service starts, with etcd's JSON fields.
 void LogServingStatus();
 // Writes what is queued. Any thread, while others log: what they say from then on is dropped.

@@ -32,7 +32,9 @@ std::string FileHashText(Format format, const storage::KvHash& hash) {
   }
   const Row row = {absl::StrCat(hash.hash), absl::StrCat(hash.revision),
                    absl::StrCat(hash.compact_revision)};
-  if (format == Format::kTable) return Draw({{"HASH", "HASH REVISION", "COMPACT REVISION"}, {row}});
+  if (format == Format::kTable) {
+    return Draw({{"HASH", "HASH REVISION", "COMPACT REVISION"}, {row}}, Session::output_release());
+  }
   return absl::StrJoin(row, ", ") + "\n";
 }
 

@@ -59,7 +59,12 @@ absl::Status CheckMove(const MigrateFlags& flags, const std::vector<std::string>
   if (!steled.ok()) {
     return Failure(kExitError, absl::StrCat(steled.status().message(), "; install steled first"));
   }
-  return steled->Wait().ok() ? absl::OkStatus() : Failure(kExitError, "the check has failed");
+  if (!steled->Wait().ok()) return Failure(kExitError, "the check has failed");
+  std::fputs(
+      "Give Stele --snapshot-format=etcd, or ETCD_SNAPSHOT_FORMAT=etcd, so that backup jobs "
+      "that run etcd's own etcdutl keep working.\n",
+      stderr);
+  return absl::OkStatus();
 }
 
 absl::Status UndoMove(const MigrateFlags& flags, const std::vector<std::string>& arguments) {

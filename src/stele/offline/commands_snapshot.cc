@@ -25,7 +25,7 @@
 namespace stele::cli {
 namespace {
 
-absl::Status SaveFromServer(Session& session, const std::string& path) {
+absl::Status SaveFromServer(Session& session, const std::string& path, std::string* version) {
   const std::vector<std::string>& endpoints = session.flags().endpoints;
   if (endpoints.size() != 1) {
     return Failure(kExitBadArguments,
@@ -34,7 +34,7 @@ absl::Status SaveFromServer(Session& session, const std::string& path) {
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
-  const absl::Status saved = DownloadSnapshot(**client, path);
+  const absl::Status saved = DownloadSnapshot(**client, path, version);
   return absl::IsUnavailable(saved) ? CallFailure(session, saved) : saved;
 }
 
@@ -51,9 +51,13 @@ Runner PrepareSave(FlagSet& set) {
     if (set.flags()[flag].given && data_dir->empty()) {
       return Failure(kExitBadArguments, "--data-dir is empty, perhaps a variable that is not set");
     }
-    absl::Status saved = data_dir->empty() ? SaveFromServer(session, arguments[0])
+    std::string version;
+    absl::Status saved = data_dir->empty() ? SaveFromServer(session, arguments[0], &version)
                                            : SaveDataDir(*data_dir, arguments[0]);
     if (saved.ok()) Session::Write(absl::StrCat("Snapshot saved at ", arguments[0], "\n"));
+    if (saved.ok() && !version.empty() && Session::output_release() >= OutputRelease::k36) {
+      Session::Write(absl::StrCat("Server version ", version, "\n"));
+    }
     return saved;
   };
 }
@@ -76,11 +80,13 @@ absl::Status Status(Session& session, const Arguments& arguments) {
   if (!size.ok()) return size.status();
   Progress progress("checking snapshot", static_cast<int64_t>(*size), Progress::Unit::kBytes);
   const absl::StatusOr<storage::BackupState> state = storage::ReadBackupState(
-      &fs, path, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); });
+      &fs, path, [&](uint64_t bytes) { progress.Advance(static_cast<int64_t>(bytes)); },
+      Session::output_release() >= OutputRelease::k36 ? storage::KeyCount::kLive
+                                                      : storage::KeyCount::kVersions);
   progress.Clear();
   if (!state.ok()) return state.status();
-  Session::Write(
-      session.MakePrinter()->Snapshot({state->hash, state->revision, state->keys, state->bytes}));
+  Session::Write(session.MakePrinter()->Snapshot(
+      {state->hash, state->revision, state->keys, state->bytes, state->storage_version}));
   return absl::OkStatus();
 }
 

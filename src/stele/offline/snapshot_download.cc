@@ -69,11 +69,15 @@ class Download {
 };
 
 // What the attempt came to. kAborted: it broke off, with the reason; another one may succeed.
-absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std::string& part) {
+absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std::string& part,
+                     std::string* version) {
   auto file = storage::SyncedFile::Create(fs, part);
   if (!file.ok()) return file.status();
   Download download(*std::move(file));
-  absl::Status streamed = client.Snapshot([&](const auto& piece) { return download.Take(piece); });
+  absl::Status streamed = client.Snapshot([&](const auto& piece) {
+    *version = piece.version();
+    return download.Take(piece);
+  });
   if (streamed.ok() && download.IsComplete()) return download.Finish();
   const std::string reason = streamed.ok() ? "it ended early" : std::string(streamed.message());
   const bool broke_off = streamed.ok() || client::MayReopenStream(streamed);
@@ -83,10 +87,10 @@ absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std:
 }
 
 absl::Status AttemptWithRetries(client::Client& client, storage::FileSystem* fs,
-                                const std::string& part) {
+                                const std::string& part, std::string* version) {
   absl::Status status;
   for (int attempt = 1; attempt <= kAttemptsMax; ++attempt) {
-    status = Attempt(client, fs, part);
+    status = Attempt(client, fs, part, version);
     // A server that was there is likely to come back.
     const bool may_help = absl::IsAborted(status) || (attempt > 1 && absl::IsUnavailable(status));
     if (!may_help) break;
@@ -99,9 +103,10 @@ absl::Status AttemptWithRetries(client::Client& client, storage::FileSystem* fs,
 
 }  // namespace
 
-absl::Status DownloadSnapshot(client::Client& client, const std::string& path) {
+absl::Status DownloadSnapshot(client::Client& client, const std::string& path,
+                              std::string* version) {
   return WriteSnapshotFile(path, [&](storage::FileSystem* fs, const std::string& part) {
-    return AttemptWithRetries(client, fs, part);
+    return AttemptWithRetries(client, fs, part, version);
   });
 }
 

@@ -5,5 +5,5 @@ stele_library(stele_backup
        absl::strings absl::function_ref)
 
 stele_library(stele_backup_state
-  SOURCES backup_env.cc backup_state.cc
+  SOURCES backup_env.cc backup_state.cc etcd_snapshot_source.cc
   LIBS stele_backup stele_engine_rocks stele_etcd_data stele_store)

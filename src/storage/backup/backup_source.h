@@ -13,29 +13,31 @@
 #include "proto/backup.pb.h"
 #include "src/storage/backup/backup_format.h"
 #include "src/storage/backup/sha256.h"
+#include "src/storage/backup/snapshot_content.h"
 #include "src/storage/file_system.h"
 
 namespace stele::storage {
 
-class BackupSource {
+class BackupSource final : public SnapshotContent {
  public:
   // Of the files in `dir`, which belong to the source from here on, also if this fails: they do not
   // change any more and are removed with it. `header` says all but the files. `fs` outlives the
   // source.
   static absl::StatusOr<std::unique_ptr<BackupSource>> Open(FileSystem* fs, std::string dir,
                                                             stelepb::BackupHeader header);
-  ~BackupSource();
+  ~BackupSource() override;
   BackupSource(const BackupSource&) = delete;
   BackupSource& operator=(const BackupSource&) = delete;
 
   const stelepb::BackupHeader& header() const { return header_; }
+  std::int64_t revision() const override { return header_.revision(); }
   // Without the SHA-256 at the end.
-  std::uint64_t content_bytes() const { return sizes_.content; }
+  std::uint64_t content_bytes() const override { return sizes_.content; }
 
   // The next bytes of the content, `size` of them except at its end, where there are fewer.
-  absl::StatusOr<std::string> Read(std::size_t size);
+  absl::StatusOr<std::string> Read(std::size_t size) override;
   // REQUIRES: all of the content was read.
-  std::string Hash() { return hash_.Finish(); }
+  std::string Hash() override { return hash_.Finish(); }
 
  private:
   BackupSource(FileSystem* fs, std::string dir, stelepb::BackupHeader header);

@@ -1,6 +1,7 @@
 #include "src/storage/backup/backup_state.h"
 
 #include <memory>
+#include <unordered_set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -68,7 +69,7 @@ absl::StatusOr<std::uint64_t> Count(const EngineSnapshot& snapshot, Family famil
   return records;
 }
 
-absl::StatusOr<BackupState> Look(const std::string& path, const HeaderSink& head) {
+absl::StatusOr<BackupState> Look(const std::string& path, const HeaderSink& head, KeyCount count) {
   const absl::StatusOr<StoreInBackup> store = OpenStoreInBackup(path, head);
   if (!store.ok()) return store.status();
   const absl::StatusOr<std::unique_ptr<StateMachine>> machine =
@@ -88,13 +89,29 @@ absl::StatusOr<BackupState> Look(const std::string& path, const HeaderSink& head
     const absl::StatusOr<std::uint64_t> records = Count(*store->engine->Snapshot(), family);
     if (!records.ok()) return records.status();
     state.keys += *records;
+    if (count == KeyCount::kLive) break;
   }
   return state;
 }
 
+absl::StatusOr<std::uint64_t> CountLiveKeys(const BoltFile& file) {
+  std::unordered_set<std::string> keys;
+  const auto last = ForEachEtcdChange(file, [&keys](Revision /*revision*/, mvccpb::Event* event) {
+    if (event->type() == mvccpb::Event::PUT) {
+      keys.insert(event->kv().key());
+    } else {
+      keys.erase(event->kv().key());
+    }
+    return absl::OkStatus();
+  });
+  if (!last.ok()) return last.status();
+  return keys.size();
+}
+
 // The file is read twice.
 absl::StatusOr<BackupState> ReadEtcdState(FileSystem* fs, const std::string& path,
-                                          absl::FunctionRef<void(std::uint64_t)> moved) {
+                                          absl::FunctionRef<void(std::uint64_t)> moved,
+                                          KeyCount count) {
   const auto half = [moved](std::uint64_t bytes) { moved(bytes / 2); };
   const absl::StatusOr<EtcdSnapshotHash> hash = HashEtcdSnapshot(fs, path, half);
   if (!hash.ok()) return hash.status();
@@ -114,11 +131,16 @@ absl::StatusOr<BackupState> ReadEtcdState(FileSystem* fs, const std::string& pat
       ++state.keys;
       // They come in order.
       if (bucket == "key") state.revision = RevisionOfEtcdKey(key).value_or(Revision()).main;
+      if (bucket == "meta" && key == "storageVersion") state.storage_version = value;
       half(key.size() + value.size());
       return absl::OkStatus();
     };
     if (absl::Status read = file->ForEach(bucket, add); !read.ok()) return read;
   }
+  const absl::StatusOr<std::uint64_t> keys =
+      count == KeyCount::kLive ? CountLiveKeys(*file) : state.keys;
+  if (!keys.ok()) return keys.status();
+  state.keys = *keys;
   return state;
 }
 
@@ -163,13 +185,14 @@ absl::StatusOr<KvHash> HashBackupKeyValues(FileSystem* fs, const std::string& pa
 }
 
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,
-                                            absl::FunctionRef<void(std::uint64_t)> moved) {
-  if (BoltFile::IsAt(fs, path)) return ReadEtcdState(fs, path, moved);
+                                            absl::FunctionRef<void(std::uint64_t)> moved,
+                                            KeyCount count) {
+  if (BoltFile::IsAt(fs, path)) return ReadEtcdState(fs, path, moved, count);
   HeaderSink head;
   if (auto read = ReadBackupFile(fs, path, /*check_hash=*/true, &head, moved); !read.ok()) {
     return read.status();
   }
-  absl::StatusOr<BackupState> state = Look(path, head);
+  absl::StatusOr<BackupState> state = Look(path, head, count);
   if (!state.ok()) return At(path, state.status());
   const absl::StatusOr<std::uint64_t> size = fs->FileSize(path);
   if (!size.ok()) return size.status();

@@ -19,13 +19,18 @@ struct KvHash;
 struct BackupState {
   std::uint32_t hash = 0;  // what Maintenance/Hash answered at this revision
   std::int64_t revision = 0;
-  std::uint64_t keys = 0;   // versions of keys, deletions included, as etcd counts
-  std::uint64_t bytes = 0;  // without the SHA-256
+  std::uint64_t keys = 0;            // versions of keys, deletions included, as etcd counts
+  std::uint64_t bytes = 0;           // without the SHA-256
+  std::string storage_version = {};  // in a database of etcd 3.6 or later
 };
+
+// What BackupState::keys counts. etcdutl has counted the live keys since 3.6.
+enum class KeyCount : std::uint8_t { kVersions, kLive };
 
 // Checks all of the file, then reads the store in it.
 absl::StatusOr<BackupState> ReadBackupState(FileSystem* fs, const std::string& path,
-                                            absl::FunctionRef<void(std::uint64_t)> moved);
+                                            absl::FunctionRef<void(std::uint64_t)> moved,
+                                            KeyCount count = KeyCount::kVersions);
 
 // Checks all of the file, and opens the store in it for reading.
 absl::StatusOr<std::shared_ptr<Engine>> OpenBackupEngine(FileSystem* fs, const std::string& path);

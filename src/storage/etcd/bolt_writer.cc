@@ -48,7 +48,7 @@ std::string MetaPage(std::uint64_t id, std::uint64_t root, std::uint64_t page_co
 }  // namespace
 
 BoltWriter::BoltWriter(WritableFile* file)
-    : file_(file), levels_(1), next_page_(kFreelistPageId + 1) {}
+    : file_(file), levels_(1), other_levels_(1), next_page_(kFreelistPageId + 1) {}
 
 absl::Status BoltWriter::Add(std::string_view key, std::string_view value) {
   if (key.empty() || key.size() > kBoltKeyBytesMax) {

@@ -26,6 +26,11 @@ class BoltWriter {
   absl::Status Add(std::string_view key, std::string_view value);
   // Names the bucket of the records that were added since the last call. It may be empty.
   absl::Status EndBucket(const std::string& name);
+  // Exchanges the current bucket with a second one, so that two can be filled in one pass.
+  void SwitchBucket() {
+    levels_.swap(other_levels_);
+    last_key_.swap(other_last_key_);
+  }
   // Completes the file and returns its size. Does not sync it.
   absl::StatusOr<std::uint64_t> Finish();
 
@@ -52,6 +57,8 @@ class BoltWriter {
   std::vector<Level> levels_;
   std::uint32_t leaf_flags_ = 0;
   std::string last_key_;
+  std::vector<Level> other_levels_;
+  std::string other_last_key_;
   std::map<std::string, std::uint64_t> roots_;  // by bucket
   std::uint64_t next_page_;
   std::string unwritten_;  // the pages before next_page_

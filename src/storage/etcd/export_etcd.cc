@@ -5,12 +5,14 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <utility>
 
 #include "proto/mvcc.pb.h"
 #include "src/storage/alarm/alarm_table.h"
 #include "src/storage/auth/auth_table.h"
 #include "src/storage/etcd/bolt_writer.h"
 #include "src/storage/etcd/imported_state.h"
+#include "src/storage/etcd/own_records.h"
 #include "src/storage/etcd/snapshot_hash.h"
 #include "src/storage/follow/follow_rules.h"
 #include "src/storage/follow/follow_table.h"
@@ -47,54 +49,6 @@ absl::StatusOr<bool> IsCompacted(const EngineSnapshot& store, const StoredState&
       HistoricalSource(LatestSource(store), state.compact_revision).Find(change.key);
   if (!kept.ok()) return kept.status();
   return !kept->has_value() || kept->value_or(KeyMeta()).mod != change.meta.mod;
-}
-
-absl::Status ExportChanges(const EngineSnapshot& store, const StoredState& state, BoltWriter* out,
-                           Reached reached) {
-  const std::unique_ptr<Iterator> changes = store.NewIterator(Family::kRev, "");
-  mvccpb::KeyValue kv;
-  std::string value;
-  Revision revision{1, 0};
-  for (changes->Seek(""); changes->Valid(); changes->Next()) {
-    ChangeRecord change;
-    if (!DecodeRevisionKey(changes->key(), &revision) ||
-        !DecodeChange(changes->value(), revision, &change)) {
-      return DamagedRecord("change");
-    }
-    reached(revision.main, state.current_revision);
-    const absl::StatusOr<bool> is_compacted = IsCompacted(store, state, change);
-    if (!is_compacted.ok()) return is_compacted.status();
-    if (*is_compacted) continue;
-    std::string key = EtcdKeyOf(revision);
-    kv.Clear();
-    if (change.tombstone) {
-      key += 't';
-      kv.set_key(change.key.data(), change.key.size());
-    } else {
-      FillKeyValue(change.key, change.meta, &kv);
-      kv.set_value(change.value.data(), change.value.size());
-    }
-    kv.SerializeToString(&value);
-    if (absl::Status added = out->Add(key, value); !added.ok()) return added;
-  }
-  if (!changes->status().ok()) return changes->status();
-  // etcd does not store its revision, but derives it in this way.
-  if (std::max(revision.main, state.compact_revision) != state.current_revision) {
-    return absl::FailedPreconditionError(
-        "no change has the backup's revision, so etcd would start at an earlier one: write a key, "
-        "and save a new backup");
-  }
-  return out->EndBucket("key");
-}
-
-// A record of the lease table has the bytes of etcd's, and its key ends with etcd's key.
-absl::Status ExportLeases(const EngineSnapshot& store, BoltWriter* out) {
-  const std::unique_ptr<Iterator> leases = store.NewIterator(Family::kMeta, TableEnd(kLeaseTable));
-  for (leases->Seek(TableKey(kLeaseTable, 0)); leases->Valid(); leases->Next()) {
-    absl::Status added = out->Add(leases->key().substr(1), leases->value());
-    if (!added.ok()) return added;
-  }
-  return leases->status().ok() ? out->EndBucket("lease") : leases->status();
 }
 
 absl::Status ExportAlarms(const EngineSnapshot& store, BoltWriter* out) {
@@ -142,32 +96,133 @@ absl::Status ExportMeta(const StoredState& state, BoltWriter* out) {
 
 }  // namespace
 
-absl::StatusOr<EtcdExport> ExportEtcd(const EngineSnapshot& store, FileSystem* fs,
-                                      const std::string& path, Reached reached) {
-  const absl::StatusOr<StoredState> state = ReadStateRecord(store);
+EtcdExporter::EtcdExporter(const EngineSnapshot& store, WritableFile* file, OwnRecords own_records)
+    : store_(store), has_own_records_(own_records == OwnRecords::kIncluded), out_(file) {}
+
+absl::Status EtcdExporter::Step() {
+  constexpr std::size_t kStepBytes = std::size_t{1} << 20U;
+  if (stage_ == Stage::kStart) return Begin();
+  for (std::size_t bytes = 0; records_->Valid(); records_->Next()) {
+    if (bytes >= kStepBytes) return absl::OkStatus();
+    bytes += records_->key().size() + records_->value().size();
+    absl::Status added = stage_ == Stage::kChanges ? AddChange() : AddMetaRecord();
+    if (!added.ok()) return added;
+  }
+  if (!records_->status().ok()) return records_->status();
+  return stage_ == Stage::kChanges ? EndChanges() : Finish();
+}
+
+absl::Status EtcdExporter::Begin() {
+  const absl::StatusOr<StoredState> state = ReadStateRecord(store_);
   if (!state.ok()) return state.status();
-  const absl::StatusOr<stelepb::FollowState> follow = ReadFollowState(store);
+  const absl::StatusOr<stelepb::FollowState> follow = ReadFollowState(store_);
   if (!follow.ok()) return follow.status();
   if (!HasReadableKeys(*follow)) return IncompleteCopyError();
+  state_ = *state;
+  stage_ = Stage::kChanges;
+  records_ = store_.NewIterator(Family::kRev, "");
+  records_->Seek("");
+  return absl::OkStatus();
+}
+
+absl::Status EtcdExporter::AddChange() {
+  constexpr std::size_t kStampChunkBytes = std::size_t{60} << 10U;
+  ChangeRecord change;
+  if (!DecodeRevisionKey(records_->key(), &reached_) ||
+      !DecodeChange(records_->value(), reached_, &change)) {
+    return DamagedRecord("change");
+  }
+  const absl::StatusOr<bool> is_compacted = IsCompacted(store_, state_, change);
+  if (is_compacted.value_or(true)) return is_compacted.status();
+  std::string key = EtcdKeyOf(reached_);
+  kv_.Clear();
+  if (change.tombstone) {
+    key += 't';
+    kv_.set_key(change.key.data(), change.key.size());
+  } else {
+    FillKeyValue(change.key, change.meta, &kv_);
+    kv_.set_value(change.value.data(), change.value.size());
+  }
+  kv_.SerializeToString(&value_);
+  if (absl::Status added = out_.Add(key, value_); !added.ok()) return added;
+  if (has_own_records_) AppendToStampChunk(change.stamp, &stamps_);
+  return stamps_.size() < kStampChunkBytes ? absl::OkStatus() : FlushStamps();
+}
+
+absl::Status EtcdExporter::FlushStamps() {
+  return stamps_.empty() ? absl::OkStatus()
+                         : AddOwn(EtcdKeyOf(reached_), std::exchange(stamps_, {}));
+}
+
+absl::Status EtcdExporter::EndChanges() {
+  // etcd does not store its revision, but derives it in this way.
+  if (std::max(reached_.main, state_.compact_revision) != state_.current_revision) {
+    return absl::FailedPreconditionError(
+        "no change has the backup's revision, so etcd would start at an earlier one: write a key, "
+        "and save a new backup");
+  }
+  stage_ = Stage::kMeta;
+  records_ = store_.NewIterator(Family::kMeta, "");
+  records_->Seek("");
+  const absl::Status status = FlushStamps();
+  return status.ok() ? EndBuckets("key", kOwnStampsBucket) : status;
+}
+
+absl::Status EtcdExporter::AddMetaRecord() {
+  const std::string_view key = records_->key();
+  // A record of the lease table has the bytes of etcd's, and its key ends with etcd's key.
+  if (key.starts_with(kLeaseTable)) return out_.Add(key.substr(1), records_->value());
+  return has_own_records_ && IsOwnMetaKey(key) ? AddOwn(key, records_->value()) : absl::OkStatus();
+}
+
+absl::Status EtcdExporter::Finish() {
+  records_.reset();
+  absl::Status status = EndBuckets("lease", kOwnMetaBucket);
+  if (status.ok()) status = ExportAlarms(store_, &out_);
+  if (status.ok()) status = ExportAuth(store_, &out_);
+  if (status.ok()) status = ExportMeta(state_, &out_);
+  if (!status.ok()) return status;
+  const absl::StatusOr<std::uint64_t> size = out_.Finish();
+  database_bytes_ = size.value_or(0);
+  stage_ = Stage::kDone;
+  return size.status();
+}
+
+absl::Status EtcdExporter::AddOwn(std::string_view key, std::string_view value) {
+  out_.SwitchBucket();
+  absl::Status status = out_.Add(key, value);
+  out_.SwitchBucket();
+  return status;
+}
+
+absl::Status EtcdExporter::EndBuckets(const char* of_etcd, const char* own) {
+  absl::Status status = out_.EndBucket(of_etcd);
+  if (!status.ok() || !has_own_records_) return status;
+  out_.SwitchBucket();
+  return out_.EndBucket(own);
+}
+
+absl::StatusOr<EtcdExport> ExportEtcd(const EngineSnapshot& store, FileSystem* fs,
+                                      const std::string& path, Reached reached) {
   const absl::StatusOr<std::unique_ptr<WritableFile>> file = fs->OpenForWrite(path);
   if (!file.ok()) return file.status();
-  BoltWriter out(file->get());
+  EtcdExporter exporter(store, file->get(), EtcdExporter::OwnRecords::kLeftOut);
   absl::Status status = (*file)->Truncate(0);
-  if (status.ok()) status = ExportChanges(store, *state, &out, reached);
-  if (status.ok()) status = ExportLeases(store, &out);
-  if (status.ok()) status = ExportAlarms(store, &out);
-  if (status.ok()) status = ExportAuth(store, &out);
-  if (status.ok()) status = ExportMeta(*state, &out);
+  while (status.ok() && !exporter.is_done()) {
+    status = exporter.Step();
+    if (status.ok() && exporter.reached_revision() > 1) {
+      reached(exporter.reached_revision(), exporter.result().revision);
+    }
+  }
   if (!status.ok()) return status;
-  const absl::StatusOr<std::uint64_t> size = out.Finish();
-  if (!size.ok()) return size.status();
   // The first pages were written last, so the hash needs a second pass.
   const auto hash = HashEtcdSnapshot(fs, path, [](std::uint64_t /*bytes*/) {});
   if (!hash.ok()) return hash.status();
-  status = (*file)->WriteAt(*size, std::as_bytes(std::span(hash->computed)));
+  status =
+      (*file)->WriteAt(exporter.result().database_bytes, std::as_bytes(std::span(hash->computed)));
   if (status.ok()) status = (*file)->Sync();
   if (!status.ok()) return status;
-  return EtcdExport{state->current_revision, *size};
+  return exporter.result();
 }
 
 }  // namespace stele::storage

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "src/storage/alarm/alarm_table.h"
 #include "src/storage/auth/auth_table.h"
 #include "src/storage/etcd/key_index.h"
+#include "src/storage/etcd/own_records.h"
 #include "src/storage/lease/lease_index.h"
 #include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/key_codec.h"
@@ -41,6 +43,11 @@ class Import {
   absl::StatusOr<std::int64_t> Run() {
     const absl::StatusOr<EtcdTables> tables = ReadEtcdTables(file_);
     if (!tables.ok()) return tables.status();
+    const absl::StatusOr<bool> has_own_records = HasCurrentOwnRecords(file_);
+    if (!has_own_records.ok()) return has_own_records.status();
+    if (*has_own_records) {
+      if (absl::Status loaded = stamps_.emplace().Load(file_); !loaded.ok()) return loaded;
+    }
     const absl::StatusOr<std::int64_t> last = ForEachEtcdChange(
         file_, [this](Revision revision, mvccpb::Event* event) { return Hold(revision, event); });
     if (!last.ok()) return last.status();
@@ -52,6 +59,8 @@ class Import {
     // All changes up to the compact revision may have been removed by it.
     state_.current_revision = std::max(state_.current_revision, state_.compact_revision);
     state_.finalized_rule = static_cast<std::uint32_t>(kNewestApplyRule);  // a new cluster
+    if (*has_own_records) status = AddOwnMeta();
+    if (!status.ok()) return status;
     batch_->Put(Family::kMeta, kStateKey, EncodeStoredState(state_));
     status = engine_->Write(batch_.get());
     if (!status.ok()) return status;
@@ -63,6 +72,7 @@ class Import {
     Revision revision;  // none: there is no change
     bool is_tombstone = false;
     mvccpb::KeyValue kv;
+    ChangeStamp stamp;
   };
 
   absl::Status WriteIfLarge() {
@@ -80,6 +90,9 @@ class Import {
     moved_(event->kv().key().size() + event->kv().value().size() + kRecordOverhead);
     keys_.Prefetch(event->kv().key());
     AddChange(held_);
+    const absl::StatusOr<ChangeStamp> stamp = stamps_ ? stamps_->Next() : ChangeStamp();
+    if (!stamp.ok()) return stamp.status();
+    held_.stamp = *stamp;
     held_.revision = revision;
     held_.is_tombstone = event->type() == mvccpb::Event::DELETE;
     held_.kv.Swap(event->mutable_kv());
@@ -91,6 +104,7 @@ class Import {
     ChangeRecord change;
     change.meta.mod = source.revision;
     change.tombstone = source.is_tombstone;
+    change.stamp = source.stamp;
     const mvccpb::KeyValue& kv = source.kv;
     change.key = kv.key();
     KeyMeta& newest = keys_[kv.key()];
@@ -131,6 +145,24 @@ class Import {
     }
   }
 
+  absl::Status AddOwnMeta() {
+    return file_.ForEach(kOwnMetaBucket, [this](std::string_view key, std::string_view value) {
+      if (key != kStateKey) {
+        batch_->Put(Family::kMeta, key, value);
+        return WriteIfLarge();
+      }
+      absl::StatusOr<StoredState> own = DecodeStoredState(value);
+      if (!own.ok()) return own.status();
+      if (own->current_revision != state_.current_revision ||
+          own->compact_revision != state_.compact_revision) {
+        return Undecodable("Stele's records are of another revision than the keys");
+      }
+      own->compaction = state_.compaction;  // the export has completed it
+      state_ = *own;
+      return absl::OkStatus();
+    });
+  }
+
   // In key order, which costs RocksDB a fraction of random inserts and leaves nothing to compact.
   absl::Status AddLiveKeys() {
     absl::Status status;
@@ -162,6 +194,7 @@ class Import {
   std::string engine_key_;  // memory for reuse
   std::string engine_value_;
   EtcdChange held_;
+  std::optional<StampReader> stamps_;
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 // What an etcd server kept becomes a store: every version of every key at its revision, leases,
-// alarms, users and roles. Who its members were does not count.
+// alarms, users and roles. Who its members were does not count. A snapshot that Stele has served
+// also has the rest of its store (own_records.h).
 #pragma once
 
 #include <atomic>

@@ -48,6 +48,7 @@ class SnapshotView : public ReadView {
   raft::Index applied_index() const override { return state_.applied.index; }
   std::int64_t current_revision() const override { return state_.current_revision; }
   std::int64_t compact_revision() const override { return state_.compact_revision; }
+  std::uint64_t compacted_versions() const override { return tables_.compacted_versions; }
   const KeySource& latest() const { return latest_; }
 
   absl::Status Range(const etcdserverpb::RangeRequest& request,

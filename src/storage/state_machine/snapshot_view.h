@@ -14,6 +14,7 @@ namespace stele::storage {
 struct ViewTables {
   std::shared_ptr<const AuthState> auth;
   std::shared_ptr<const stelepb::FollowState> follow;
+  std::uint64_t compacted_versions = 0;
 };
 
 // `state` is what the snapshot's own state record says; `memory` is of the same store.

@@ -91,6 +91,7 @@ struct LeaseChange {
   enum class Kind : std::uint8_t { kGranted, kRevoked } kind = Kind::kGranted;
   std::int64_t id = 0;
   std::int64_t ttl_seconds = 0;
+  raft::Index index = {};  // of the entry; known only in an ApplyOutput
 };
 
 // What members must know of tokens; the facts that they were granted are nowhere in the store.
@@ -242,6 +243,9 @@ class ReadView {
                                   stelepb::RevisionAtResponse* /*response*/) const {
     return absl::UnimplementedError("this view has no change log");
   }
+
+  // The versions that compactions have removed since the store was opened.
+  virtual std::uint64_t compacted_versions() const { return 0; }
 
   // The number of live keys; none until StateMachine::CountKeysStep has finished.
   virtual std::optional<std::uint64_t> key_count() const { return std::nullopt; }

@@ -264,7 +264,9 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output) {
 
   effects.current_revision = state_.current_revision;
   effects.events = std::span(output->events).subspan(events_before);
-  effects.lease_changes = std::span(output->lease_changes).subspan(lease_changes_before);
+  const std::span lease_changes = std::span(output->lease_changes).subspan(lease_changes_before);
+  for (LeaseChange& change : lease_changes) change.index = entry.id.index;
+  effects.lease_changes = lease_changes;
   std::string members;
   if (output->members_changed) {
     members = Digested(members_, static_cast<ApplyRule>(command.apply_rule()));
@@ -480,8 +482,9 @@ absl::Status Store::RollBackPartialRevision() {
 
 void Store::Publish() {
   snapshot_ = engine_->Snapshot();
-  std::shared_ptr<const ReadView> view = MakeSnapshotView(
-      snapshot_, state_, {auth_.state(), follow_.state()}, memory_, key_total_.value());
+  std::shared_ptr<const ReadView> view =
+      MakeSnapshotView(snapshot_, state_, {auth_.state(), follow_.state(), compacted_versions_},
+                       memory_, key_total_.value());
   const std::lock_guard<std::mutex> lock(view_mutex_);
   view_.swap(view);  // the old view goes after the lock, if nobody reads it
 }
@@ -503,7 +506,10 @@ absl::StatusOr<bool> Store::CompactStep() {
   absl::Status status = CompactSome(
       *snapshot_, state_.compact_revision, options_.compaction_batch, &state_.compaction,
       &walked_sizes_,
-      [this](Revision version, std::uint64_t bytes) { kept_bytes_.Remove(version, bytes); },
+      [this](Revision version, std::uint64_t bytes) {
+        kept_bytes_.Remove(version, bytes);
+        if (bytes > 0) ++compacted_versions_;
+      },
       batch_.get());
   if (status.ok()) status = WriteState(batch_.get());
   if (!status.ok()) return status;

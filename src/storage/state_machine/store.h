@@ -79,6 +79,7 @@ class Store : public StateMachine {
   FollowTable follow_;
   KeyTotal key_total_;
   KeptBytes kept_bytes_;
+  std::uint64_t compacted_versions_ = 0;
   VersionSizes walked_sizes_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one
   const std::shared_ptr<ReadMemory> memory_;        // the views' too

@@ -16,6 +16,9 @@ stele_python_test(stele_upgrade_imported_test upgrade_imported_test.py TIMEOUT 3
   ARGS --release ${last_release})
 stele_python_test(stele_move_back_test move_back_test.py TIMEOUT 120)
 stele_python_test(stele_move_back_3_5_test move_back_test.py TIMEOUT 120 LONG ARGS ${etcd_3_5})
+stele_python_test(stele_etcd_snapshot_test etcd_snapshot_test.py TIMEOUT 180 ARGS SmallTest)
+stele_python_test(stele_etcd_snapshot_3_5_test etcd_snapshot_test.py TIMEOUT 900 SERIAL LONG
+  ARGS ${etcd_3_5})
 stele_python_test(stele_move_large_test large_test.py TIMEOUT 900 SERIAL LONG)
 stele_python_test(stele_move_large_3_5_test large_test.py TIMEOUT 900 SERIAL LONG
   ARGS ${etcd_3_5} MillionKeysTest)

@@ -9,3 +9,4 @@ stele_python_test(stele_service_manager_test service_manager_test.py TIMEOUT 180
 stele_python_test(stele_store_size_test store_size_test.py TIMEOUT 120 WEIGHT 2)
 stele_python_test(stele_quota_process_test quota_test.py TIMEOUT 480 SERIAL SHORT_ARGS CommandsTest)
 stele_python_test(stele_space_test space_test.py TIMEOUT 1200 WEIGHT 2 SHORT_ARGS SmallStoreTest)
+stele_python_test(stele_etcd_options_test etcd_options_test.py TIMEOUT 240)

@@ -146,7 +146,8 @@ class NewerMetricsTest(unittest.TestCase):
         self.addCleanup(temporary.cleanup)
         cluster = Cluster(SERVER, pathlib.Path(temporary.name) / "stele", members=1,
                           flags=["--watch-progress-notify-interval=100ms",
-                                 "--feature-gates=LeaseCheckpoint=true"]).start()
+                                 "--feature-gates=LeaseCheckpoint=true,PriorityRequest=true"])
+        cluster.start()
         self.addCleanup(cluster.stop)
         address = cluster.clients[0]
         client = WireClient(address)
@@ -173,7 +174,8 @@ class NewerMetricsTest(unittest.TestCase):
         gates = {labels["name"]: (labels["stage"], value)
                  for _, labels, value in page.families["etcd_server_feature_enabled"].samples}
         self.assertEqual(gates["FastLeaseKeepAlive"], ("BETA", 1))
-        self.assertEqual(gates["LeaseCheckpoint"], ("ALPHA", 0))
+        self.assertEqual(gates["LeaseCheckpoint"], ("ALPHA", 1))
+        self.assertEqual(gates["PriorityRequest"], ("ALPHA", 0))
 
 
 class RequestMetricsTest(unittest.TestCase):

@@ -18,7 +18,10 @@ using ::testing::IsEmpty;
 // A store that holds leases and nothing else.
 class LeaseView final : public storage::ReadView {
  public:
-  explicit LeaseView(std::vector<storage::LeaseChange> leases) : leases_(std::move(leases)) {}
+  explicit LeaseView(std::vector<storage::LeaseChange> leases,
+                     std::vector<stelepb::Setting> settings = {})
+      : leases_(std::move(leases)), settings_(std::move(settings)) {}
+  std::vector<stelepb::Setting> Settings(std::string_view) const override { return settings_; }
   raft::Index applied_index() const override { return {}; }
   std::int64_t current_revision() const override { return 1; }
   std::int64_t compact_revision() const override { return -1; }
@@ -42,6 +45,7 @@ class LeaseView final : public storage::ReadView {
 
  private:
   const std::vector<storage::LeaseChange> leases_;
+  const std::vector<stelepb::Setting> settings_;
 };
 
 class FakeProposer final : public Proposer {
@@ -58,13 +62,14 @@ class FakeProposer final : public Proposer {
 class FakeReader final : public Reader {
  public:
   void Linearizable(Done done) override { waiting.push_back(std::move(done)); }
-  View Serializable() override { return std::make_shared<LeaseView>(leases); }
+  View Serializable() override { return std::make_shared<LeaseView>(leases, settings); }
   void Confirm() {
     std::vector<Done> all;
     all.swap(waiting);
     for (Done& done : all) done(Serializable());
   }
   std::vector<storage::LeaseChange> leases;
+  std::vector<stelepb::Setting> settings;
   std::vector<Done> waiting;
 };
 
@@ -84,10 +89,12 @@ class FakeForwarder final : public LeaseForwarder {
 
 class LeaseKeeperTest : public ::testing::Test {
  protected:
-  LeaseKeeperTest() : keeper_(KeeperOptions(), &clock_, &proposer_, &reader_, &forwarder_) {}
+  explicit LeaseKeeperTest(absl::Duration checkpoint_interval = {})
+      : keeper_(KeeperOptions(checkpoint_interval), &clock_, &proposer_, &reader_, &forwarder_) {}
 
-  LeaseKeeper::Options KeeperOptions() {
+  LeaseKeeper::Options KeeperOptions(absl::Duration checkpoint_interval) {
     LeaseKeeper::Options options;
+    options.checkpoint_interval = checkpoint_interval;
     options.confirm_renewal = [this](std::int64_t, Reader::Done done, Reads::OnHeld on_held,
                                      Reads::Witness) {
       reader_.Linearizable(std::move(done));
@@ -531,6 +538,62 @@ TEST_F(LeaseKeeperTest, AReplacedStoreBringsItsOwnLeases) {
   Pass(absl::Seconds(6));
   ASSERT_EQ(proposer_.commands.size(), 1u);
   EXPECT_EQ(proposer_.commands[0].lease_revoke().id(), 8);
+}
+
+class LeaseCheckpointTest : public LeaseKeeperTest {
+ protected:
+  LeaseCheckpointTest() : LeaseKeeperTest(absl::Seconds(30)) {}
+
+  void Settle() {
+    for (int i = 0; i < 3; ++i) {
+      reader_.Confirm();
+      Pass(absl::Milliseconds(60));
+    }
+  }
+  void Resolve(const absl::Status& status) {
+    storage::CommandResult result;
+    result.status = status;
+    proposer_.dones.back()(result);
+    Settle();
+  }
+  // The seconds that a lease of 1000 s, granted at index 5, has left under a leader of term 4.
+  std::int64_t LeftAfter(const LeaseCheckpoint& checkpoint) {
+    Follow(2);
+    Revoked(7);
+    keeper_.OnLeaseChanges({{storage::LeaseChange::Kind::kGranted, 7, 1000, {5}}});
+    reader_.settings.assign(1, {});
+    reader_.settings[0].set_name(kLeaseCheckpointSetting);
+    reader_.settings[0].set_value(EncodeLeaseCheckpoint(checkpoint));
+    BecomeLeader(4);
+    Ask(7, false);
+    Settle();
+    return answers_.back()->remaining_seconds;
+  }
+};
+
+TEST_F(LeaseCheckpointTest, OnlyThatOfThePreviousLeaderAboutTheSameGrantCounts) {
+  EXPECT_EQ(LeftAfter({0, {3}, {5}, {{7, 1000, 100}}}), 101);
+  EXPECT_EQ(LeftAfter({0, {2}, {5}, {{7, 1000, 100}}}), 1000);
+  EXPECT_EQ(LeftAfter({0, {3}, {4}, {{7, 1000, 100}}}), 1000);
+  EXPECT_EQ(LeftAfter({0, {3}, {5}, {{7, 900, 100}}}), 1000);
+  EXPECT_EQ(LeftAfter({9, {3}, {5}, {{7, 1000, 100}}}), 1000);
+}
+
+TEST_F(LeaseCheckpointTest, ARenewalWaitsUntilNoCheckpointCanListItsLease) {
+  BecomeLeader(4);
+  Grant(7, 1000);
+  Pass(absl::Seconds(31));
+  Settle();
+  ASSERT_EQ(proposer_.commands.size(), 1U);
+  Resolve(TimeoutError());
+  Ask(7, true);
+  Settle();
+  EXPECT_THAT(answers_, IsEmpty());
+  ASSERT_EQ(proposer_.commands.size(), 2U);
+  EXPECT_THAT(DecodeLeaseCheckpoint(proposer_.commands[1].setting().value())->entries, IsEmpty());
+  Resolve(absl::OkStatus());
+  ASSERT_EQ(answers_.size(), 1U);
+  EXPECT_EQ(answers_[0]->remaining_seconds, 1000);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "absl/time/clock.h"
 #include "spdlog/logger.h"
 
 namespace stele::server {
@@ -45,6 +46,32 @@ TEST_F(LogFileTest, AppendsAndFollowsItsNameAfterReopen) {
   logger.info("three");
   EXPECT_EQ(Content("log.1"), "before\none\ntwo\n");
   EXPECT_EQ(Content("log"), "three\n");
+}
+
+TEST_F(LogFileTest, RotationKeepsOnlyRecentFilesAndLeavesOthersAlone) {
+  LogRotation rotation = ParseLogRotation(R"({"MaxAge": 3, "maxbackups": 2})").value();
+  rotation.file_bytes_max = 8;
+  const auto rotated = [&](int days_ago) {
+    const std::filesystem::path path =
+        RotatedLogPath(Path("a.log"), rotation, absl::Now() - days_ago * absl::Hours(24));
+    std::ofstream(path) << "old";
+    return path.string();
+  };
+  const std::string kept = rotated(1);
+  const std::string surplus = rotated(2);
+  std::ofstream(Path("a-audit.log")) << "other";
+  const auto file = LogFile::Open(Path("a.log")).value();
+  file->EnableRotation(rotation);
+  spdlog::logger logger("test", file);
+  logger.set_pattern("%v");
+  for (const char* line : {"one", "two", "three"}) logger.info("{}", line);
+  EXPECT_EQ(Content("a.log"), "three\n");
+  EXPECT_TRUE(std::filesystem::exists(kept));
+  EXPECT_FALSE(std::filesystem::exists(surplus));
+  TidyRotatedLogs(Path("a.log"), rotation, absl::Now() + absl::Hours(60));
+  EXPECT_FALSE(std::filesystem::exists(kept));
+  EXPECT_EQ(Content("a-audit.log"), "other");
+  EXPECT_FALSE(ParseLogRotation(R"({"maxsize": "1"})").ok());
 }
 
 TEST_F(LogFileTest, IsForTheOwnerAlone) {
