@@ -41,8 +41,9 @@ bool ReplaceWholeFile(const std::string& path, std::string_view content,
   return !options.syncs || SyncParent(path);
 }
 
-bool WriteDraft(std::string* draft, std::string_view content, const FileOptions& options) {
-  const Descriptor file(mkostemp(draft->data(), O_CLOEXEC));
+bool WriteDraft(std::string* draft, std::string_view content, const FileOptions& options,
+                std::size_t suffix_size) {
+  const Descriptor file(mkostemps(draft->data(), static_cast<int>(suffix_size), O_CLOEXEC));
   return file && (FillDraft(file.get(), content, options) || DiscardDraft(*draft));
 }
 

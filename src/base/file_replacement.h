@@ -24,8 +24,10 @@ struct FileOptions {
 bool ReplaceWholeFile(const std::string& path, std::string_view content,
                       const FileOptions& options = {});
 
-// The steps of it. The draft's path ends in XXXXXX, which is replaced; a failure leaves no draft.
-bool WriteDraft(std::string* draft, std::string_view content, const FileOptions& options);
+// The steps of it. The draft's path has XXXXXX before its last `suffix_size` bytes, and that is
+// replaced; a failure leaves no draft.
+bool WriteDraft(std::string* draft, std::string_view content, const FileOptions& options,
+                std::size_t suffix_size = 0);
 // For a draft that the caller has created, with mode 0600.
 bool FillDraft(int fd, std::string_view content, const FileOptions& options);
 bool SyncParent(const std::string& path);

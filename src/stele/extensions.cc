@@ -54,7 +54,9 @@ constexpr FleetParts kFleet = {NoCommands, NoCommands, NoSection, RefusedCalls};
 
 std::vector<Command> ExtensionCommands() {
   std::vector<Command> commands;
-  auto* const file_commands = +[] { return history::FileCommands(delivery::AwaitRollouts); };
+  auto* const file_commands = +[] {
+    return history::FileCommands({delivery::CheckRolloutAccess, delivery::AwaitRollouts});
+  };
   auto* const status_commands = +[] { return status::StatusCommands(kFleet.read_status); };
   auto* const console_commands = +[] { return console::Commands(kFleet.console_calls); };
   for (auto* group : {history::HistoryCommands,

@@ -10,6 +10,6 @@ stele_optimize(1 stele_text stele_json_fields)
 
 stele_library(stele_text_files
   SOURCES env_file.cc report.cc substitution.cc text_file.cc yaml_input.cc yaml_pitfalls.cc
-          yaml_tree.cc
-  LIBS stele_text yaml-cpp)
+          yaml_tree.cc properties_file.cc
+  LIBS stele_text yaml-cpp nlohmann_json::nlohmann_json)
 stele_optimize(1 stele_text_files)

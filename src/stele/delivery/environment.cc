@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/text/printable.h"
 
@@ -16,14 +15,6 @@ namespace {
 // Linux's limit on one variable, and half of its default limit on all of them with the arguments.
 constexpr std::size_t kVariableBytesMax = (std::size_t{128} << 10U) - 1;
 constexpr std::size_t kEnvironmentBytesMax = std::size_t{1} << 20U;
-
-std::string VariableName(std::string name, bool keeps_case) {
-  for (char& each : name) {
-    const auto c = static_cast<unsigned char>(each);
-    if (absl::ascii_isascii(c) && !absl::ascii_isalnum(c)) each = '_';
-  }
-  return keeps_case ? name : absl::AsciiStrToUpper(name);
-}
 
 // The loader and shells act on these. A key named `path` is also an easy mistake.
 bool IsReserved(const std::string& name) {
@@ -35,10 +26,13 @@ bool IsReserved(const std::string& name) {
 
 }  // namespace
 
-absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case) {
+absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case,
+                                          const Layers& layers) {
+  const text::StringMap overridden = Respellings(keys, layers, keeps_case);
   text::StringMap key_of;
   for (const auto& [key, value] : keys) {
     if (key.empty()) continue;  // the prefix itself, which some tools write for a folder
+    if (overridden.contains(key)) continue;
     const auto [other, is_new] = key_of.emplace(VariableName(key, keeps_case), key);
     if (!is_new) {
       return absl::InvalidArgumentError(

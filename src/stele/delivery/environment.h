@@ -2,6 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
+#include "src/stele/delivery/layers.h"
 #include "src/text/words.h"
 
 namespace stele::delivery {
@@ -11,8 +12,9 @@ struct Environment {
   text::Words left_out;   // the names of variables that decide which code a program runs
 };
 
-// `db/pool-size` becomes DB_POOL_SIZE, or db_pool_size with `keeps_case`. Fails for what no program
+// Of two keys with one VariableName, that of the later layer counts. Fails for what no program
 // could be started with. Errors name keys, and never show a value.
-absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case);
+absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case,
+                                          const Layers& layers = {});
 
 }  // namespace stele::delivery

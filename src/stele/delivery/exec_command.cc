@@ -62,7 +62,8 @@ class Execution {
 
  private:
   absl::StatusOr<text::Words> VariablesOf(const Snapshot& snapshot) {
-    absl::StatusOr<Environment> environment = EnvironmentOf(snapshot.keys, options_.keeps_case);
+    absl::StatusOr<Environment> environment =
+        EnvironmentOf(snapshot.keys, options_.keeps_case, snapshot.layers);
     if (!environment.ok()) return environment.status();
     if (std::exchange(left_out_, environment->left_out) != environment->left_out) {
       for (const std::string& name : left_out_) {

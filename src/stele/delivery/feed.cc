@@ -1,14 +1,17 @@
 #include "src/stele/delivery/feed.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/client/resumption.h"
+#include "src/command/grants.h"
 #include "src/discovery/catalog.h"
 #include "src/discovery/service.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/history/command_parts.h"
+#include "src/stele/service/service_access.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {
@@ -65,12 +68,12 @@ Feed::~Feed() {
 }
 
 absl::StatusOr<Snapshot> Feed::Start() {
-  absl::StatusOr<Snapshot> first = Read();
+  absl::StatusOr<Snapshot> first = ReadFirst();
   if (options_.is_once) return first;
   if (IsOutage(first.status())) {
     Log(absl::StrCat("waiting for the store: ", first.status().message()));
   }
-  for (; IsOutage(first.status()); first = Read()) {
+  for (; IsOutage(first.status()); first = ReadFirst()) {
     if (supervisor::IsStopSignal(wakeups_.Wait(kReadRetryPause))) {
       return cli::Failure(cli::kExitInterrupted, "interrupted while waiting for the store");
     }
@@ -78,7 +81,7 @@ absl::StatusOr<Snapshot> Feed::Start() {
   if (!first.ok()) return first;
   // Two watches do not advance together, so they only say when to read again.
   std::vector<std::string> prefixes = options_.prefix;
-  if (!options_.domain.empty()) prefixes.push_back(fleet::ServicePrefix(options_.domain));
+  prefixes.insert(prefixes.end(), service_prefixes_.begin(), service_prefixes_.end());
   if (!options_.rollout.empty()) prefixes.push_back(RolloutPrefix(options_.rollout));
   const auto on_changes = [this](const fleet::Changes& /*changes*/) {
     const std::lock_guard lock(mutex_);
@@ -99,6 +102,26 @@ std::optional<Snapshot> Feed::Take() {
   return std::exchange(newest_, std::nullopt);
 }
 
+absl::StatusOr<Snapshot> Feed::ReadFirst() {
+  if (!options_.domain.empty()) service_prefixes_ = {fleet::ServicePrefix(options_.domain)};
+  absl::StatusOr<Snapshot> first = Read();
+  if (absl::IsPermissionDenied(first.status()) && !options_.services.empty()) {
+    service_prefixes_.clear();
+    for (const std::string& service : options_.services) {
+      service_prefixes_.push_back(fleet::NarrowServicePrefix(caller_, options_.domain, service));
+    }
+    first = Read();
+  }
+  if (first.ok()) return first;
+  std::vector<cli::KeyGrant> needed;
+  std::ranges::transform(options_.prefix, std::back_inserter(needed), cli::KeyGrant::Read);
+  std::ranges::transform(service_prefixes_, std::back_inserter(needed), cli::KeyGrant::Read);
+  if (!options_.rollout.empty()) {
+    needed.push_back(cli::KeyGrant::ReadWrite(RolloutPrefix(options_.rollout)));
+  }
+  return cli::WithMissingGrants(first.status(), caller_, needed);
+}
+
 absl::StatusOr<Snapshot> Feed::Read() {
   absl::StatusOr<Snapshot> keys = ReadKeys(caller_, options_.prefix, 0);
   if (!keys.ok()) return keys;
@@ -116,19 +139,26 @@ absl::StatusOr<Snapshot> Feed::Read() {
       Log(text::Quoted(prefix) + " has no keys, so it overrides nothing");
     }
   }
-  if (options_.domain.empty()) return snapshot;
-  const absl::StatusOr<fleet::Changes> records =
-      ReadPrefix(caller_, fleet::ServicePrefix(options_.domain), snapshot.revision);
-  if (!records.ok()) return records.status();
+  if (absl::Status read = ReadServices(snapshot); !read.ok()) return read;
+  return snapshot;
+}
+
+absl::Status Feed::ReadServices(Snapshot& snapshot) {
+  fleet::Changes records = {.is_snapshot = true};
+  for (const std::string& prefix : service_prefixes_) {
+    absl::StatusOr<fleet::Changes> part = ReadPrefix(caller_, prefix, snapshot.revision);
+    if (!part.ok()) return part.status();
+    snapshot.revision = part->revision;
+    std::ranges::move(part->entries, std::back_inserter(records.entries));
+  }
   fleet::Catalog catalog(options_.domain);
-  const text::Words problems = catalog.Apply(*records);
+  const text::Words problems = catalog.Apply(records);
   for (const std::string& problem : problems) {
     if (!malformed_.contains(problem)) Log(problem);
   }
   malformed_ = std::set(problems.begin(), problems.end());
-  snapshot.revision = records->revision;
   snapshot.services = catalog.Find({});
-  return snapshot;
+  return absl::OkStatus();
 }
 
 void Feed::Run() {

@@ -25,13 +25,14 @@ using supervisor::Wakeups;
 struct FeedOptions {
   std::vector<std::string> prefix;  // the layers; "" is all keys
   std::string domain;               // of the services; empty: they are not read
+  std::set<std::string> services;   // those that are needed; empty: all
   std::string rollout;              // its name; empty: there is none
   absl::Duration min_healthy = absl::Seconds(5);
   bool allows_empty = false;
   bool is_once = false;
   absl::Duration wait = absl::Milliseconds(100);
 
-  // All but the domain.
+  // All but the domain and the services.
   void Register(cli::FlagSet& flags);
   absl::Status Check() const;
   // A first prefix without keys counts as a failure, unless that is allowed: it is usually a typing
@@ -56,12 +57,16 @@ class Feed {
 
  private:
   absl::StatusOr<Snapshot> Read();
+  absl::Status ReadServices(Snapshot& snapshot);
+  // Read, with what this user may read of the services. A refusal names all missing grants.
+  absl::StatusOr<Snapshot> ReadFirst();
   void Run();
   void NoteFailure(const absl::Status& status);
 
   const client::Caller caller_;
   const FeedOptions options_;
   const Wakeups& wakeups_;
+  text::Words service_prefixes_;
   std::set<std::string> malformed_;  // the problems of service records that have been logged
   text::Words empty_prefixes_;       // that have been logged
 

@@ -25,10 +25,18 @@ namespace fs = std::filesystem;
 constexpr mode_t kModeBits = 07777;
 constexpr char kReloadSuffix[] = "reload";
 constexpr char kLoadedSuffix[] = "loaded";
+constexpr char kPreviousSuffix[] = "previous";
+constexpr char kAbsentSuffix[] = "absent";
 
 absl::Status WriteFailure(const fs::path& path, int error) {
   return absl::UnknownError(absl::StrCat("cannot write ", text::Printable(path.string()), ": ",
                                          std::generic_category().message(error)));
+}
+
+// Another user can create a file of that name in a shared directory.
+bool IsOwnFile(const fs::path& path) {
+  struct stat file = {};
+  return lstat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode) && file.st_uid == geteuid();
 }
 
 }  // namespace
@@ -50,7 +58,8 @@ absl::StatusOr<OutputFile> OutputFile::At(const std::string& path, std::optional
   struct statx about = {};
   const bool is_mounted = statx(AT_FDCWD, resolved.c_str(), 0, 0, &about) == 0 &&
                           (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-  return OutputFile(resolved, mode, is_in_place || is_mounted);
+  return OutputFile({fs::absolute(path, error), is_in_place}, resolved, mode,
+                    is_in_place || is_mounted);
 }
 
 bool OutputFile::Holds(const std::string& content) const {
@@ -59,15 +68,16 @@ bool OutputFile::Holds(const std::string& content) const {
          std::cmp_equal(file.st_size, content.size()) && fleet::ContentOf(path_) == content;
 }
 
-absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content) const {
+absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content, bool keeps_extension) const {
   struct stat old = {};
   const bool exists = !is_in_place_ && stat(path_.c_str(), &old) == 0;
-  std::string staged = Hidden("XXXXXX").string();
+  const std::string extension = keeps_extension ? given_.path.extension() : "";
+  std::string staged = Hidden("XXXXXX" + extension).string();
   FileOptions options;
   if (exists) options = {old.st_mode & kModeBits, FileOptions::Owner{old.st_uid, old.st_gid}};
   if (exists) options.access_from = path_;
   options.mode = mode_.value_or(options.mode);
-  if (WriteDraft(&staged, content, options)) return fs::path(staged);
+  if (WriteDraft(&staged, content, options, extension.size())) return fs::path(staged);
   if (errno != EPERM || !exists) return WriteFailure(path_, errno);
   return absl::UnknownError(absl::StrCat(
       WriteFailure(path_, EPERM).message(),
@@ -94,6 +104,35 @@ absl::Status OutputFile::Overwrite(const std::string& content) const {
   const bool is_written = write(file.get(), content.data(), content.size()) == size &&
                           ftruncate(file.get(), size) == 0 && fsync(file.get()) == 0;
   return is_written ? absl::OkStatus() : WriteFailure(path_, errno);
+}
+
+absl::Status OutputFile::SavePrevious() const {
+  const bool exists = access(path_.c_str(), R_OK) == 0;
+  if (!exists && errno != ENOENT) return WriteFailure(path_, errno);
+  const fs::path copy = Hidden(exists ? kPreviousSuffix : kAbsentSuffix);
+  return ReplaceWholeFile(copy, fleet::ContentOf(path_)) ? absl::OkStatus()
+                                                         : WriteFailure(copy, errno);
+}
+
+absl::Status OutputFile::RestorePrevious() const {
+  if (IsOwnFile(Hidden(kPreviousSuffix))) {
+    const std::string content = fleet::ContentOf(Hidden(kPreviousSuffix));
+    const absl::StatusOr<fs::path> staged = Stage(content);
+    if (!staged.ok()) return staged.status();
+    absl::Status installed = Install(*staged, content);
+    unlink(staged->c_str());
+    if (!installed.ok()) return installed;
+  } else if (IsOwnFile(Hidden(kAbsentSuffix)) && unlink(path_.c_str()) != 0 && errno != ENOENT) {
+    return WriteFailure(path_, errno);
+  }
+  DropPrevious();
+  return absl::OkStatus();
+}
+
+void OutputFile::DropPrevious() const {
+  for (const char* suffix : {kPreviousSuffix, kAbsentSuffix}) {
+    if (unlink(Hidden(suffix).c_str()) == 0) SyncParent(Hidden(suffix));
+  }
 }
 
 absl::Status OutputFile::MarkReloadDue() const {

@@ -21,14 +21,25 @@ class OutputFile {
                                        bool is_in_place);
 
   const std::filesystem::path& path() const { return path_; }
+  // Absolute, with its links.
+  const std::filesystem::path& given_path() const { return given_.path; }
+  // The file that the given path leads to now.
+  absl::StatusOr<OutputFile> Resolve() const { return At(given_.path, mode_, given_.is_in_place); }
 
   // Whether the file has this content, and the mode.
   bool Holds(const std::string& content) const;
 
   // Writes and syncs a hidden file in the same directory, and returns its path. The caller removes
-  // or installs it.
-  absl::StatusOr<std::filesystem::path> Stage(const std::string& content) const;
+  // or installs it. Only a check needs the extension, which a pattern such as *.yml may match.
+  absl::StatusOr<std::filesystem::path> Stage(const std::string& content,
+                                              bool keeps_extension = false) const;
   absl::Status Install(const std::filesystem::path& staged, const std::string& content) const;
+
+  // For content that is installed before it is checked. The copy outlives a crash. RestorePrevious
+  // does nothing without one, and removes a file that did not exist.
+  absl::Status SavePrevious() const;
+  absl::Status RestorePrevious() const;
+  void DropPrevious() const;
 
   // A hidden file beside it records that its reader has yet to be reloaded. That outlives a crash
   // between the two steps. A file that is overwritten may outlive its hidden files, as a mount
@@ -38,13 +49,19 @@ class OutputFile {
   void ClearReloadDue() const;
 
  private:
-  OutputFile(std::filesystem::path path, std::optional<mode_t> mode, bool is_in_place)
-      : path_(std::move(path)), mode_(mode), is_in_place_(is_in_place) {}
+  struct Given {
+    std::filesystem::path path;
+    bool is_in_place = false;
+  };
+
+  OutputFile(Given given, std::filesystem::path path, std::optional<mode_t> mode, bool is_in_place)
+      : given_(std::move(given)), path_(std::move(path)), mode_(mode), is_in_place_(is_in_place) {}
 
   absl::Status Overwrite(const std::string& content) const;
   // Beside the file. For a file that is overwritten in a read-only directory, in $TMPDIR.
   std::filesystem::path Hidden(const std::string& suffix) const;
 
+  Given given_;
   std::filesystem::path path_;
   std::optional<mode_t> mode_;
   bool is_in_place_;

@@ -29,7 +29,7 @@ namespace {
 constexpr char kConfigIdTag[] = "{{config_id}}";
 
 // A failure is tried again, because a check or a reload may depend on more than the files.
-void Follow(const Renderer& renderer, Replica& replica, const std::string& check,
+void Follow(Renderer& renderer, Replica& replica, const std::string& check,
             const supervisor::CheckTiming& timing, const Wakeups& wakeups, Snapshot snapshot) {
   absl::Status logged;
   std::optional<supervisor::HealthMonitor> monitor;
@@ -62,6 +62,7 @@ void Follow(const Renderer& renderer, Replica& replica, const std::string& check
       newer = replica.Step(status.ok() && monitor
                                ? monitor->condition()
                                : Condition{Health::kFailing, std::string(status.message())});
+      if (renderer.HasMoved()) break;
     }
     if (newer) snapshot = *std::move(newer);
   }
@@ -71,8 +72,9 @@ class RenderCommand {
  public:
   void Register(cli::FlagSet& flags) {
     feed_.Register(flags);
-    flags.Add("check", &hooks_.check,
-              "A shell command that must accept the new files, which are $1, $2 and so on");
+    flags.Add(
+        "check", &hooks_.check,
+        "A shell command that must accept the new files: as $1, $2 and so on, or else in place");
     flags.Add("reload", &hooks_.reload, "A shell command to run after files have changed");
     flags.AddDuration("hook-timeout", &hooks_.timeout, "How long --check and --reload may take");
     flags.Add(
@@ -99,15 +101,19 @@ class RenderCommand {
     if (absl::Status valid = options.Check(); !valid.ok()) return valid;
     absl::StatusOr<std::vector<Target>> targets = ReadTargets(arguments);
     if (!targets.ok()) return targets.status();
+    text::Words files;
     for (const Target& target : *targets) {
+      files.push_back(target.file.given_path());
+      options.services.insert(target.source.services().begin(), target.source.services().end());
       if (target.source.uses_services()) options.domain = domain_;
       if (target.source.uses_keys() && options.prefix.empty()) {
         return Usage("a template reads keys, so add --prefix");
       }
     }
-    const Renderer renderer(*std::move(targets), hooks_);
+    if (options.services.contains("")) options.services.clear();
+    Renderer renderer(*std::move(targets), hooks_);
     const Wakeups wakeups;
-    Replica replica(caller, options, wakeups);
+    Replica replica(caller, options, wakeups, files);
     absl::StatusOr<Snapshot> first = replica.Start();
     if (!first.ok()) return first.status();
     if (is_dry_run_) {

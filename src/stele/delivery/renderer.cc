@@ -13,6 +13,19 @@
 #include "src/system/program.h"
 
 namespace stele::delivery {
+namespace {
+
+// Whether a shell command has $1, ${2}, "$@" or the like.
+bool UsesArguments(const std::string& command) {
+  for (std::size_t at = command.find('$'); at != std::string::npos;
+       at = command.find('$', at + 1)) {
+    const char name = command[at + (command[at + 1] == '{' ? 2 : 1)];
+    if ((name >= '1' && name <= '9') || name == '@' || name == '*') return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 std::string Renderer::ConfigIdOf(const Snapshot& snapshot) const {
   std::string digests;
@@ -38,7 +51,20 @@ absl::StatusOr<text::Words> Renderer::Render(const Snapshot& snapshot) const {
   return contents;
 }
 
-absl::Status Renderer::Deliver(const Snapshot& snapshot) const {
+bool Renderer::HasMoved() const {
+  return std::ranges::any_of(targets_, [](const Target& target) {
+    return target.file.Resolve().value_or(target.file).path() != target.file.path();
+  });
+}
+
+absl::Status Renderer::Deliver(const Snapshot& snapshot) {
+  for (Target& target : targets_) {
+    absl::StatusOr<OutputFile> file = target.file.Resolve();
+    if (!file.ok()) return file.status();
+    target.file = *std::move(file);
+  }
+  // A crash may have left files in place that were never checked.
+  if (absl::Status restored = RestorePrevious(); !restored.ok()) return restored;
   const absl::StatusOr<text::Words> contents = Render(snapshot);
   const absl::Status written =
       contents.ok() ? Write(*contents, snapshot.revision) : contents.status();
@@ -66,26 +92,55 @@ absl::Status Renderer::Write(const text::Words& contents, std::int64_t revision)
     if (!targets_[i].file.Holds(contents[i])) changed.push_back(i);
   }
   if (changed.empty()) return absl::OkStatus();
+  const bool checks_staged = UsesArguments(hooks_.check);
+  const bool checks_in_place = !hooks_.check.empty() && !checks_staged;
   text::Words staged;
   const absl::Cleanup remove_staged = [&staged] {
     std::error_code ignored;
     for (const std::string& path : staged) std::filesystem::remove(path, ignored);
   };
   for (std::size_t i = 0; i < targets_.size(); ++i) {
-    const absl::StatusOr<std::filesystem::path> path = targets_[i].file.Stage(contents[i]);
+    const absl::StatusOr<std::filesystem::path> path =
+        targets_[i].file.Stage(contents[i], checks_staged);
     if (!path.ok()) return path.status();
     staged.push_back(path->string());
   }
-  absl::Status status =
-      hooks_.check.empty() ? absl::OkStatus() : RunHook("--check", hooks_.check, staged);
-  if (status.ok() && !hooks_.reload.empty()) status = targets_[0].file.MarkReloadDue();
-  if (!status.ok()) return status;
+  absl::Status status = checks_staged ? RunHook("--check", hooks_.check, staged) : absl::OkStatus();
+  if (status.ok() && !checks_in_place) status = MarkReloadDue();
   for (const std::size_t i : changed) {
-    if (status = targets_[i].file.Install(staged[i], contents[i]); !status.ok()) return status;
+    if (status.ok() && checks_in_place) status = targets_[i].file.SavePrevious();
+    if (status.ok()) status = targets_[i].file.Install(staged[i], contents[i]);
+  }
+  if (status.ok() && checks_in_place) {
+    status = RunHook("--check", hooks_.check, Paths());
+    if (status.ok()) status = MarkReloadDue();
+  }
+  if (!status.ok()) {
+    const absl::Status restored = RestorePrevious();
+    return restored.ok() ? status : restored;
+  }
+  for (const std::size_t i : changed) {
+    targets_[i].file.DropPrevious();
     supervisor::Log(
         absl::StrCat("revision ", revision, ": wrote ", targets_[i].file.path().string()));
   }
   return absl::OkStatus();
+}
+
+absl::Status Renderer::MarkReloadDue() const {
+  return hooks_.reload.empty() ? absl::OkStatus() : targets_[0].file.MarkReloadDue();
+}
+
+absl::Status Renderer::RestorePrevious() const {
+  absl::Status status;
+  for (const Target& target : targets_) status.Update(target.file.RestorePrevious());
+  return status;
+}
+
+text::Words Renderer::Paths() const {
+  text::Words paths;
+  for (const Target& target : targets_) paths.push_back(target.file.path().string());
+  return paths;
 }
 
 absl::Status Renderer::Reload() const {
@@ -93,9 +148,7 @@ absl::Status Renderer::Reload() const {
       std::ranges::none_of(targets_, &OutputFile::IsReloadDue, &Target::file)) {
     return absl::OkStatus();
   }
-  text::Words files;
-  for (const Target& target : targets_) files.push_back(target.file.path().string());
-  absl::Status status = RunHook("--reload", hooks_.reload, files);
+  absl::Status status = RunHook("--reload", hooks_.reload, Paths());
   if (!status.ok()) return status;
   for (const Target& target : targets_) target.file.ClearReloadDue();
   return status;

@@ -31,15 +31,20 @@ class Renderer {
   // Fails if any template does.
   absl::StatusOr<text::Words> Render(const Snapshot& snapshot) const;
   // May be repeated after a failure.
-  absl::Status Deliver(const Snapshot& snapshot) const;
+  absl::Status Deliver(const Snapshot& snapshot);
+  // Whether a symbolic link now leads to another file than at the last delivery.
+  bool HasMoved() const;
 
  private:
   absl::Status RunHook(const std::string& flag, const std::string& command,
                        const text::Words& files) const;
   absl::Status Write(const text::Words& contents, std::int64_t revision) const;
+  absl::Status MarkReloadDue() const;
+  absl::Status RestorePrevious() const;
+  text::Words Paths() const;
   absl::Status Reload() const;
 
-  const std::vector<Target> targets_;
+  std::vector<Target> targets_;
   const Hooks hooks_;
 };
 

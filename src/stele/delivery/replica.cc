@@ -6,8 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "src/client/boot_time.h"
+#include "src/command/grants.h"
+#include "src/stele/delivery/presence.h"
 #include "src/stele/delivery/rollout_store.h"
-#include "src/stele/supervisor/grant_advice.h"
 #include "src/stele/supervisor/queue_claim.h"
 #include "src/stele/values/secrets.h"
 
@@ -39,12 +40,15 @@ Condition WithoutSecrets(Condition condition, const Configuration& running) {
 
 }  // namespace
 
-Replica::Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups)
+Replica::Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups,
+                 const text::Words& files)
     : caller_{caller.client, {absl::Seconds(2)}},
       options_(options),
       wakeups_(wakeups),
       id_(NewReplicaId()),
       group_(GroupOf(options.prefix)),
+      presence_(options.rollout.empty() ? Descriptor() : ClaimPresence(id_)),
+      origin_(presence_ ? OriginOf(files) : ""),
       feed_(caller, options, wakeups),
       decisions_(id_, group_),
       record_(*caller.client, ReplicaKey(options.rollout, id_), kReplicaTtl, wakeups) {}
@@ -57,18 +61,40 @@ Replica::~Replica() {
       "`");
 }
 
+// Their records, and any turn that they had, end with their leases as usual. A replica on a clone
+// of this host is alive: it joins the roster again, and is then newer than this one.
+absl::Status Replica::ForgetPredecessors() {
+  for (const auto& [id, replica] : view_.roster) {
+    if (origin_.empty() || replica.origin != origin_ || replica.joined_revision > first_revision_ ||
+        !ClaimPresence(id)) {
+      continue;
+    }
+    const auto request = client::DeleteOf(client::KeyRange::One(RosterKey(options_.rollout, id)));
+    const auto deleted = caller_.client->DeleteRange(request, caller_.options);
+    if (!deleted.ok()) return deleted.status();
+    Log(absl::StrCat("replacing ", id, ", which no longer runs on this host"));
+  }
+  return absl::OkStatus();
+}
+
 void Replica::JoinRoster() {
   may_be_on_roster_ = true;
-  const std::string entry = EncodeReplica({.group = group_, .prefixes = options_.prefix});
-  NoteProblem(
-      caller_.client->Put(client::PutOf(RosterKey(options_.rollout, id_), entry), caller_.options)
-          .status());
+  const std::string entry =
+      EncodeReplica({.group = group_, .prefixes = options_.prefix, .origin = origin_});
+  absl::Status status = ForgetPredecessors();
+  if (status.ok()) {
+    status =
+        caller_.client->Put(client::PutOf(RosterKey(options_.rollout, id_), entry), caller_.options)
+            .status();
+  }
+  NoteProblem(status);
   next_write_at_ = client::BootTime() + absl::Seconds(1);
 }
 
 absl::StatusOr<Snapshot> Replica::Start() {
   absl::StatusOr<Snapshot> first = feed_.Start();
   if (!first.ok() || options_.rollout.empty()) return first;
+  first_revision_ = first->revision;
   if (absl::Status taken = Take(*std::move(first)); !taken.ok()) return taken;
   Decide({});
   record_.Want(true);
@@ -79,9 +105,9 @@ absl::StatusOr<Snapshot> Replica::Start() {
   }
   if (!record_.failure().ok()) {
     const std::string prefix = RolloutPrefix(options_.rollout);
-    return supervisor::WithGrantAdvice(
+    return cli::WithGrantAdvice(
         absl::PermissionDeniedError("the user needs permission to write the prefix " + prefix),
-        "readwrite", prefix);
+        {cli::KeyGrant::ReadWrite(prefix)});
   }
   JoinRoster();
   Log(absl::StrCat("replica ", id_, " starts with revision ", running_.revision));
@@ -146,7 +172,7 @@ bool Replica::Decide(const Condition& condition) {
 }
 
 Snapshot Replica::Current() const {
-  return {running_.revision, *running_.keys, newest_.services, newest_.queue_keys};
+  return {running_.revision, *running_.keys, newest_.services, newest_.queue_keys, running_.layers};
 }
 
 void Replica::NoteProblem(const absl::Status& status) {

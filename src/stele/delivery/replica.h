@@ -14,7 +14,9 @@ namespace stele::delivery {
 // For the main thread.
 class Replica {
  public:
-  Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups);
+  // `files` are the absolute paths that the command writes.
+  Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups,
+          const text::Words& files = {});
   // Leaves the roster.
   ~Replica();
 
@@ -30,6 +32,7 @@ class Replica {
   // Returns whether the configuration to run has changed.
   bool Decide(const Condition& condition);
   void JoinRoster();
+  absl::Status ForgetPredecessors();
   Snapshot Current() const;
   void NoteProblem(const absl::Status& status);
 
@@ -38,6 +41,8 @@ class Replica {
   const Wakeups& wakeups_;
   const std::string id_;
   const std::string group_;
+  const Descriptor presence_;
+  const std::string origin_;  // empty without a presence
   Feed feed_;
   ReplicaDecisions decisions_;
   supervisor::LeasedKey record_;
@@ -49,6 +54,7 @@ class Replica {
   std::string unusable_digest_;
   absl::Duration next_write_at_;
   absl::Status logged_;
+  std::int64_t first_revision_ = 0;  // that it has read
   bool may_be_on_roster_ = false;
 };
 

@@ -168,7 +168,7 @@ void ReplicaDecisions::UseTurn(const RolloutView& view, const Configuration& tar
   used_turn_ = view.state_revision;
   fallback_ = running_;
   was_healthy_ = condition_.health == Health::kHealthy;
-  Run({target.digest, state.turn->revision, target.keys}, orders);
+  Run({target.digest, state.turn->revision, target.keys, target.layers}, orders);
 }
 
 bool ReplicaDecisions::HaveOthersTaken(const RolloutView& view, const std::string& digest) const {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/stele/delivery/layers.h"
 #include "src/stele/supervisor/decisions.h"
 #include "src/text/words.h"
 
@@ -23,6 +24,7 @@ struct Configuration {
   std::string digest = {};    // empty: there is none
   std::int64_t revision = 0;  // for people
   std::shared_ptr<const text::StringMap> keys = {};
+  Layers layers = {};  // not in the digest, which must be the same as in release 0.4.0
 };
 
 // A replica's attempt at a configuration. A group is the replicas that have the same prefixes.
@@ -53,6 +55,8 @@ struct ReplicaRecord {
   Health health = Health::kStarting;
   std::string reason = {};
   std::optional<Attempt> skipped = {};  // a failure that says nothing about the configuration
+  std::string origin = {};              // on the roster: see presence.h
+  std::int64_t joined_revision = 0;     // of its key on the roster
 };
 
 // The records of a rollout at one revision.

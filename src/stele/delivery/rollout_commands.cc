@@ -1,5 +1,6 @@
 // stele rollout status, retry and forget, and the waiting of apply --wait.
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -13,6 +14,9 @@
 
 namespace stele::delivery {
 namespace {
+
+constexpr char kNoReader[] =
+    "no replica with --rollout reads these keys, so nothing has checked them";
 
 // A group of replicas of one rollout.
 struct GroupReport {
@@ -47,12 +51,65 @@ bool Overlaps(const text::Words& prefixes, const std::string& prefix) {
   });
 }
 
+// A grant for all rollouts would show the user the copies of other teams' secrets.
+absl::Status AllRolloutsDenied() {
+  return cli::WithGrantAdvice(
+      absl::PermissionDeniedError("the user may not read all rollouts, so name one, as in `stele "
+                                  "apply --rollout NAME` or `stele rollout status NAME`"),
+      {cli::KeyGrant::Read(RolloutPrefix("NAME"))});
+}
+
+// How far a key gets in a group. A larger value is better.
+enum class Reach : std::uint8_t { kUnread, kOverridden, kDelivered };
+
+Reach ReachOf(const std::string& key, const GroupReport& report,
+              const text::StringMap& respellings) {
+  const text::Words& prefixes = report.replicas.begin()->second.prefixes;
+  Reach reach = Reach::kUnread;
+  for (const std::string& prefix : prefixes) {
+    if (!key.starts_with(prefix)) continue;
+    const std::string name = key.substr(prefix.size());
+    const auto layer = report.latest.layers.find(name);
+    const bool is_overridden =
+        respellings.contains(name) ||
+        (layer != report.latest.layers.end() && layer->second > &prefix - prefixes.data());
+    reach = std::max(reach, is_overridden ? Reach::kOverridden : Reach::kDelivered);
+  }
+  return reach;
+}
+
+// To change a default that is overridden is no mistake, so that only gets a warning.
+absl::Status CheckReach(const text::Words& keys, const std::vector<GroupReport>& reports) {
+  std::vector<Reach> reaches(keys.size(), Reach::kUnread);
+  for (const GroupReport& report : reports) {
+    const text::StringMap respellings =
+        Respellings(*report.latest.keys, report.latest.layers, /*keeps_case=*/false);
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      reaches[i] = std::max(reaches[i], ReachOf(keys[i], report, respellings));
+    }
+  }
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (reaches[i] == Reach::kDelivered) continue;
+    cli::Warn(absl::StrCat(text::Quoted(keys[i]), " has reached no replica: ",
+                           reaches[i] == Reach::kUnread ? "it is outside their prefixes"
+                                                        : "a later --prefix overrides it"));
+  }
+  if (keys.empty() || std::ranges::max(reaches) != Reach::kUnread) return absl::OkStatus();
+  return cli::Failure(cli::kExitError, kNoReader);
+}
+
 // The groups that have a replica which reads keys under `prefix`. An empty name is all rollouts.
+// A refusal also names the missing ones of `needed`.
 absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& caller,
                                                         const std::string& only,
-                                                        const std::string& prefix) {
+                                                        const std::string& prefix,
+                                                        std::vector<cli::KeyGrant> needed = {}) {
   const auto records = ReadPrefix(caller, only.empty() ? kRolloutsRoot : RolloutPrefix(only), 0);
-  if (!records.ok()) return records.status();
+  if (only.empty() && absl::IsPermissionDenied(records.status())) return AllRolloutsDenied();
+  if (!records.ok()) {
+    needed.push_back(cli::KeyGrant::Read(RolloutPrefix(only)));
+    return cli::WithMissingGrants(records.status(), caller, needed);
+  }
   std::set<std::string> names;
   for (const fleet::Entry& entry : records->entries) {
     const std::string rest = entry.key.substr(std::string_view(kRolloutsRoot).size());
@@ -69,8 +126,12 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
       if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
     }
     for (const auto& [group, replicas] : groups) {
-      const auto keys = ReadKeys(caller, replicas.begin()->second.prefixes, records->revision);
-      if (!keys.ok()) return keys.status();
+      const text::Words& prefixes = replicas.begin()->second.prefixes;
+      const auto keys = ReadKeys(caller, prefixes, records->revision);
+      if (!keys.ok()) {
+        std::ranges::transform(prefixes, std::back_inserter(needed), cli::KeyGrant::Read);
+        return cli::WithMissingGrants(keys.status(), caller, needed);
+      }
       const Configuration good = view->GoodOf(group);
       const Configuration latest = ConfigurationOf(*keys, good);
       reports.push_back({name, group, replicas, latest, good, ResultOf(*view, group, latest.digest),
@@ -112,8 +173,7 @@ class RolloutWait {
                           "keys, or use `stele undo` with the revision of the change");
     }
     if (!reports.empty() && reports.size() == seen_.size()) return result;
-    return cli::Failure(cli::kExitError,
-                        "no replica with --rollout reads these keys, so nothing has checked them");
+    return cli::Failure(cli::kExitError, kNoReader);
   }
 
  private:
@@ -176,12 +236,17 @@ class RolloutStatusCommand {
   history::AwaitedRollouts wait_;
 };
 
+absl::Status DeniedChange(const std::string& name, const absl::Status& status) {
+  return cli::WithGrantAdvice(status, {cli::KeyGrant::ReadWrite(RolloutPrefix(name))});
+}
+
 absl::StatusOr<RolloutView> ReadNamedRollout(const client::Caller& caller,
                                              const cli::Arguments& arguments) {
   if (arguments.size() != 1) return cli::Failure(cli::kExitBadArguments, "name one rollout");
   if (absl::Status valid = ValidateRolloutName(arguments[0]); !valid.ok()) return valid;
   const auto records = ReadPrefix(caller, RolloutPrefix(arguments[0]), 0);
-  return records.ok() ? DecodeRollout(arguments[0], *records) : records.status();
+  return records.ok() ? DecodeRollout(arguments[0], *records)
+                      : DeniedChange(arguments[0], records.status());
 }
 
 class RolloutForgetCommand {
@@ -197,7 +262,7 @@ class RolloutForgetCommand {
       if (view->replicas.contains(id)) continue;
       const auto request = client::DeleteOf(client::KeyRange::One(RosterKey(arguments[0], id)));
       const auto deleted = caller.client->DeleteRange(request, caller.options);
-      if (!deleted.ok()) return deleted.status();
+      if (!deleted.ok()) return DeniedChange(arguments[0], deleted.status());
       cli::Session::Write("Forgot " + text::Printable(id) + ".\n");
       has_lost = true;
     }
@@ -220,11 +285,21 @@ class RolloutRetryCommand {
     }
     absl::Status written = WriteRollout(caller, name, *view, {.turn = view->state.turn});
     if (written.ok()) cli::Session::Write("The replicas try the newest configuration again.\n");
-    return written;
+    return DeniedChange(name, written);
   }
 };
 
 }  // namespace
+
+absl::Status CheckRolloutAccess(const client::Caller& caller,
+                                const history::AwaitedRollouts& awaited,
+                                std::vector<cli::KeyGrant> needed) {
+  const absl::Status status =
+      SurveyRollouts(caller, awaited.name, awaited.prefix, std::move(needed)).status();
+  // Any other problem may be one that the change corrects.
+  if (!absl::IsPermissionDenied(status)) return absl::OkStatus();
+  return absl::PermissionDeniedError(absl::StrCat("nothing was changed: ", status.message()));
+}
 
 absl::Status AwaitRollouts(const client::Caller& caller, const history::AwaitedRollouts& awaited) {
   RolloutWait wait;
@@ -233,7 +308,7 @@ absl::Status AwaitRollouts(const client::Caller& caller, const history::AwaitedR
     const absl::Status& status = reports.status();
     if (reports.ok()) {
       if (const std::optional<absl::Status> result = wait.Take(*reports, awaited.hides_reasons)) {
-        return *result;
+        return result->ok() ? CheckReach(awaited.changed_keys, *reports) : *result;
       }
     } else if (limit.IsOver() || !(client::IsOutage(status) || absl::IsOutOfRange(status))) {
       return status;

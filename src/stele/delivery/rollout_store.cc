@@ -39,6 +39,7 @@ void Fields(Visitor& field, ReplicaRecord& record) {
   field("health", record.health);
   field("reason", record.reason);
   field("skipped", record.skipped);
+  field("origin", record.origin);
 }
 
 namespace {
@@ -55,20 +56,21 @@ std::string DigestOf(const text::Words& words) {
   return absl::BytesToHexString(Sha256Of(bytes).substr(0, 16));
 }
 
-Configuration WithDigest(text::StringMap keys, std::int64_t revision) {
+Configuration WithDigest(text::StringMap keys, const Layers& layers, std::int64_t revision) {
   text::Words words;
   for (const auto& [name, value] : keys) words.insert(words.end(), {name, value});
-  return {DigestOf(words), revision, std::make_shared<text::StringMap>(std::move(keys))};
+  return {DigestOf(words), revision, std::make_shared<text::StringMap>(std::move(keys)), layers};
 }
 
 // Names and values may be any bytes, so this is not JSON.
-std::string EncodeCopy(const text::StringMap& keys, std::int64_t revision) {
+std::string EncodeCopy(const text::StringMap& keys, const Layers& layers, std::int64_t revision) {
   etcdserverpb::RangeResponse copy;
   copy.mutable_header()->set_revision(revision);
   for (const auto& [name, value] : keys) {
     mvccpb::KeyValue& kv = *copy.add_kvs();
     kv.set_key(name);
     kv.set_value(value);
+    if (layers.contains(name)) kv.set_version(layers.at(name));
   }
   return copy.SerializeAsString();
 }
@@ -77,8 +79,12 @@ bool DecodeCopy(const std::string& value, Configuration& configuration) {
   etcdserverpb::RangeResponse copy;
   if (!copy.ParseFromString(value) || !copy.has_header()) return false;
   text::StringMap keys;
-  for (const mvccpb::KeyValue& kv : copy.kvs()) keys[kv.key()] = kv.value();
-  configuration = WithDigest(std::move(keys), copy.header().revision());
+  Layers layers;
+  for (const mvccpb::KeyValue& kv : copy.kvs()) {
+    keys[kv.key()] = kv.value();
+    if (kv.version() > 0) layers[kv.key()] = kv.version();
+  }
+  configuration = WithDigest(std::move(keys), layers, copy.header().revision());
   return true;
 }
 
@@ -114,13 +120,14 @@ std::string RosterKey(const std::string& name, const std::string& id) {
 std::string GroupOf(const text::Words& prefixes) { return DigestOf(prefixes); }
 
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good) {
-  const Configuration latest = WithDigest(
-      snapshot.keys, snapshot.last_put > good.revision ? snapshot.last_put : snapshot.revision);
+  const Configuration latest =
+      WithDigest(snapshot.keys, snapshot.layers,
+                 snapshot.last_put > good.revision ? snapshot.last_put : snapshot.revision);
   return latest.digest == good.digest ? good : latest;
 }
 
 absl::Status CheckCopySize(const text::StringMap& keys) {
-  if (EncodeCopy(keys, 0).size() <= std::size_t{1} << 20U) return absl::OkStatus();
+  if (EncodeCopy(keys, {}, 0).size() <= std::size_t{1} << 20U) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       "the keys have more than 1 MiB, which is too much for --rollout; use a longer prefix");
 }
@@ -143,6 +150,7 @@ absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const fleet::
       is_valid = DecodeJson(*entry.value, view.replicas[std::string(rest)]);
     } else if (absl::ConsumePrefix(&rest, kRosterFolder)) {
       is_valid = DecodeJson(*entry.value, view.roster[std::string(rest)]);
+      view.roster[std::string(rest)].joined_revision = entry.mod_revision;
     } else if (absl::ConsumePrefix(&rest, kCopiesFolder)) {
       is_valid = DecodeCopy(*entry.value, view.good[std::string(rest)]);
     }
@@ -162,7 +170,7 @@ absl::Status WriteRollout(const client::Caller& caller, const std::string& name,
       .Then(client::PutOf(prefix + kStateName, text::JsonText(text::ToJson(state))));
   if (good) {
     txn.Then(client::PutOf(absl::StrCat(prefix, kCopiesFolder, group),
-                           EncodeCopy(*good->keys, good->revision)));
+                           EncodeCopy(*good->keys, good->layers, good->revision)));
   }
   const auto response = txn.Commit(*caller.client, caller.options);
   if (!response.ok() || response->succeeded()) return response.status();

@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/resumption.h"
+#include "src/command/grants.h"
 #include "src/stele/delivery/layers.h"
 #include "src/stele/history/key_diff.h"
 #include "src/stele/status/queues.h"
-#include "src/stele/supervisor/grant_advice.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {
@@ -46,10 +46,10 @@ absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const st
                             kv->version(), kv->lease()});
   }
   if (absl::IsPermissionDenied(reader.status())) {
-    return supervisor::WithGrantAdvice(
+    return cli::WithGrantAdvice(
         absl::PermissionDeniedError("the user needs permission to read the prefix " +
                                     text::Quoted(prefix)),
-        "read", prefix);
+        {cli::KeyGrant::Read(prefix)});
   }
   if (!reader.status().ok()) return reader.status();
   keys.revision = reader.revision();
@@ -77,9 +77,14 @@ absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Word
       // The prefix itself may be an election, whose candidates a template lists.
       is_empty &= queue && (*queue + "/" != prefix || entry.value == "");
     }
+    if (const std::int64_t number = &prefix - prefixes.data(); number > 0) {
+      for (const auto& [name, value] : layer) snapshot.layers[name] = number;
+    }
     snapshot.keys = Overlay(std::move(snapshot.keys), std::move(layer));
     if (is_empty) snapshot.empty_prefixes.push_back(prefix);
   }
+  std::erase_if(snapshot.layers,
+                [&snapshot](const auto& each) { return !snapshot.keys.contains(each.first); });
   return snapshot;
 }
 

@@ -7,6 +7,7 @@
 
 #include "src/discovery/service_record.h"
 #include "src/records/store.h"
+#include "src/stele/delivery/layers.h"
 #include "src/text/words.h"
 
 namespace stele::client {
@@ -23,6 +24,7 @@ struct Snapshot {
   text::StringMap keys = {};  // by name, which is the key without its prefix
   std::vector<fleet::ServiceRecord> services = {};
   text::StringMap queue_keys = {};  // of locks and elections, which are not among `keys`
+  Layers layers = {};               // of `keys`
   std::int64_t last_put = 0;        // the highest revision of `keys`
   text::Words empty_prefixes = {};
   fleet::Changes rollout = {};  // its records

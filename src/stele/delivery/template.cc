@@ -262,6 +262,14 @@ class Rendering {
            (written.starts_with('/') && !HasKeyUnder(snapshot_.keys, "/"));
   }
 
+  // A template that names both spellings means two keys.
+  const std::string& LastSpellingOf(const Piece& tag, const std::string& name) const {
+    const auto later = respellings_.find(tag.argument);
+    const bool is_overridden = later != respellings_.end() && !later->second.empty() &&
+                               std::ranges::count(pieces_, later->second, &Piece::argument) == 0;
+    return is_overridden ? later->second : name;
+  }
+
   Json FromKeys(const Piece& tag) {
     const std::string name = Resolved(tag.argument);
     const auto& keys = snapshot_.queue_keys.contains(name) ? snapshot_.queue_keys : snapshot_.keys;
@@ -272,7 +280,7 @@ class Rendering {
           "star, and use {{#lua ...}} for expressions"));
     }
     if (tag.text == "keys" || tag.text == "folders") return Children(name, tag.text == "folders");
-    const auto found = keys.find(name);
+    const auto found = keys.find(LastSpellingOf(tag, name));
     const bool exists = found != keys.end();
     if (tag.text == "has") return exists;
     if (tag.text == "enabled") return exists && IsEnabled(name, found->second);
@@ -340,6 +348,8 @@ class Rendering {
   const std::vector<Piece>& pieces_;
   const std::string& file_;
   const Snapshot& snapshot_;
+  const text::StringMap respellings_ =
+      Respellings(snapshot_.keys, snapshot_.layers, /*keeps_case=*/false);
   Json services_ = Json::object();  // the instances of each
   Json outermost_;                  // the fields that need no section
   std::vector<const Json*> items_;  // of the sections around the tag, outermost first
@@ -369,7 +379,10 @@ absl::StatusOr<Template> Template::Parse(const std::string& text, const std::str
       return rule == nullptr ? MentionsVariable(tag.argument, variable) : rule->source == source;
     };
     parsed.uses_keys_ |= uses(TagRule::Source::kKeys, "keys");
-    parsed.uses_services_ |= uses(TagRule::Source::kServices, "services");
+    if (uses(TagRule::Source::kServices, "services")) {
+      const bool is_named = tag.text == "service" && !tag.argument.starts_with('.');
+      parsed.services_.insert(is_named ? absl::AsciiStrToLower(tag.argument) : "");
+    }
   }
   return parsed;
 }

@@ -1,6 +1,7 @@
-// Mustache templates over keys and services (docs/delivery.md lists the tags).
+// Mustache templates over keys and services (docs/templates.md lists the tags).
 #pragma once
 
+#include <set>
 #include <string>
 #include <utility>
 
@@ -18,7 +19,9 @@ class Template {
 
   const std::string& text() const { return text_; }
   bool uses_keys() const { return uses_keys_; }
-  bool uses_services() const { return uses_services_; }
+  bool uses_services() const { return !services_.empty(); }
+  // Those that its tags name, and "" if it may use any.
+  const std::set<std::string>& services() const { return services_; }
 
   // Fails if a key that the template prints does not exist, or if the result has more than 64 MiB.
   // Values are never read as templates. {{config_id}} prints `config_id`.
@@ -33,7 +36,7 @@ class Template {
   std::string file_;
   std::string text_;
   bool uses_keys_ = false;
-  bool uses_services_ = false;
+  std::set<std::string> services_;
 };
 
 }  // namespace stele::delivery

@@ -1,4 +1,6 @@
 // get, put, del and compaction.
+#include <unistd.h>
+
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -8,6 +10,7 @@
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
+#include "src/command/grants.h"
 #include "src/stele/etcd/kv_requests.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/paired_secrets.h"
@@ -31,6 +34,13 @@ absl::StatusOr<etcdserverpb::RangeResponse> StreamRange(client::Client& client,
   };
   if (absl::Status status = client.RangeStream(request, add, options); !status.ok()) return status;
   return all;
+}
+
+// A script gets exactly what etcdctl prints.
+absl::Status KeyFailure(const Session& session, const absl::Status& status,
+                        const KeyGrant& needed) {
+  return CallFailure(session,
+                     isatty(STDERR_FILENO) == 1 ? WithGrantAdvice(status, {needed}) : status);
 }
 
 struct DecodeFlags {
@@ -88,7 +98,10 @@ absl::Status Get(const GetFlags& flags, const DecodeFlags& decoding, Session& se
     response = client::ExplainRevisionError(caller, KeyRange::One(request->key()),
                                             request->revision(), response.status());
   }
-  if (!response.ok()) return CallFailure(session, response.status());
+  if (!response.ok()) {
+    return KeyFailure(session, response.status(),
+                      {KeyGrant::Access::kRead, {request->key(), request->range_end()}});
+  }
   if (absl::Status decoded = DecodeValues(caller, decoding, *response); !decoded.ok())
     return decoded;
   Session::Write(session.MakePrinter(flags.values_only)->Range(*response));
@@ -102,7 +115,10 @@ absl::Status Put(const PutFlags& flags, Session& session, const Arguments& argum
   auto client = session.client();
   if (!client.ok()) return client.status();
   auto response = (*client)->Put(*request, session.call_options());
-  if (!response.ok()) return CallFailure(session, response.status());
+  if (!response.ok()) {
+    return KeyFailure(session, response.status(),
+                      {KeyGrant::Access::kReadWrite, KeyRange::One(request->key())});
+  }
   Session::Write(session.MakePrinter()->Put(*response));
   return absl::OkStatus();
 }
@@ -114,7 +130,10 @@ absl::Status Delete(const DeleteFlags& flags, Session& session, const Arguments&
   auto client = session.client();
   if (!client.ok()) return client.status();
   auto response = (*client)->DeleteRange(*request, session.call_options());
-  if (!response.ok()) return CallFailure(session, response.status());
+  if (!response.ok()) {
+    return KeyFailure(session, response.status(),
+                      {KeyGrant::Access::kReadWrite, {request->key(), request->range_end()}});
+  }
   Session::Write(session.MakePrinter()->Delete(*response));
   return absl::OkStatus();
 }

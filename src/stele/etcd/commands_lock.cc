@@ -1,15 +1,18 @@
 // lock and elect.
+#include <unistd.h>
+
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/client/election.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
+#include "src/command/grants.h"
 #include "src/command/interrupt.h"
 #include "src/stele/etcd/kv_requests.h"
-#include "src/stele/supervisor/grant_advice.h"
 #include "src/stele/supervisor/queue_claim.h"
 #include "src/stele/supervisor/supervisor.h"
 #include "src/text/time_text.h"
@@ -38,6 +41,8 @@ struct HolderFlags {
   std::string ttl;
   absl::Duration grace = absl::InfiniteDuration();  // until it is given
   bool listens = false;
+  bool gives_up = false;
+  int64_t conflict_exit_code = kExitError;
 };
 
 // Seconds as in etcdctl, or a duration.
@@ -85,7 +90,9 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
   auto client = session.client();
   if (!client.ok()) return client.status();
   const supervisor::Wakeups wakeups;
-  supervisor::QueueClaim claim(**client, {name, value, *ttl}, wakeups);
+  // Without a program, scripts take the first line of output for the sign that they hold the lock.
+  const bool logs_wait = has_program || isatty(STDERR_FILENO) == 1;
+  supervisor::QueueClaim claim(**client, {name, value, *ttl, flags.gives_up, logs_wait}, wakeups);
   const auto prepare = [&]() -> absl::StatusOr<text::Words> {
     const supervisor::QueueClaim::Turn turn = claim.turn();
     absl::Status printed = has_program ? absl::OkStatus() : PrintHeld(session, **client, turn.key);
@@ -100,8 +107,13 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
       if (flags.options.policy.role == supervisor::Role::kElect) return absl::OkStatus();
       return Failure(kExitError, "context canceled");
     case supervisor::Cause::kNotAcquired:
+      if (absl::IsAlreadyExists(outcome.status)) {
+        if (flags.conflict_exit_code == kExitOk) return absl::OkStatus();
+        return Failure(static_cast<ExitCode>(flags.conflict_exit_code),
+                       std::string(outcome.status.message()));
+      }
       return CallFailure(session,
-                         supervisor::WithGrantAdvice(outcome.status, "readwrite", name + "/"));
+                         WithGrantAdvice(outcome.status, {KeyGrant::ReadWrite(name + "/")}));
     case supervisor::Cause::kLost:
       return Failure(kExitError, loss);
     default:
@@ -113,6 +125,10 @@ absl::Status RunLock(HolderFlags flags, Session& session, const Arguments& argum
   if (arguments.empty()) {
     return Failure(kExitBadArguments,
                    "lock takes a lock name argument and an optional command to execute");
+  }
+  if (flags.flags->IsGiven("conflict-exit-code") &&
+      (!flags.gives_up || !std::in_range<uint8_t>(flags.conflict_exit_code))) {
+    return Failure(kExitBadArguments, "--conflict-exit-code takes 0 to 255, and needs --nonblock");
   }
   flags.options.command.assign(arguments.begin() + 1, arguments.end());
   return HoldTurn(session, flags, arguments[0], "",
@@ -134,9 +150,10 @@ absl::Status Listen(Session& session, const std::string& name) {
   while (true) {
     auto leader = observer.Next();
     if (!leader.ok()) {
-      return interrupt.raised() ? absl::OkStatus()
-                                : CallFailure(session, supervisor::WithGrantAdvice(
-                                                           leader.status(), "read", name + "/"));
+      return interrupt.raised()
+                 ? absl::OkStatus()
+                 : CallFailure(session,
+                               WithGrantAdvice(leader.status(), {KeyGrant::Read(name + "/")}));
     }
     etcdserverpb::RangeResponse shown;
     *shown.mutable_header() = leader->header;
@@ -199,6 +216,9 @@ Runner PrepareLock(FlagSet& set) {
   flags->options.policy.role = supervisor::Role::kLock;
   set.Add("ttl", &flags->ttl,
           "TTL of the session in seconds; the lock is released when it expires");
+  set.Add("nonblock", &flags->gives_up, "Fail instead of waiting if the lock is held");
+  set.Add("conflict-exit-code", &flags->conflict_exit_code,
+          "With --nonblock: the exit code if the lock is held");
   flags->Register(set);
   return [flags](Session& session, const Arguments& arguments) {
     return RunLock(*flags, session, arguments);
@@ -230,6 +250,7 @@ std::vector<Command> LockCommands() {
        "  stele lock nightly                        waits, prints its key, holds it until Ctrl-C\n"
        "  stele lock nightly -- ./report --all      runs the program, with ETCD_LOCK_KEY and\n"
        "                                            ETCD_LOCK_REV in its environment\n"
+       "  stele lock sync --nonblock -- ./sync      exits with 1 if another caller holds it\n"
        "\n"
        "A program's exit code is passed on. If the lease cannot be renewed, the program and all\n"
        "its children get SIGTERM and then SIGKILL before the lock can pass on.\n",

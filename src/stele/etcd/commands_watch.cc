@@ -13,6 +13,7 @@
 #include "src/client/watcher.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
+#include "src/command/grants.h"
 #include "src/stele/etcd/kv_requests.h"
 #include "src/stele/etcd/txn_text.h"
 #include "src/stele/etcd/watch_runner.h"
@@ -170,7 +171,14 @@ Runner PrepareWatch(FlagSet& set) {
     if (!order.ok()) return order.status();
     client::Watcher watcher(**client, order->request);
     absl::Mutex output;
-    return RunWatch(session, watcher, order->program, output);
+    absl::Status end = RunWatch(session, watcher, order->program, output);
+    // A script gets exactly what etcdctl prints.
+    if (ExitCodeOf(end) != kExitInterrupted || isatty(STDERR_FILENO) != 1) return end;
+    const KeyGrant read = {KeyGrant::Access::kRead,
+                           {order->request.key(), order->request.range_end()}};
+    const absl::Status advised =
+        WithMissingGrants(absl::PermissionDeniedError(end.message()), {*client}, {read});
+    return Failure(kExitInterrupted, std::string(advised.message()));
   };
 }
 

@@ -1,8 +1,10 @@
 // The commands of `stele` that show, compare, undo and edit configuration.
 #pragma once
 
+#include <string>
 #include <vector>
 
+#include "src/command/grants.h"
 #include "src/command/runner.h"
 
 namespace stelepb {
@@ -21,8 +23,16 @@ struct AwaitedRollouts {
   std::string prefix = {};  // only the replicas that read keys under it
   absl::Duration timeout = absl::Minutes(10);
   bool hides_reasons = false;  // of failures, which may quote values
+  std::vector<std::string> changed_keys = {};
 };
-using RolloutWaiter = absl::Status (*)(const client::Caller&, const AwaitedRollouts&);
+
+struct RolloutWaiter {
+  // Fails if the user may not read what `wait` needs. The error also names the missing ones of the
+  // caller's own grants.
+  absl::Status (*check_access)(const client::Caller&, const AwaitedRollouts&,
+                               std::vector<cli::KeyGrant>);
+  absl::Status (*wait)(const client::Caller&, const AwaitedRollouts&);
+};
 
 std::vector<cli::Command> HistoryCommands();                   // history, diff, revert
 std::vector<cli::Command> UndoCommands();                      // undo

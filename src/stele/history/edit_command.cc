@@ -117,7 +117,10 @@ class EditCommand {
     client::RangeReader reader(caller, plan.range, 0);
     client::KeyChange change;
     if (const mvccpb::KeyValue* kv = reader.Peek()) change.before = *kv;
-    if (!reader.status().ok()) return reader.status();
+    if (!reader.status().ok()) {
+      return cli::WithGrantAdvice(reader.status(),
+                                  {{cli::KeyGrant::Access::kReadWrite, plan.range}});
+    }
     plan.revision = reader.revision();
     plan.key_count = reader.key_count();
     const std::string original = change.before ? change.before->value() : "";

@@ -50,7 +50,9 @@ class ExportCommand {
       file.values.emplace(kv->key(), std::move(*kv->mutable_value()));
       if (bytes > kFileMebibytesMax << 20U || RepeatsPrefixTooOften(file)) return too_large;
     }
-    if (!reader.status().ok()) return reader.status();
+    if (!reader.status().ok()) {
+      return cli::WithGrantAdvice(reader.status(), {cli::KeyGrant::Read(file.prefix)});
+    }
     const std::string text =
         session.format() == cli::Format::kJson ? KeyFileJson(file) : KeyFileYaml(file);
     if (text.size() > kFileMebibytesMax << 20U) return too_large;
@@ -80,8 +82,9 @@ class ApplyCommand {
     flags.Shorthand('f');
     flags.AddRepeated("prefix", &prefix_,
                       "Where the keys go; not needed for a file from `stele export`");
-    flags.Add("format", &format_,
-              "With --prefix: nested, env, consul or export; by default it is detected");
+    flags.Add(
+        "format", &format_,
+        "With --prefix: nested, env, properties, consul or export; by default it is detected");
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
     flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
     flags.Add("no-values", &hides_values_, "List the keys that change, and print no value at all");
@@ -110,10 +113,19 @@ class ApplyCommand {
     review->view.masks = !review_.shows_secrets();
     review->hides_values = hides_values_;
     WarnOfPrefix(file);
+    const cli::KeyGrant grant =
+        checks_ ? cli::KeyGrant::Read(file.prefix) : cli::KeyGrant::ReadWrite(file.prefix);
+    const bool waits = !checks_ && !review->is_dry_run && (waits_ || !awaited_.name.empty());
+    AwaitedRollouts awaited = {awaited_.name, file.prefix, awaited_.timeout, hides_values_};
+    if (waits) {
+      if (absl::Status allowed = waiter_.check_access(caller, awaited, {grant}); !allowed.ok()) {
+        return allowed;
+      }
+    }
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes_,
                            checks_ ? client::PlanSize::kBatches : review_.size());
-    if (!plan.ok()) return SuggestBatches(plan.status());
+    if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});
     review->view.secret_keys = PairedSecrets(file, *plan);
     plan->message = review_.message();
     review->verb = "apply";
@@ -131,9 +143,12 @@ class ApplyCommand {
     } else if (!review_.is_confirmed()) {
       GuardDeletes(file.prefix, *plan, &*review);
     }
-    absl::Status applied = ReviewAndCommit(caller, *std::move(plan), *review);
-    if (!applied.ok() || review->is_dry_run || (!waits_ && awaited_.name.empty())) return applied;
-    return waiter_(caller, {awaited_.name, file.prefix, awaited_.timeout, hides_values_});
+    for (const client::KeyChange& change : plan->changes) {
+      if (waits) awaited.changed_keys.push_back(change.key());
+    }
+    const absl::Status applied = ReviewAndCommit(caller, *std::move(plan), *review);
+    return applied.ok() && waits ? waiter_.wait(caller, awaited)
+                                 : cli::WithGrantAdvice(applied, {grant});
   }
 
  private:
@@ -161,7 +176,8 @@ class ApplyCommand {
   absl::StatusOr<KeySource> Read(const std::string& path) const {
     const std::optional<SourceFormat> format = SourceFormatNamed(format_);
     if (!format) {
-      return cli::Failure(cli::kExitBadArguments, "--format must be nested, env, consul or export");
+      return cli::Failure(cli::kExitBadArguments,
+                          "--format must be nested, env, properties, consul or export");
     }
     if (prefix_.size() > 1 || (!has_prefix() && !profiles_.empty()) ||
         (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {

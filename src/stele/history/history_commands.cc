@@ -116,8 +116,21 @@ void ShowChange(const stelepb::Change& change, bool is_json, bool shows_diffs,
   }
 }
 
+// Adds the grant for its keys to a command's refusal.
+template <class Command, cli::KeyGrant::Access kAccess>
+struct Advising : Command {
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const Arguments& arguments) const {
+    const absl::Status status = Command::Run(session, caller, arguments);
+    const absl::StatusOr<client::KeyRange> range = this->keys().Range(arguments);
+    return range.ok() ? cli::WithMissingGrants(status, caller, {{kAccess, *range}}) : status;
+  }
+};
+
 class HistoryCommand {
  public:
+  const KeyArgument& keys() const { return keys_; }
+
   void Register(cli::FlagSet& flags) {
     keys_.Register(flags);
     flags.Add("since", &since_, "Only changes after this revision or time, such as 1h");
@@ -209,6 +222,8 @@ class HistoryCommand {
 
 class DiffCommand {
  public:
+  const KeyArgument& keys() const { return keys_; }
+
   void Register(cli::FlagSet& flags) {
     keys_.Register(flags);
     flags.Add("from", &from_, "A revision, a time, or a time ago such as 10m");
@@ -270,6 +285,8 @@ void PrintTarget(const client::Target& target) {
 
 class RevertCommand {
  public:
+  const KeyArgument& keys() const { return keys_; }
+
   void Register(cli::FlagSet& flags) {
     keys_.Register(flags);
     flags.Add("to", &to_, "A revision, a time, or a time ago such as 10m");
@@ -335,17 +352,17 @@ std::vector<cli::Command> HistoryCommands() {
        "  stele history /config/db/host\n"
        "  stele history --prefix /config/ --since 1h --diff\n"
        "  stele history /registry/deployments/default/web --diff --decode | less\n",
-       Prepare<HistoryCommand>},
+       Prepare<Advising<HistoryCommand, cli::KeyGrant::Access::kRead>>},
       {"diff", "<key> --from <revision or time>", "Shows how a key or a prefix has changed",
        "  stele diff --prefix /config/ --from 10m\n"
        "  stele diff --prefix /config/ --from 1040 --to \"2026-12-24 14:00\"\n",
-       Prepare<DiffCommand>},
+       Prepare<Advising<DiffCommand, cli::KeyGrant::Access::kRead>>},
       {"revert", "<key> --to <revision or time>", "Restores earlier values of a key or a prefix",
        "  stele revert --prefix /config/ --to 10m\n\n"
        "Shows the diff and asks first. The revert is one new revision of at most 10,000 keys, and\n"
        "fails if the keys change meanwhile. Keys that have or had a lease are left out.\n"
        "With --batch-size it may be larger, and takes several revisions.\n",
-       Prepare<RevertCommand>},
+       Prepare<Advising<RevertCommand, cli::KeyGrant::Access::kReadWrite>>},
   };
 }
 

@@ -15,6 +15,7 @@
 #include "src/stele/history/spring_profiles.h"
 #include "src/text/env_file.h"
 #include "src/text/printable.h"
+#include "src/text/properties_file.h"
 #include "src/text/text_file.h"
 
 namespace stele::history {
@@ -66,13 +67,10 @@ class SourceReader {
     if (format == SourceFormat::kDetect && HasEnvName(file_)) format = SourceFormat::kEnv;
     if (format == SourceFormat::kEnv) {
       ReadEnv();
+    } else if (format == SourceFormat::kProperties) {
+      ReadProperties();
     } else if (format != SourceFormat::kExport) {
       format = ReadDocument(format);
-      if (!report_.status().ok() && file_.ends_with(".properties")) {
-        return absl::InvalidArgumentError(file_ +
-                                          " has Java properties; convert it to YAML, or add "
-                                          "--format env if all its lines are NAME=value");
-      }
     }
     if (format == SourceFormat::kExport) return ReadExport();
     if (!report_.status().ok()) return report_.status();
@@ -120,6 +118,12 @@ class SourceReader {
     for (auto& [name, value] : variables) Add(0, name, std::move(value));
   }
 
+  void ReadProperties() {
+    for (auto& [name, value] : text::ParseProperties(text_, file_, report_)) {
+      Add(0, WithListFolders(name, ""), std::move(value));
+    }
+  }
+
   // Returns the format, and reads all but kExport.
   SourceFormat ReadDocument(SourceFormat format) {
     const auto documents = ParseJsonOrYaml(text_, file_, Depth::kAny, &report_);
@@ -155,8 +159,11 @@ class SourceReader {
 
   // With profiles, `servers[0].host` is the same key as in the list that it replaces.
   std::string NameOf(const Node& field, const std::string& folder) {
-    std::string name = WithEscapesInUtf8(field.key);
-    if (!has_profiles_) return name;
+    const std::string name = WithEscapesInUtf8(field.key);
+    return has_profiles_ ? WithListFolders(name, folder) : name;
+  }
+
+  std::string WithListFolders(std::string name, const std::string& folder) {
     for (std::size_t at = FindListIndex(name); at != std::string::npos && Spend(folder + name);
          at = FindListIndex(name, at)) {
       const std::size_t end = name.find(']', at);
@@ -255,7 +262,8 @@ class SourceReader {
 std::optional<SourceFormat> SourceFormatNamed(const std::string& name) {
   using enum SourceFormat;
   const std::map<std::string, SourceFormat> formats = {
-      {"", kDetect}, {"export", kExport}, {"nested", kNested}, {"env", kEnv}, {"consul", kConsul}};
+      {"", kDetect}, {"export", kExport}, {"nested", kNested},
+      {"env", kEnv}, {"consul", kConsul}, {"properties", kProperties}};
   const auto found = formats.find(name);
   return found == formats.end() ? std::nullopt : std::optional(found->second);
 }
@@ -288,7 +296,23 @@ absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
 absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
                                          const std::string& prefix, SourceFormat format,
                                          const text::Words& profiles) {
-  return SourceReader(text, file, prefix, profiles).Read(format);
+  absl::StatusOr<KeySource> source = SourceReader(text, file, prefix, profiles).Read(format);
+  if (format != SourceFormat::kDetect || !absl::EndsWithIgnoreCase(file, ".properties")) {
+    return source;
+  }
+  absl::StatusOr<KeySource> properties =
+      SourceReader(text, file, prefix, profiles).Read(SourceFormat::kProperties);
+  const auto has_equals = [&prefix](const auto& each) {
+    return each.first.find('=', prefix.size()) != std::string::npos;
+  };
+  if (!source.ok() || std::ranges::any_of(source->keys.values, has_equals)) return properties;
+  // Earlier releases read a file of `name: value` lines as YAML, and its keys must not change.
+  if (properties.ok() && properties->keys != source->keys) {
+    source->warnings.push_back(file +
+                               ": read as YAML, which gives other keys or values than Java would; "
+                               "choose with --format properties or --format nested");
+  }
+  return source;
 }
 
 bool IsLeftInList(const KeySource& source, const std::string& key) {

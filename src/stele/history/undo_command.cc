@@ -84,10 +84,15 @@ class UndoCommand {
     review->target = absl::StrCat("before revision ", revision);
     ExplainLeases(plan, includes_leased_, &*review);
     review_.RequireConfirmation(absl::StrCat("Undo ", PlanSummary(plan), "?"), &*review);
-    return ReviewAndCommit(caller, std::move(plan), *review);
+    return WithGrant(ReviewAndCommit(caller, std::move(plan), *review));
   }
 
  private:
+  absl::Status WithGrant(const absl::Status& status) const {
+    return prefix_.empty() ? status
+                           : cli::WithGrantAdvice(status, {cli::KeyGrant::ReadWrite(prefix_)});
+  }
+
   absl::Status Explain(const absl::Status& status) const {
     if (absl::IsPermissionDenied(status) && prefix_.empty()) {
       return absl::PermissionDeniedError(
@@ -97,7 +102,7 @@ class UndoCommand {
     if (absl::IsNotFound(status) && !prefix_.empty()) {
       return absl::NotFoundError(absl::StrCat(status.message(), " under ", text::Quoted(prefix_)));
     }
-    return SuggestBatches(status);
+    return WithGrant(SuggestBatches(status));
   }
 
   ReviewFlags review_;

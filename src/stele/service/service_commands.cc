@@ -8,13 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/command/exit_status.h"
+#include "src/command/grants.h"
 #include "src/command/interrupt.h"
 #include "src/command/listing.h"
 #include "src/discovery/catalog.h"
 #include "src/discovery/service.h"
 #include "src/records/client_calls.h"
 #include "src/stele/service/commands.h"
-#include "src/stele/supervisor/grant_advice.h"
+#include "src/stele/service/service_access.h"
 #include "src/stele/supervisor/leased_key.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/supervisor.h"
@@ -84,13 +85,25 @@ void ApplyServiceChanges(Catalog& catalog, const Changes& changes) {
   for (const std::string& problem : catalog.Apply(changes)) PrintNotice("Warning: " + problem);
 }
 
-absl::StatusOr<Changes> ReadServices(cli::Session& session, const std::string& domain) {
+struct ServiceKeys {
+  std::string prefix;
+  Changes records;
+};
+
+// The whole domain if the user may read it, because keys of any spelling count for a name.
+absl::StatusOr<ServiceKeys> ReadServices(cli::Session& session, const std::string& domain,
+                                         const Words& path) {
   const auto client = session.client();
   if (!client.ok()) return client.status();
-  absl::StatusOr<Changes> snapshot = ReadSnapshot(**client, ServicePrefix(domain));
-  if (snapshot.ok()) return snapshot;
-  return cli::CallFailure(
-      session, supervisor::WithGrantAdvice(snapshot.status(), "read", ServicePrefix(domain)));
+  std::string prefix = ServicePrefix(domain);
+  absl::StatusOr<Changes> records = ReadSnapshot(**client, prefix);
+  if (absl::IsPermissionDenied(records.status()) && !path.empty()) {
+    prefix = NarrowServicePrefix({*client}, domain, path[0]);
+    records = ReadSnapshot(**client, prefix);
+  }
+  if (records.ok()) return ServiceKeys{prefix, *std::move(records)};
+  return cli::CallFailure(session,
+                          cli::WithGrantAdvice(records.status(), {cli::KeyGrant::Read(prefix)}));
 }
 
 absl::Status ListServices(const ServiceFlags& flags, cli::Session& session,
@@ -100,9 +113,9 @@ absl::Status ListServices(const ServiceFlags& flags, cli::Session& session,
   const absl::StatusOr<Words> path =
       arguments.empty() ? Words() : ServicePathOf(catalog, arguments[0]);
   if (!path.ok()) return path.status();
-  const absl::StatusOr<Changes> snapshot = ReadServices(session, flags.domain);
-  if (!snapshot.ok()) return snapshot.status();
-  ApplyServiceChanges(catalog, *snapshot);
+  const absl::StatusOr<ServiceKeys> keys = ReadServices(session, flags.domain, *path);
+  if (!keys.ok()) return keys.status();
+  ApplyServiceChanges(catalog, keys->records);
   const std::vector<ServiceRecord> records = catalog.Find(*path);
   std::vector<Words> rows = {{"SERVICE", "INSTANCE", "ADDRESS"}};
   for (const ServiceRecord& record : records) {
@@ -140,7 +153,8 @@ absl::Status WatchService(const ServiceFlags& flags, cli::Session& session,
   cli::Interrupt::Block();
   const supervisor::Wakeups wakeups;
   // Wrong endpoints or missing permissions end the command here, instead of being retried.
-  if (absl::Status read = ReadServices(session, flags.domain).status(); !read.ok()) return read;
+  const absl::StatusOr<ServiceKeys> keys = ReadServices(session, flags.domain, *path);
+  if (!keys.ok()) return keys.status();
   std::optional<std::vector<ServiceRecord>> shown;
   bool failing = false;
   const auto on_changes = [&](const Changes& changes) {
@@ -159,8 +173,7 @@ absl::Status WatchService(const ServiceFlags& flags, cli::Session& session,
     if (std::exchange(failing, true)) return;
     PrintNotice(absl::StrCat("Warning: the list may be out of date, retrying: ", status.message()));
   };
-  const auto subscription =
-      FollowPrefix(**session.client(), ServicePrefix(flags.domain), on_changes, on_error);
+  const auto subscription = FollowPrefix(**session.client(), keys->prefix, on_changes, on_error);
   wakeups.WaitForStop(absl::InfiniteDuration());
   return absl::OkStatus();
 }
@@ -219,6 +232,17 @@ absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
   if (!client.ok()) return client.status();
   const supervisor::Wakeups wakeups;
   const std::string key = ServiceKey(flags.domain, record->service(), record->Instance());
+  const std::string prefix = ServiceKey(flags.domain, record->service(), "");
+  const auto failure = [&](const absl::Status& status) {
+    return cli::CallFailure(session,
+                            cli::WithGrantAdvice(status, {cli::KeyGrant::ReadWrite(prefix)}));
+  };
+  // With a check, the first write comes only after the command has started.
+  if (const cli::KeyGrant write = {cli::KeyGrant::Access::kWrite, client::KeyRange::One(key)};
+      !options.program_check.empty() &&
+      !cli::MissingGrants({*client, {absl::Seconds(1)}}, {write}).empty()) {
+    return failure(cli::DeniedError());
+  }
   supervisor::LeasedKey registration(**client, key, absl::Seconds(*ttl), wakeups);
   registration.SetValue(ServiceValue(record->host, record->port));
   supervisor::LeasedKey health(**client, kHealthRoot + key, absl::Seconds(*ttl), wakeups);
@@ -230,17 +254,15 @@ absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
         record->host, record->port, text::ToJson(condition.health), condition.reason})));
     health.Want(!options.program_check.empty());
     if (health.failure().ok() || std::exchange(has_warned, true)) return;
-    cli::Warn(absl::StrCat("the console shows this instance's health only if its user may write ",
-                           kHealthRoot, key));
+    cli::Warn("the console shows this instance's health only after `" +
+              cli::GrantCommand(cli::KeyGrant::ReadWrite(kHealthRoot + prefix)) + "`");
   };
   const supervisor::Outcome outcome = running.Run({.on_wakeup = publish_health});
   if (outcome.cause == supervisor::Cause::kCancelled && !options.command.empty()) {
     return cli::Failure(cli::kExitInterrupted, "interrupted before the command ran");
   }
-  if (outcome.cause != supervisor::Cause::kNotAcquired) return outcome.status;
-  const std::string prefix = ServiceKey(flags.domain, record->service(), "");
-  return cli::CallFailure(session,
-                          supervisor::WithGrantAdvice(outcome.status, "readwrite", prefix));
+  return outcome.cause == supervisor::Cause::kNotAcquired ? failure(outcome.status)
+                                                          : outcome.status;
 }
 
 std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(const ServiceFlags&,

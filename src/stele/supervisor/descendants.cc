@@ -14,8 +14,10 @@
 #include <string>
 #include <system_error>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/numbers.h"
 #include "src/base/descriptor.h"
+#include "src/system/files.h"
 
 namespace stele::supervisor {
 namespace {
@@ -45,6 +47,35 @@ std::vector<pid_t> IdsOf(const std::string& entry) {
   return {std::istream_iterator<pid_t>(numbers), std::istream_iterator<pid_t>()};
 }
 
+// The padding of its overwritten command line tells it from a program of the same name.
+bool IsKeeper(pid_t entry) {
+  return fleet::ContentOf("/proc/" + std::to_string(entry) + "/cmdline")
+      .starts_with(std::string(kKeeperName) + std::string(4, '\0'));
+}
+
+// `skips` gets the entry of /proc and the ID of each process.
+std::vector<pid_t> WalkDescendants(absl::FunctionRef<bool(pid_t entry, pid_t pid)> skips) {
+  const std::vector<pid_t> own = IdsOf("self");
+  if (own.empty() || own.back() != getpid()) return {};
+  const std::size_t level = own.size() - 1;
+  std::multimap<pid_t, pid_t> children;
+  for (const pid_t pid : NumberedEntries("/proc")) children.emplace(ParentOf(pid), pid);
+  std::vector<pid_t> entries = {own.front()};
+  std::vector<pid_t> found;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    while (const auto child = children.extract(entries[i])) {
+      const std::vector<pid_t> ids =
+          level == 0 ? std::vector{child.mapped()} : IdsOf(std::to_string(child.mapped()));
+      if (level < ids.size() && ids[level] > 0) {
+        if (skips(child.mapped(), ids[level])) continue;
+        found.push_back(ids[level]);
+      }
+      entries.push_back(child.mapped());
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 std::vector<int> NumberedEntries(const char* directory) {
@@ -65,24 +96,17 @@ bool CanFindDescendants() {
 }
 
 std::vector<pid_t> Descendants(const std::set<pid_t>& excluded) {
-  const std::vector<pid_t> own = IdsOf("self");
-  if (own.empty() || own.back() != getpid()) return {};
-  const std::size_t level = own.size() - 1;
-  std::multimap<pid_t, pid_t> children;
-  for (const pid_t pid : NumberedEntries("/proc")) children.emplace(ParentOf(pid), pid);
-  std::vector<pid_t> entries = {own.front()};
-  std::vector<pid_t> found;
-  for (std::size_t i = 0; i < entries.size(); ++i) {
-    while (const auto child = children.extract(entries[i])) {
-      const std::vector<pid_t> ids =
-          level == 0 ? std::vector{child.mapped()} : IdsOf(std::to_string(child.mapped()));
-      if (level < ids.size() && ids[level] > 0) {
-        if (excluded.contains(ids[level])) continue;
-        found.push_back(ids[level]);
-      }
-      entries.push_back(child.mapped());
-    }
-  }
+  return WalkDescendants(
+      [&excluded](pid_t /*entry*/, pid_t pid) { return excluded.contains(pid); });
+}
+
+OwnDescendants DescendantsAboveKeepers() {
+  OwnDescendants found;
+  found.processes = WalkDescendants([&found](pid_t entry, pid_t pid) {
+    if (!IsKeeper(entry)) return false;
+    found.keepers.push_back(pid);
+    return true;
+  });
   return found;
 }
 

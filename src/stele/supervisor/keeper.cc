@@ -13,7 +13,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <set>
-#include <string_view>
+#include <utility>
 
 #include "src/base/descriptor.h"
 #include "src/client/boot_time.h"
@@ -27,17 +27,21 @@ using fleet::fence::Countdown;
 
 std::int64_t BootMs() { return absl::ToInt64Milliseconds(client::BootTime()); }
 
+// Tells a nested keeper that a deadline has come. Its own supervisor might first wait for the
+// store.
+int DeadlineSignal() { return SIGRTMIN; }
+
 // So that killing the supervisor by its name or its command line spares the keeper.
 void RenameToKeeper() {
-  constexpr std::string_view kName = "keeper";
-  prctl(PR_SET_NAME, kName.data());
+  prctl(PR_SET_NAME, kKeeperName.data());
   const std::string line = fleet::ContentOf("/proc/self/cmdline");
   // They differ if a loader or an emulator has started the program.
-  if (line.size() <= kName.size() || line.substr(0, line.find('\0')) != program_invocation_name) {
+  if (line.size() <= kKeeperName.size() ||
+      line.substr(0, line.find('\0')) != program_invocation_name) {
     return;
   }
   std::fill_n(program_invocation_name, line.size(), '\0');
-  kName.copy(program_invocation_name, kName.size());
+  kKeeperName.copy(program_invocation_name, kKeeperName.size());
 }
 
 // Copies of the supervisor's connections would keep them open.
@@ -67,12 +71,15 @@ class Keeper {
       const std::int64_t wait = is_killing_ || is_narrowed_ ? 10 : countdown_.WaitMs(BootMs());
       poll(files.data(), files.size(), static_cast<int>(wait));
       for (signalfd_siginfo info = {}; read(signals.get(), &info, sizeof(info)) > 0;) {
-        // With `kill $PPID`, a script means the supervisor.
-        if (info.ssi_code == SI_USER && static_cast<pid_t>(info.ssi_pid) == program_) {
+        if (std::cmp_equal(info.ssi_signo, DeadlineSignal())) {
+          TerminateNow();
+        } else if (info.ssi_code == SI_USER && static_cast<pid_t>(info.ssi_pid) == program_) {
+          // With `kill $PPID`, a script means the supervisor.
           SignalSupervisor(static_cast<int>(info.ssi_signo));
         }
       }
     }
+    report_.is_last = true;
     Report();
   }
 
@@ -114,7 +121,7 @@ class Keeper {
       countdown_.Move(order.deadline);
       is_narrowed_ |= order.spares_leftovers;
       is_killing_ |= order.tree_signal == SIGKILL;
-      if (order.program_signal != 0 && !report_.has_ended) kill(program_, order.program_signal);
+      if (order.program_signal != 0 && !report_.has_ended) Send(program_, order.program_signal);
       if (order.tree_signal != 0) SignalTree(order.tree_signal);
     }
     if (size < 0 && errno == EAGAIN) return;
@@ -129,11 +136,11 @@ class Keeper {
     if (step != Countdown::Step::kWait && !std::exchange(report_.is_fenced, true)) Report();
     is_killing_ |= step == Countdown::Step::kKill;
     if (is_killing_) return SignalTree(SIGKILL);
-    if (step == Countdown::Step::kTerminate) return SignalTree(SIGTERM);
+    if (step == Countdown::Step::kTerminate) return TerminateNow();
     if (signaled_.empty() || !report_.has_ended) return;
     // These were forked while the signal went round, and have since lost their parents.
     for (const pid_t pid : Descendants(signaled_)) {
-      kill(pid, SIGTERM);
+      Send(pid, SIGTERM);
       signaled_.insert(pid);
     }
   }
@@ -142,11 +149,32 @@ class Keeper {
     return launch_.options.has_own_group && kill(-program_, signal) == 0;
   }
 
+  // Many programs take a second SIGTERM for a demand to quit at once, so a deadline causes none.
+  void Send(pid_t pid, int signal) {
+    if (signal != SIGTERM || terminated_.insert(pid).second || !is_overdue_) kill(pid, signal);
+  }
+
+  void TerminateNow() {
+    is_overdue_ = true;
+    SignalTree(SIGTERM);
+  }
+
+  // A nested wrapper passes a request to stop on by itself, after it has removed its record.
   void SignalTree(int signal) {
-    const std::vector<pid_t> all = is_narrowed_ ? std::vector<pid_t>() : Descendants();
-    for (const pid_t pid : all) kill(pid, signal);
-    signaled_.insert(all.begin(), all.end());
-    if (all.empty() && !SignalGroup(signal) && !report_.has_ended) kill(program_, signal);
+    OwnDescendants all;
+    if (!is_narrowed_) {
+      all = signal == SIGKILL ? OwnDescendants{Descendants(), {}} : DescendantsAboveKeepers();
+    }
+    for (const pid_t pid : all.keepers) {
+      if (is_overdue_) kill(pid, DeadlineSignal());
+      signaled_.insert(pid);
+    }
+    for (const pid_t pid : all.processes) Send(pid, signal);
+    signaled_.insert(all.processes.begin(), all.processes.end());
+    if (all.processes.empty() && all.keepers.empty() && !SignalGroup(signal) &&
+        !report_.has_ended) {
+      Send(program_, signal);
+    }
   }
 
   void SignalSupervisor(int signal) const {
@@ -165,6 +193,8 @@ class Keeper {
   KeeperReport report_;
   pid_t program_ = 0;
   std::set<pid_t> signaled_;
+  std::set<pid_t> terminated_;  // these have had SIGTERM
+  bool is_overdue_ = false;     // its own deadline or that of an outer keeper has come
   bool is_killing_ = false;
   bool is_narrowed_ = false;  // to the program's own process group, if it has one
 };

@@ -35,6 +35,7 @@ struct KeeperReport {
   int wait_status = 0;
   bool is_fenced = false;
   bool has_spared = false;
+  bool is_last = false;  // nothing is left to keep
   std::array<char, 512> start_error = {};
 };
 

@@ -2,9 +2,11 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "src/client/queue_place.h"
 #include "src/client/txn_builder.h"
 #include "src/stele/status/queues.h"
+#include "src/stele/supervisor/notice.h"
 #include "src/system/host_name.h"
 
 namespace stele::supervisor {
@@ -12,6 +14,31 @@ namespace {
 
 ClaimState StateAfter(const absl::Status& end) {
   return IsRefusal(end) ? ClaimState::kRefused : ClaimState::kLost;
+}
+
+// The name, and who is first in its queue, as far as that can be read.
+std::string DescribeHolder(client::Client& client, const std::string& name) {
+  using etcdserverpb::RangeRequest;
+  const auto first =
+      client.Get(client::QueuePlace::KeysOf(name),
+                 {.limit = 1, .order = RangeRequest::ASCEND, .sort_by = RangeRequest::CREATE});
+  std::string held = text::Quoted(name) + " is held";
+  if (!first.ok() || first->kvs().empty()) return held;
+  const mvccpb::KeyValue& kv = first->kvs(0);
+  if (kv.lease() == 0) {
+    return absl::StrCat(held, " by the key ", text::Quoted(kv.key()),
+                        ", which has no lease and never expires");
+  }
+  stelepb::HistoryRequest request;
+  request.set_key(kv.key());
+  request.set_min_revision(kv.create_revision());
+  request.set_max_revision(kv.create_revision());
+  if (const auto history = client::History({&client}, request);
+      history.ok() && !history->changes().empty() &&
+      history->changes(0).message().starts_with(status::kHostNote)) {
+    held += " on " + text::Printable(history->changes(0).message());
+  }
+  return absl::StrCat(held, " by lease ", absl::Hex(kv.lease()));
 }
 
 }  // namespace
@@ -84,6 +111,10 @@ absl::Status QueueClaim::Hold() {
       client::Commit({&client_}, entry.request(), status::kHostNote + HostName()).ok();
   const absl::StatusOr<bool> is_first =
       has_key ? place.Adopt(options_.value) : place.Enter(options_.value);
+  if (!is_first.value_or(true)) {
+    if (options_.gives_up) return absl::AlreadyExistsError(DescribeHolder(client_, options_.name));
+    if (options_.logs_wait) Log("waiting, because " + DescribeHolder(client_, options_.name));
+  }
   absl::Status waited =
       is_first.value_or(true) ? is_first.status() : place.WaitForTurn(absl::InfiniteFuture());
   if (!waited.ok()) return waited;

@@ -20,6 +20,9 @@ class QueueClaim final : public Claim {
     std::string name;
     std::string value;
     std::int64_t ttl_seconds = 0;
+    // If another is first, the claim fails with AlreadyExists instead of waiting.
+    bool gives_up = false;
+    bool logs_wait = false;
   };
   struct Turn {
     std::string key;

@@ -19,6 +19,18 @@ TEST(EnvironmentTest, NamesAreMappedAndValuesAreNot) {
               ElementsAre("a_b=", "db_pool_size=$(a) b\n", "path=/x"));
 }
 
+TEST(EnvironmentTest, ALaterLayerWinsInAnySpelling) {
+  const text::StringMap keys = {{"db/url", "1"}, {"DB_URL", "2"}, {"db.url", "3"}};
+  EXPECT_THAT(EnvironmentOf(keys, false, {{"DB_URL", 2}, {"db.url", 1}})->variables,
+              ElementsAre("DB_URL=2"));
+  EXPECT_THAT(EnvironmentOf(keys, true, {{"DB_URL", 2}, {"db.url", 1}})->variables,
+              ElementsAre("DB_URL=2", "db_url=3"));
+  EXPECT_FALSE(EnvironmentOf(keys, false, {{"DB_URL", 1}, {"db.url", 1}}).ok());
+  EXPECT_THAT(
+      EnvironmentOf({{"l/0", "a"}, {"l/1", "b"}, {"L_0", "c"}}, false, {{"L_0", 1}})->variables,
+      ElementsAre("L_0=c"));
+}
+
 TEST(EnvironmentTest, WhatCannotBePassedIsRefused) {
   EXPECT_FALSE(EnvironmentOf({{"a/b", "1"}, {"A_B", "2"}}, false).ok());
   EXPECT_FALSE(EnvironmentOf({{"a", std::string("x\0y", 3)}}, false).ok());

@@ -174,6 +174,42 @@ class RenderTest(RenderCase):
                        cwd=self.directory, env=self.environment, check=True, timeout=PATIENCE_S)
         self.assertEqual((self.read("source"), self.hidden_files()), ("new", []))
 
+    def test_a_check_without_arguments_sees_the_new_file_in_place(self):
+        output = self.directory / "t.out"
+        once = ["render", "--once", f"--reload=cat {output} >>{self.directory}/reloads"]
+        check = f"--check=grep good {output}"
+        self.stele(*once, check, self.template("bad"), code=1)
+        self.assertFalse(output.exists())
+        self.stele(*once, check, self.template("good"))
+        self.stele(*once, "--check=kill -9 $PPID", self.template("bad"), code=-9)
+        for flags in [], ["--in-place"]:
+            self.stele(*once, check, *flags, self.template("bad"), code=1)
+            self.assertEqual((output.read_text(), self.hidden_files()), ("good", []))
+        self.assertEqual(self.read("reloads"), "good")
+
+    def test_a_staged_file_keeps_its_extension(self):
+        self.stele("render", "--once", self.template("new"), '--check=test "${1##*.}" = out')
+
+    def test_the_file_follows_a_link_that_is_moved(self):
+        self.put_all(a="1")
+        self.template("{{key a}}")
+        for name in "old", "new":
+            (self.directory / name).mkdir()
+            (self.directory / f"to-{name}").symlink_to(name)
+        self.follow("render", "--prefix=/c/", "t:to-old/file")
+        self.wait_for("1", "old/file")
+        (self.directory / "to-new").rename(self.directory / "to-old")
+        self.wait_for("1", "new/file")
+        self.put_all(a="2")
+        self.wait_for("2", "new/file")
+        self.assertEqual(self.read("old/file"), "1")
+
+    def test_a_later_layer_wins_in_another_spelling_unless_both_are_named(self):
+        self.put_all(**{"a/db/url": "dev", "b/db.url": "prod"})
+        for text, result in ("{{key db/url}}", "prod"), ("{{key db/url}}{{key db.url}}", "devprod"):
+            self.assertEqual(self.stele("render", "--dry-run", "--prefix=/c/a/", "--prefix=/c/b/",
+                                        self.template(text)), result)
+
     def test_a_failed_check_is_tried_again(self):
         self.put_all(a="1")
         self.follow("render", "--prefix", "/c/", self.template("{{key a}}"), "--check=test -e ok")
@@ -220,6 +256,18 @@ class NginxTest(RenderCase):
                 self.failures.append(repr(error))
             if not (text := self.read("t.out")).endswith("# end\n"):
                 self.failures.append(f"half a file: {text}")
+
+    def test_the_example_of_the_manual_is_valid_without_instances(self):
+        self.put_all(port=f"127.0.0.1:{free_ports(1)[0]}")
+        self.environment["LD_LIBRARY_PATH"] = ":".join(map(str, EXAMPLE.glob("usr/lib/*-gnu")))
+        main_file = NGINX_TEMPLATE.split("upstream")[0] + "include *.out; }"
+        (self.directory / "nginx.conf").write_text(main_file)
+        example = (EXAMPLE.parents[2] / "docs/delivery.md").read_text().split("```")[1]
+        once = ["render", "--once", "--prefix=/c/", self.template(example),
+                f"--check={NGINX} -p {self.directory} -e stderr -t -c nginx.conf"]
+        self.stele(*once)
+        self.put_all(port="127.0.0.1:8o")
+        self.assertIn("invalid port", self.stele(*once, code=1))
 
     def test_the_upstreams_follow_the_registrations(self):
         port = free_ports(1)[0]

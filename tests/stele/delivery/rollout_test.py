@@ -84,6 +84,39 @@ class RolloutTest(DeliveryCase):
         paused.wait(PATIENCE_S)
         self.assertIn("1 of 1", self.apply(4))
 
+    def test_a_replica_replaces_the_one_that_crashed_on_its_host(self):
+        self.put_all(pool="1")
+        crashed = self.replica("a")
+        self.wait_for_replicas(1)
+        crashed.kill()
+        crashed.wait()
+        self.stele("del", "--prefix", "/stele/rollouts/shop/replicas/")  # as its lease would
+        (self.directory / "t").write_text("{{key pool}}")
+        self.follow("render", *FAST, "t:other")
+        self.wait_for_replicas(1)
+        self.assertIn("no contact", self.apply(2, code=1))
+        self.replica("a")
+        self.wait_for_replicas(2)
+        self.assertIn("2 of 2", self.apply(3))
+
+    def test_the_good_configuration_keeps_the_order_of_two_spellings(self):
+        self.put_all(pool="default")
+        self.put("/d/POOL", "1")
+        self.replica("a", "--prefix=/d/")
+        self.wait_for_replicas(1)
+        self.assertIn("a later --prefix overrides it", self.apply("other"))
+        self.put("/d/POOL", "crash")
+        self.stele("rollout", "status", "--wait", code=1)
+        self.replica("b", "--prefix=/d/")
+        self.wait_for_replicas(2)
+        self.assertEqual(self.starts(), ["1", "crash", "1", "1"])
+
+    def test_a_change_beside_the_prefix_of_the_replicas_is_no_success(self):
+        self.put_all(**{"web/pool": "1"})
+        self.follow("exec", "--prefix=/c/web/", *FAST[1:], "--", "sleep", "600")
+        self.wait_for_replicas(1)
+        self.assertIn("outside their prefixes", self.apply(2, code=1))
+
     def test_a_lone_replica_starts_with_the_current_keys_unless_they_were_refused(self):
         for pool in "1", "2", "crash", "crash", "zero\0":
             self.put_all(pool=pool)

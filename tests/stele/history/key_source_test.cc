@@ -43,6 +43,18 @@ TEST(KeySourceTest, ANoBreakSpaceThatHidesAKeyIsNamed) {
   EXPECT_THAT(SourceText("db:\n  host:\u00a0one\n"), testing::HasSubstr("no-break space"));
 }
 
+TEST(KeySourceTest, PropertiesAreReadAsJavaReadsThem) {
+  const auto read = [](const std::string& text) { return SourceText(text, "a.properties"); };
+  EXPECT_EQ(read("! a\\\n# b\n db.url = x:y #z\nq:\"1\"\nl[0].a=1,\\\n  2\ne=\n"),
+            "/p/db.url=x:y #z /p/e= /p/l/0/a=1,2 /p/q=\"1\" a.properties:4: the quotes are part of "
+            "the value, as in Java");
+  EXPECT_EQ(read("a\\=b=\\u00e9\\ud83d\\ude00\\t\\\\\nc=\\"), "/p/a=b=\u00e9\U0001F600\t\\ /p/c= ");
+  EXPECT_EQ(read("title=Note: one"), "/p/title=Note: one ");
+  EXPECT_THAT(read("a=1\nb=C:\\users"), testing::HasSubstr(":2: \\u needs"));
+  EXPECT_THAT(read("a=1\n#---\na=2"), testing::HasSubstr("another document"));
+  EXPECT_THAT(read("a: 'b'"), testing::StartsWith("/p/a=b a.properties: read as YAML"));
+}
+
 TEST(KeySourceTest, AnExportMovesToThePrefix) {
   EXPECT_EQ(SourceText("prefix: /old/\nkeys:\n  a: 1"), "/p/a=1 ");
   EXPECT_THAT(SourceText("prefix: /old/\nkeys:\n"), testing::HasSubstr("needs indented lines"));

@@ -7,6 +7,7 @@ import pty
 import signal
 import socket
 import subprocess
+import sys
 import unittest
 
 from command_case import SERVER
@@ -20,6 +21,17 @@ FAST = ["--check-interval=50ms", "--check-retries=1", "--check-timeout=1m"]
 DAEMON = "(setsid sh -c 'echo $$ >>$0; exec sleep 100' $0 &)"
 WITH_DAEMON = DAEMON + "; sleep 100; true"
 NAMESPACE = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+# Writes the SIGTERMs that it gets, and ends a little after the last.
+COUNTER = """import signal, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+with open(sys.argv[1], "w", buffering=1) as out:
+    out.write("up\\n")
+    limit = 100
+    while signal.sigtimedwait([signal.SIGTERM], limit):
+        out.write("TERM\\n")
+        limit = 0.3
+"""
+ONCE = pathlib.Path(__file__).resolve().parents[3] / "examples/cron/once"
 
 
 def exists(pid):
@@ -50,6 +62,57 @@ class SupervisorTest(DeliveryCase):
             self.assertTrue(exists(child))
             wrapper.kill()
             self.eventually(lambda: not exists(child))
+
+    def stack(self, *names):
+        words = [word for name in names
+                 for word in (SERVER.parent / "stele", *WRAPPERS[name], "--")]
+        wrapper = self.follow(*words[1:], sys.executable, "-c", COUNTER, names[0])
+        self.lines(names[0])
+        return wrapper
+
+    def test_stacked_wrappers_pass_on_one_sigterm(self):
+        for names in ("exec", "register"), ("elect", "exec", "register"), ("register", "lock"):
+            wrapper = self.stack(*names)
+            wrapper.terminate()
+            self.assertEqual((wrapper.wait(PATIENCE_S), self.lines(names[0])), (0, ["up", "TERM"]))
+
+    def test_a_deadline_does_not_wait_for_a_nested_wrapper(self):
+        wrapper = self.follow(*WRAPPERS["elect"], "--", "sh", "-c", 'echo $$ >inner; exec "$@"',
+                              "sh", SERVER.parent / "stele", *WRAPPERS["register"], "--",
+                              sys.executable, "-c", COUNTER, "got")
+        self.lines("got")
+        inner = int(self.read("inner"))
+        os.kill(inner, signal.SIGSTOP)
+        wrapper.kill()
+        self.wait_for("TERM", "got")
+        os.kill(inner, signal.SIGCONT)
+        self.eventually(lambda: not exists(inner))
+        self.assertEqual(self.lines("got"), ["up", "TERM"])
+
+    def test_a_short_program_is_not_said_to_leave_processes(self):
+        for _ in range(20):
+            self.assertEqual(self.stele(*WRAPPERS["exec"], "--once", "--end-leftovers", "true"), "")
+
+    def test_a_lock_names_its_holder_and_need_not_wait(self):
+        attempt = ["lock", "l", "--nonblock", "echo", "ran"]
+        self.assertEqual(self.stele(*attempt), "ran\n")
+        self.follow(*WRAPPERS["lock"])
+        self.wait_for("l/")
+        held = f'"l" is held on host {socket.gethostname()}'
+        self.assertIn(held, self.stele(*attempt, code=1))
+        self.stele(*attempt, "--conflict-exit-code=75", code=75)
+        self.assertEqual(self.stele(*attempt, "--conflict-exit-code=0"), "")
+        self.assertEqual(len(self.values("l/")), 1)
+        self.follow("lock", "l", "true")
+        self.wait_for(f"waiting, because {held}")
+
+    def test_the_recipe_for_cron_runs_a_job_once_in_each_period(self):
+        self.environment["PATH"] = f"{SERVER.parent}:{self.environment['PATH']}"
+        self.assertEqual(self.launch(ONCE, "job", "monday", "false").wait(PATIENCE_S), 1)
+        for day in "monday", "tuesday":
+            hosts = [self.launch(ONCE, "job", day, "sh", "-c", f"echo {day} >>runs") for _ in "abc"]
+            self.assertEqual([host.wait(PATIENCE_S) for host in hosts], [0, 0, 0])
+        self.assertEqual(self.lines("runs"), ["monday", "tuesday"])
 
     def test_on_a_terminal_ctrl_c_ends_the_tree(self):
         for name, words in WRAPPERS.items():

@@ -1,0 +1,2 @@
+greeting: hello
+drain-seconds: 2

@@ -1,0 +1,14 @@
+#include "src/stele/service/service_access.h"
+
+#include "src/discovery/service.h"
+
+namespace stele::fleet {
+
+std::string NarrowServicePrefix(const client::Caller& caller, const std::string& domain,
+                                const std::string& service) {
+  const std::string own_key = ServicePrefix(domain) + service;
+  const auto request = client::GetOf(client::KeyRange::Prefix(own_key), {.count_only = true});
+  return caller.client->Range(request, caller.options).ok() ? own_key : own_key + "/";
+}
+
+}  // namespace stele::fleet

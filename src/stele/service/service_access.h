@@ -1,0 +1,15 @@
+// Which keys a user reads to find the instances of one service.
+#pragma once
+
+#include <string>
+
+#include "src/command/stele_calls.h"
+
+namespace stele::fleet {
+
+// For a user who may not read the whole domain. It is the folder of the service, unless the user
+// may also read a record that has the service's own key.
+std::string NarrowServicePrefix(const client::Caller& caller, const std::string& domain,
+                                const std::string& service);
+
+}  // namespace stele::fleet
