@@ -13,6 +13,7 @@
 #include "src/client/blocking_connection.h"
 #include "src/client/client.h"
 #include "src/client/endpoint_probe.h"
+#include "src/client/grpc_errno.h"
 #include "src/client/retry.h"
 #include "src/client/tls_credentials.h"
 
@@ -97,6 +98,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(const ClientOptions& options, const E
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint.authority);
     arguments.SetSslTargetNameOverride(endpoint.authority);
   }
+  KeepMutexesFromSettingErrno();
   return grpc::CreateCustomChannel(is_unix ? "unix:" + endpoint.socket_path : endpoint.authority,
                                    UsesTls(options.tls, endpoint)
                                        ? MakeTlsCredentials(tls, identity, endpoint)

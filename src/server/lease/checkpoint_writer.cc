@@ -1,5 +1,6 @@
 #include "src/server/lease/checkpoint_writer.h"
 
+#include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/setting_port.h"
 
 namespace stele::server {

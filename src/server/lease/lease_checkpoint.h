@@ -14,8 +14,6 @@
 
 namespace stele::server {
 
-inline constexpr char kLeaseCheckpointSetting[] = "lease/checkpoint";
-
 struct LeaseCheckpoint {
   struct Entry {
     std::int64_t id = 0;

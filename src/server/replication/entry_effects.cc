@@ -36,7 +36,7 @@ stelepb::Command CommandOf(const raft::Entry& entry) {
 // These settings change in ordinary operation, and no member copies them to a file.
 bool StaysInStore(std::string_view setting) {
   return setting == archive::kProgressSetting || setting.starts_with(pki::kClientsPrefix) ||
-         setting.starts_with(pki::kInvitesPrefix);
+         setting.starts_with(pki::kInvitesPrefix) || setting == kLeaseCheckpointSetting;
 }
 
 }  // namespace

@@ -12,6 +12,8 @@
 
 namespace stele::server {
 
+inline constexpr char kLeaseCheckpointSetting[] = "lease/checkpoint";
+
 // True for entries that change only the store, whose flushes wait for the WAL. Changes of members
 // and settings also reach the boot record and the `pki` directory, so they wait for the sync.
 bool AppliesUnsynced(const raft::Entry& entry);

@@ -7,6 +7,7 @@
 #include <climits>
 #include <utility>
 
+#include "src/client/grpc_errno.h"
 #include "tests/process/harness/member_stubs.h"
 
 namespace stele::process {
@@ -23,6 +24,7 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address) {
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetMaxReceiveMessageSize(INT_MAX);
+  client::KeepMutexesFromSettingErrno();
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
 }
 

@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 
+#include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/errors.h"
 #include "tests/server/fake_clock.h"
 
