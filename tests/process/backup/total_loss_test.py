@@ -23,7 +23,7 @@ from secure_clients import SecureClientsTest
 from secure_members import Repeater
 from storages import Directory, Minio
 
-MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/restoring.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/recovery.md"
 GOLDEN = pathlib.Path(__file__).with_name("golden") / "lineage_with_cas.tar.gz"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 INTERVAL_S = 10
@@ -182,6 +182,7 @@ class RunbookCase(TotalLossCase):
         self.configure_as_the_checklist_says(members)
         (self.root / "env").touch()
         text = MANUAL.read_text().split("## Runbook: a secure cluster")[1].split("\n## ")[0]
+        text = re.sub(r"(?s)\*\*From a snapshot:.*?\n(?=\d)", "", text)
         text = re.sub(r"\\\n|runuser -u stele -- |-o stele ", "", text)
         for hosts, line in re.findall(r"(?m)^ +(all|host\d)\$ (.*)", text):
             for member in members if hosts == "all" else [members[int(hosts[-1]) - 1]]:

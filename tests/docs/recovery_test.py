@@ -1,0 +1,132 @@
+"""The runbooks of docs/recovery.md, as printed. total_loss_test.py has the one with a bucket.
+
+usage: recovery_test.py --server STELED [TEST...]
+"""
+
+import argparse
+import pathlib
+import re
+import sys
+import tempfile
+import unittest
+
+from packet_network import enter_own_network, ip
+from service_hosts import ServiceHost
+from waiting import eventually
+
+PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/recovery.md").read_text()
+CHECKS = ("stele status", "stele endpoint health")  # a reader repeats them while members join
+
+
+def printed_commands(title, labels):
+    """The step, prompt and text of the commands that have no bold label or one of these."""
+    text = PAGE.split(f"## Runbook: {title}\n")[1].split("\n## ")[0].replace("\\\n", "")
+    step, label = None, None
+    for line in text.splitlines():
+        if found := re.match(r"(\d)\. ", line):
+            step, label = int(found[1]), None
+        elif found := re.match(r" +\*\*(.*?):\*\*", line):
+            label = found[1]
+        elif (found := re.match(r" +(all|host\d)\$ (.*)", line)) and label in (None, *labels):
+            yield step, found[1], found[2]
+
+
+class Runbooks:
+    def setUp(self):
+        root = self.enterContext(tempfile.TemporaryDirectory())
+        self.hosts = []
+        for number in range(1, 5):
+            host = ServiceHost(number, root, self.programs)
+            self.addCleanup(host.close)
+            host.run(f"printf '%s\\n' {self.settings(number)} >/etc/default/stele")
+            self.hosts.append(host)
+        self.first = self.hosts[0]
+        self.found_cluster()
+        self.first.run("stele put kept yes")
+        self.expect_data_on(1, 2, 3)
+
+    def follow(self, title, *labels, steps=range(10)):
+        flags = "FLAGS"
+        for step, prompt, command in printed_commands(title, (self.kind, *labels)):
+            hosts = self.hosts[:3] if prompt == "all" else [self.hosts[int(prompt[-1]) - 1]]
+            for host in hosts if step in steps else []:
+                if command.startswith(CHECKS):
+                    eventually(lambda: host.attempt(command)[0] == 0, lambda: host.attempt(command))
+                elif found := re.search("other members with: (.*)",
+                                        host.run(command.replace("FLAGS", flags))):
+                    flags = found[1]
+
+    def expect_data_on(self, *numbers):
+        for number in numbers:
+            read = f"STELE_ENDPOINTS=10.0.0.{number}:2379 stele get kept --print-value-only"
+            eventually(lambda: self.first.attempt(read) == (0, "yes\n"),
+                       lambda: self.first.attempt(read))
+        eventually(lambda: self.first.run("stele member list").count("false\n") == len(numbers))
+
+    def expect_data_after_a_reboot(self, *numbers):
+        self.expect_data_on(*numbers)
+        for action in "stop", "start --no-block":
+            for number in numbers:
+                self.hosts[number - 1].run(f"systemctl {action} stele")
+        self.expect_data_on(*numbers)
+
+    def test_a_lost_member(self):
+        self.hosts[2].run("systemctl stop stele")
+        self.follow("a lost member")
+        self.expect_data_after_a_reboot(1, 2, 4)
+
+    def test_a_lost_quorum(self):
+        self.follow("a lost quorum")
+        self.follow("a lost member", steps=(1, 3, 4))
+        self.expect_data_after_a_reboot(1, 4)
+
+    def test_a_snapshot(self):
+        self.first.run("STELE_ENDPOINTS=10.0.0.1:2379 stele snapshot save backup.snapshot",
+                       "chown stele backup.snapshot", "stele del kept")
+        self.follow(self.restore, "From a snapshot")
+        self.expect_data_after_a_reboot(1, 2, 3)
+
+
+class ManagedTlsTest(Runbooks, unittest.TestCase):
+    kind, restore = "Managed TLS", "a secure cluster"
+
+    def settings(self, _number):
+        return ("STELE_INIT=true STELE_JOIN=10.0.0.1,10.0.0.2,10.0.0.3 "
+                "STELE_JOIN_TOKEN_FILE=/var/lib/stele/token")
+
+    def found_cluster(self):
+        self.follow(self.restore, steps=(3, 4, 5))
+
+
+class OtherClusterTest(Runbooks, unittest.TestCase):
+    kind, restore = "Other clusters", "other clusters"
+
+    def settings(self, number):
+        url = f"http://10.0.0.{number}"
+        urls = f"ETCD_{{LISTEN,ADVERTISE}}_CLIENT_URLS={url}:2379 ETCD_LISTEN_PEER_URLS={url}:2380"
+        cluster = ",".join(f"m{each}=http://10.0.0.{each}:2380" for each in (1, 2, 3))
+        return urls if number == 4 else (
+            f"{urls} ETCD_NAME=m{number} ETCD_INITIAL_ADVERTISE_PEER_URLS={url}:2380 "
+            f"ETCD_INITIAL_CLUSTER={cluster}")
+
+    def found_cluster(self):
+        self.follow(self.restore, steps=(4,))
+        self.follow("a lost member", steps=(1,))
+
+    def test_an_archive(self):
+        for host in self.hosts:
+            host.run("echo test | sha256sum | cut -c-64 >/etc/stele/backup.key")
+        self.first.run("stele backup enable file:///mnt/backup --key-file /etc/stele/backup.key")
+        self.follow(self.restore, "From an archive")
+        self.expect_data_after_a_reboot(1, 2, 3)
+        self.first.run("stele backup now")
+
+
+if __name__ == "__main__":
+    enter_own_network()
+    ip([], "link add lan type bridge", "link set lan up")
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--server", type=pathlib.Path, required=True)
+    options, names = parser.parse_known_args()
+    Runbooks.programs = options.server.resolve().parent
+    unittest.main(argv=sys.argv[:1] + names)
