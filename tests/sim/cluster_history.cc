@@ -145,6 +145,10 @@ void ClusterHistory::OnPass(NodeId member, const raft::RawNode& node) {
   }
   if (commit_index > observed.compared_to) CompareCommitted(member, log, commit_index, term);
   CheckMayLead(member, commit_index, node.IsLeader());
+  observed.led_with.reset();
+  if (node.IsLeader() && HasPendingConf(member)) {
+    observed.led_with = confs_.InForce(observed.log, observed.log.last());
+  }
 }
 
 void ClusterHistory::FollowLog(NodeId member, const raft::LogReader& log) {

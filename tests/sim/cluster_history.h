@@ -85,6 +85,7 @@ class ClusterHistory {
     std::map<raft::Term, raft::NodeId> votes;
     raft::Index compared_to;  // committed entries up to here were compared in this life
     std::optional<raft::BecameLeader> new_leadership;
+    std::optional<raft::ConfState> led_with;  // if it led at the end of the pass before
     bool died_in_pass = false;
     bool is_removed = false;
     bool is_candidate = false;

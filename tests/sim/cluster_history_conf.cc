@@ -93,6 +93,9 @@ bool ClusterHistory::IsDurableOnQuorum(NodeId member, const raft::EntryId& id) {
     });
   };
   if (is_by_log_of(member)) return true;
+  // In one pass, a leader can commit by a pending config and then lose that entry to its successor.
+  const std::optional<ConfState>& led_with = Of(member).led_with;
+  if (led_with && IsQuorum(*led_with, holds)) return true;
   // Its leader goes by the newest config of its own log, which may not have got here, and can have
   // died in the pass in which it told of the commit.
   const auto leader = leaders_.find(Of(member).term);
