@@ -135,12 +135,14 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
   if (!pair.ok()) return pair.status();
   if (!options.registered_key.empty()) pair = KeyPair{"", options.registered_key};
   std::error_code ignored;
-  const bool keeps_key = options.keeps_key || !options.registered_key.empty() ||
-                         std::filesystem::is_symlink(files.key(), ignored);
+  const bool must_keep_key = options.new_keys == NewKeys::kNever ||
+                             !options.registered_key.empty() ||
+                             std::filesystem::is_symlink(files.key(), ignored);
+  bool keeps_key = must_keep_key || options.new_keys == NewKeys::kInRotation;
   Renewal renewal;
   renewal.reload = ReloadIfPending(files, options);
   // The request after a renewal reports the new certificate. A rotation may renew that again.
-  constexpr int kRequestsMax = 3;
+  constexpr int kRequestsMax = 4;
   for (int i = 0; i < kRequestsMax; ++i) {
     // Members record nothing when they sign, so a next key that is lost does no harm.
     const absl::StatusOr<std::string> next_key = keeps_key ? std::string() : NewKey();
@@ -153,6 +155,8 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
         members, [&](const std::string& url) { return transport(url, files.ca(), *request); });
     if (!response.ok()) return response.status();
     const bool is_new = !response->certificate().empty();
+    const bool is_rotating = response->authorities().step() != stelepb::Authorities::STABLE;
+    if (is_new && is_rotating && !must_keep_key && std::exchange(keeps_key, false)) continue;
     // A program that has read ca.crt trusts a dropped CA until it reloads.
     const bool drops_ca = !ClientBundle(response->authorities())
                                .starts_with(ReadPrivateFile(files.ca()).value_or(""));

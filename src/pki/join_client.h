@@ -2,6 +2,7 @@
 // certificate. The functions block. Unavailable means that another attempt may succeed.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -32,11 +33,13 @@ struct Renewal {
   absl::Status reload = {};  // of RenewalOptions::reload
 };
 
+enum class NewKeys : std::uint8_t { kNever, kInRotation, kAlways };
+
 struct RenewalOptions {
   // If not empty, this key in PEM has just been registered. It gets a certificate in any case, and
   // replaces the directory's key.
   std::string registered_key = {};
-  bool keeps_key = false;
+  NewKeys new_keys = NewKeys::kAlways;
   // The caller repeats the call at least every kWatchInterval.
   bool watches = false;
   // Runs after a renewal, and in later calls until it has succeeded. A rotation waits for that.

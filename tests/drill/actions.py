@@ -235,7 +235,7 @@ def move_to_new_addresses(drill, site):
 def rotate_the_cas(drill, site):
     def renew(_):
         for user in USERS:
-            site.run(site.root / user, "cert", "renew", site.root / user, "--new-key")
+            site.run(site.root / user, "cert", "renew", site.root / user)
     with Repeater(renew, pause=1):
         site.admin("cert", "rotate-ca")
     kill_all(drill, site)  # open connections would hide a certificate that does not fit

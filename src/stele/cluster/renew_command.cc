@@ -20,15 +20,16 @@ class RenewCommand {
   void Register(cli::FlagSet& flags) {
     flags.Add("watch", &options_.watches, "Keep running, and renew whenever it is due");
     flags.Add("exec", &command_, "Run this shell command after a renewal, or when a CA is dropped");
-    flags.Add("keep-key", &options_.keeps_key, "Renew only the certificate");
-    flags.Add("new-key", &makes_key_, "Also replace client.key when the certificate is renewed");
+    flags.Add("keep-key", &keeps_key_, "Keep client.key also during a rotation of the CAs");
+    flags.Add("new-key", &makes_key_, "Replace client.key at every renewal");
   }
 
   absl::Status Run(const cli::Session& session, const cli::Arguments& arguments) {
     if (arguments.size() != 1) {
       return cli::Failure(cli::kExitBadArguments, "cert renew needs one directory");
     }
-    if (makes_key_) options_.keeps_key = false;
+    if (makes_key_) options_.new_keys = pki::NewKeys::kAlways;
+    if (keeps_key_) options_.new_keys = pki::NewKeys::kNever;
     files_.directory = arguments[0];
     if (const auto key = pki::ReadPrivateFile(files_.key()); !key.ok()) {
       return cli::Failure(
@@ -71,8 +72,10 @@ class RenewCommand {
   }
 
   pki::ClientFiles files_;
-  // Scripts of release 0.3.0 distribute only client.crt.
-  pki::RenewalOptions options_ = {.keeps_key = true};
+  // Scripts of release 0.3.0 distribute only client.crt. A rotation changes ca.crt too, and must
+  // not leave a key with which a stale copy of the directory could renew.
+  pki::RenewalOptions options_ = {.new_keys = pki::NewKeys::kInRotation};
+  bool keeps_key_ = false;
   bool makes_key_ = false;
   std::string command_;
 };

@@ -34,7 +34,7 @@ class PatroniAndKubernetesTest(SecureClientsTest):
         files = self.root / f"{name}-files"
         for path in files, *files.iterdir():
             shutil.chown(path, USER)
-        self.background("stele", "cert", "renew", files, "--watch", "--new-key")
+        self.background("stele", "cert", "renew", files, "--watch")
         node = Node(self.root, name, [each.address for each in self.members])
         settings = json.loads(node.file.read_text())
         settings["etcd3"].update(protocol="https", cacert=f"{files}/ca.crt",
@@ -82,7 +82,7 @@ class PatroniAndKubernetesTest(SecureClientsTest):
 
     def rotate(self):
         """kube-apiserver reads its CAs once, so --exec has this test restart it."""
-        self.background("stele", "cert", "renew", "kube", "--watch", "--new-key",
+        self.background("stele", "cert", "renew", "kube", "--watch",
                         "--exec=touch restart; while [ -e restart ]; do sleep 0.1; done")
         rotation, _ = self.background("stele", "cert", "rotate-ca",
                                       *tls_flags(self.first.root_files),

@@ -20,6 +20,7 @@ from etcdctl_cluster import PATIENCE_S, free_ports
 from gateway_client import b64
 from secure_clients import SecureClientsTest, tls_flags
 from shards import ShardLoader
+from waiting import eventually
 
 
 def key_in(files):
@@ -68,7 +69,7 @@ class RevocationTest(SecureClientsTest):
         (certificate_id,) = self.ids_of("alice")
         renewed, old = (shutil.copytree(own, self.root / name) for name in ("renewed", "old"))
         self.make_certificates_due()
-        self.assertIn("Renewed", self.stele("cert", "renew", renewed, "--new-key"))
+        self.assertIn("Renewed", self.stele("cert", "renew", renewed))
         self.assertNotEqual(key_in(renewed), key_in(own))
         for _ in range(2):
             self.stele("cert", "revoke", certificate_id)
@@ -184,7 +185,7 @@ class NewKeysTest(SecureClientsTest):
         keys = {path: path.read_text() for path in self.root.rglob("*.key")}
         self.assertEqual(len(keys), 8)
         self.make_certificates_due()
-        for words in [alice, "--new-key"], [copy, "--new-key"], [same, "--keep-key"]:
+        for words in [alice], [copy], [same, "--keep-key"]:
             self.assertIn("Renewed", self.stele("cert", "renew", *words))
         self.finish_rotation()
         self.assertEqual({path.parent for path, old in keys.items() if path.read_text() == old},
@@ -194,12 +195,12 @@ class NewKeysTest(SecureClientsTest):
             self.expect_in(files)
         self.assertEqual(len(self.ids_of("alice")), 1)
 
-    def test_a_script_may_distribute_the_certificates_without_the_key(self):
+    def test_a_script_may_distribute_the_certificate_without_the_key(self):
         self.init()
-        alice = self.issue("alice", "alice")
+        self.stele("cert", "issue", "alice", "--role=root", "--ttl=20s")
+        alice = self.root / "alice"
         remote = shutil.copytree(alice, self.root / "remote")
-        self.make_certificates_due()
-        self.assertIn("Renewed", self.stele("cert", "renew", alice))
+        eventually(lambda: "Renewed" in self.stele("cert", "renew", alice), pause=1)
         shutil.copy(alice / "client.crt", remote)
         self.expect_in(remote)
 
@@ -218,7 +219,7 @@ class NewKeysTest(SecureClientsTest):
                 self.skipTest("the file system has no ACLs")
         (alice / "ca.crt").chmod(0o644)
         self.make_certificates_due()
-        self.assertIn("Renewed", self.stele("cert", "renew", alice, "--new-key"))
+        self.assertIn("Renewed", self.stele("cert", "renew", alice))
         self.stele("render", "--once", "template:rendered")
         self.assertEqual(rendered.read_text(), "new")
         for path in alice / "client.key", rendered:
@@ -238,7 +239,7 @@ class NewKeysTest(SecureClientsTest):
         program = shutil.copy(pathlib.Path(self.server).parent / "stele", self.root / "program")
         self.make_certificates_due()
         done = self.run_client("setpriv", "--reuid=1001", "--regid=1001", "--groups=2000", program,
-                               "cert", "renew", alice, "--new-key", files=alice)
+                               "cert", "renew", alice, files=alice)
         self.assertIn("Renewed", done.stdout, done.stderr)
         key = (alice / "client.key").stat()
         self.assertEqual((key.st_gid, key.st_mode & 0o777), (2000, 0o660))
@@ -252,10 +253,9 @@ class NewKeysTest(SecureClientsTest):
             done = self.run_client(
                 "strace", "-o", os.devnull, "-e", "trace=fsync", "-e",
                 f"inject=fsync:signal=KILL:when={step}", pathlib.Path(self.server).parent / "stele",
-                "cert", "renew", files, "--new-key",
-                '--exec=cp "$RENEWED_DIRECTORY/client.key" loaded')
+                "cert", "renew", files, '--exec=cp "$RENEWED_DIRECTORY/client.key" loaded')
             self.expect_in(files)
-            self.stele("cert", "renew", files, "--new-key", f"--exec=cp {files}/client.key loaded")
+            self.stele("cert", "renew", files, f"--exec=cp {files}/client.key loaded")
             self.assertNotEqual(key_in(files), key_in(alice))
             self.assertEqual((self.root / "loaded").read_text(), key_in(files))
             self.assertEqual([each for each in files.iterdir()
