@@ -118,10 +118,16 @@ std::string Describe(const stele::server::Options& options, const absl::Status& 
 
 absl::Status BeginLog(const stele::server::CommandLine& command_line) {
   const stele::server::Options& options = command_line.options;
+  std::optional<stele::server::LogRotation> rotation;
+  if (options.enable_log_rotation) {
+    rotation = stele::server::ParseLogRotation(options.log_rotation_config_json)
+                   .value_or(stele::server::LogRotation());
+  }
   absl::Status status = stele::server::StartLogging({.level = options.log_level,
                                                      .format = options.log_format,
                                                      .format_given = options.Given("log-format"),
-                                                     .outputs = options.log_outputs});
+                                                     .outputs = options.log_outputs,
+                                                     .rotation = rotation});
   if (!status.ok()) {
     return absl::FailedPreconditionError(options.Origin("log-outputs") + ": " +
                                          std::string(status.message()));

@@ -15,7 +15,6 @@
 #include "src/server/node/following.h"
 #include "src/server/node/latency_monitor.h"
 #include "src/server/recovery/node_parts.h"
-#include "src/server/runtime/logging.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -26,11 +25,7 @@ constexpr absl::Duration kDrainPatience = absl::Seconds(5);
 }  // namespace
 
 Node::Node(const Options* options, Host* host, MemberPki* pki)
-    : common_{*options, *host}, pki_(pki), security_(&common_) {
-  if (options->enable_log_rotation) {
-    EnableLogRotation(ParseLogRotation(options->log_rotation_config_json).value_or(LogRotation()));
-  }
-}
+    : common_{*options, *host}, pki_(pki), security_(&common_) {}
 
 Node::~Node() { Stop(); }
 

@@ -1,6 +1,7 @@
 #include "src/server/runtime/log_rotation.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <zlib.h>
 
@@ -28,6 +29,10 @@ void ReplaceWithGzip(const std::string& path) {
   const std::string target = path + kGzipSuffix;
   const Descriptor packed(open(
       target.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  if (struct stat former = {};
+      fstat(plain.get(), &former) == 0 && fchown(packed.get(), former.st_uid, former.st_gid) == 0) {
+    fchmod(packed.get(), former.st_mode & ACCESSPERMS);
+  }
   // The fastest level, because new lines wait meanwhile.
   gzFile stream = gzdopen(fcntl(packed.get(), F_DUPFD_CLOEXEC, 0), "wb1");
   if (stream == nullptr) return;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <string_view>
 
@@ -96,11 +97,15 @@ std::vector<std::shared_ptr<LogFile>>& Files() {
   return files;
 }
 
-absl::StatusOr<spdlog::sink_ptr> MakeSink(const std::string& output) {
+absl::StatusOr<spdlog::sink_ptr> MakeSink(const LogOptions& options, const std::string& output) {
   if (IsStandardError(output)) return std::make_shared<spdlog::sinks::stderr_sink_mt>();
   if (output == "stdout") return std::make_shared<spdlog::sinks::stdout_sink_mt>();
+  if (std::error_code ignored; options.rotation) {  // as in etcd
+    std::filesystem::create_directories(std::filesystem::path(output).parent_path(), ignored);
+  }
   absl::StatusOr<std::shared_ptr<LogFile>> file = LogFile::Open(output);
   if (!file.ok()) return file.status();
+  if (options.rotation) (*file)->EnableRotation(*options.rotation);
   Files().push_back(*file);
   return *std::move(file);
 }
@@ -124,7 +129,7 @@ void TakeFromProtobuf(google::protobuf::LogLevel level, const char* /*file*/, in
 absl::Status StartLogging(const LogOptions& options) {
   std::vector<spdlog::sink_ptr> sinks;
   for (const std::string& output : options.outputs) {
-    absl::StatusOr<spdlog::sink_ptr> sink = MakeSink(output);
+    absl::StatusOr<spdlog::sink_ptr> sink = MakeSink(options, output);
     if (!sink.ok()) return sink.status();
     (*sink)->set_formatter(MakeFormatter(IsPlain(options, output)));
     sinks.push_back(*std::move(sink));
@@ -137,6 +142,9 @@ absl::Status StartLogging(const LogOptions& options) {
   logger->flush_on(spdlog::level::info);
   spdlog::set_default_logger(std::move(logger));
   google::protobuf::SetLogHandler(TakeFromProtobuf);
+  if (options.rotation && Files().empty()) {
+    spdlog::warn("--enable-log-rotation has no effect: --log-outputs names no file");
+  }
   return absl::OkStatus();
 }
 
@@ -148,13 +156,6 @@ void ReopenLogs() {
                     std::string(status.message()));
   }
   spdlog::info("reopened the log files");
-}
-
-void EnableLogRotation(const LogRotation& rotation) {
-  if (Files().empty()) {
-    spdlog::warn("--enable-log-rotation has no effect: --log-outputs names no file");
-  }
-  for (const std::shared_ptr<LogFile>& file : Files()) file->EnableRotation(rotation);
 }
 
 void LogServingStatus() { spdlog::info("{}", kServingMessage); }

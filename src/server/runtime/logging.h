@@ -2,6 +2,7 @@
 // Asynchronous and bounded: when an output blocks, lines are dropped rather than requests.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct LogOptions {
   bool format_given = false;
   // "default" and "stderr" (also "systemd/journal", which reads it), "stdout", or paths of files.
   std::vector<std::string> outputs = {"default"};
+  std::optional<LogRotation> rotation = {};  // of the files among the outputs
 };
 
 // The error is one line that names the file that cannot be opened. REQUIRES: once a process.
@@ -25,8 +27,6 @@ absl::Status StartLogging(const LogOptions& options);
 // Opens files by their names again: somebody has renamed them. A file that cannot be opened is
 // written to as before. Any thread.
 void ReopenLogs();
-// Rotates the files among the outputs from now on.
-void EnableLogRotation(const LogRotation& rotation);
 // Logs the line that etcd logs when its gRPC service starts, with etcd's JSON fields.
 void LogServingStatus();
 // Writes what is queued. Any thread, while others log: what they say from then on is dropped.

@@ -44,11 +44,18 @@ class ServerTest(MembersTest):
     def test_the_log_is_rotated_and_compressed(self):
         log = self.root / "etcd.log"
         log.write_text("old\n" * (1 << 18))
+        log.chmod(0o640)
         self.bootstrap(1, [f"--log-outputs={log},stderr", "--enable-log-rotation",
                            '--log-rotation-config-json={"maxsize": 1, "compress": true}'])
         (rotated,) = self.root.glob("etcd-*")
         self.assertRegex(rotated.name, r"etcd-[\d-]{10}T[\d-]{8}\.\d{3}\.log\.gz")
         self.assertEqual(gzip.decompress(rotated.read_bytes()).count(b"old\n"), 1 << 18)
+        self.assertEqual(rotated.stat().st_mode & 0o777, 0o640)
+        self.assertIn("ready to serve", log.read_text())
+
+    def test_rotation_creates_the_directory_of_the_log(self):
+        log = self.root / "new/etcd.log"
+        self.bootstrap(1, [f"--log-outputs={log},stderr", "--enable-log-rotation"])
         self.assertIn("ready to serve", log.read_text())
 
     @unittest.skipIf(subprocess.run([*NAMESPACES, "true"], check=False).returncode, "needs root")
