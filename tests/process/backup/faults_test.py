@@ -86,7 +86,8 @@ class FaultsTest(ArchiveCase):
             self.assertLess(made[name].after, revision, f"{name} is too new")
 
     def check_restore(self, source, load, revision, archive):
-        restored = self.restore("--to", revision, "--bump-revision=0", "--archive-id", archive)
+        restored = self.restore("--to", revision, "--bump-revision=0", "--archive-id", archive,
+                                "--old-users")
         self.assertEqual(revision_of(restored), revision)
         hashes = [each.call("maintenance/hashkv", revision=revision)["hash"]
                   for each in (source, restored)]

@@ -53,9 +53,9 @@ class StandbyTest(FollowTest):
             standby.wait_until(f"downloaded on {thread}",
                                lambda: thread in slow_syncs.waiting_threads(self.root, pid))
 
-        slow_syncs.set_delay(self.root, pid, 600, "follow-look follow-switch")
+        slow_syncs.set_delay(self.root, pid, 600, "follow-users follow-switch")
         source.call("Auth", "RoleAdd", name="late")
-        await_download("follow-look")
+        await_download("follow-users")
         with ThreadPoolExecutor() as pool:
             promotion = pool.submit(self.at, [standby], "follow", "promote", "--ignore-clients")
             await_download("follow-switch")

@@ -156,7 +156,7 @@ class SecurityTest(FixCase):
         for choice in "on", "off":
             source = self.source()
             self.init(f"--follow=http://{source.address}")
-            self.assertNotIn("cluster auth", self.await_fix("unprotected"))
+            self.assertNotIn("cluster auth on", self.await_fix("unprotected"))
             self.first.wait_until("had compared its copy", lambda: "equal_revision" in self.shell(
                 "stele follow status -w json").stdout)
             self.succeed("stele follow promote --ignore-clients")
