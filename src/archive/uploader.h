@@ -43,7 +43,7 @@ class Uploader {
 
   // Every write that was acknowledged before this time can be restored; 0 if there is none yet.
   std::int64_t covered_ms() const { return covered_ms_; }
-  // It waits whether an owner refuses its claim.
+  // True while the previous owner may still object.
   bool is_claiming() const { return !ownership_.IsOwner(); }
   // Lasting failures that do not delay the log.
   std::vector<std::string> Problems() const;

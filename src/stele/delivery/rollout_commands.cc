@@ -170,7 +170,7 @@ class RolloutWait {
     if (!result.ok()) {
       return cli::Failure(cli::kExitError,
                           "the rollout failed, and the store still has the change; correct the "
-                          "keys, or use `stele undo` with the revision of the change");
+                          "keys, or use `stele undo REVISION --prefix PREFIX`");
     }
     if (!reports.empty() && reports.size() == seen_.size()) return result;
     return cli::Failure(cli::kExitError, kNoReader);

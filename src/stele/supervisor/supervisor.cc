@@ -129,9 +129,11 @@ void Supervisor::SignalProgram(int signal) {
   if (tree_) tree_->Carry({.deadline = orders_.deadline, .program_signal = signal});
 }
 
-Condition Supervisor::condition() const {
+Condition Supervisor::condition() {
   if (!crash_.empty()) return {Health::kFailing, crash_};
   if (wants_restart_ || !tree_ || orders_.is_stopping) return {};
+  const std::string inner = inner_ ? inner_->Recent(client::BootTime()) : "";
+  if (!inner.empty()) return {Health::kFailing, inner};
   return program_check_ ? program_check_->condition() : Condition{Health::kHealthy};
 }
 
@@ -159,7 +161,7 @@ Facts Supervisor::Gather(const Wakeups::Signal& signal) {
 
 void Supervisor::Start(const text::Words& variables) {
   const absl::Duration timeout = options_.policy.stop_timeout;
-  const Launch launch = {
+  Launch launch = {
       .command = options_.command,
       .variables = variables,
       .withheld = options_.passes_credentials ? text::Words() : CredentialVariables(),
@@ -171,6 +173,9 @@ void Supervisor::Start(const text::Words& variables) {
   if (!launch.command.empty() && !std::exchange(has_run_, true) && !launch.withheld.empty()) {
     Log(absl::StrCat(launch.command[0], " does not get ", absl::StrJoin(launch.withheld, ", "),
                      "; if it needs that, add --pass-credentials"));
+  }
+  if (options_.policy.role == Role::kExec && options_.policy.repeats) {
+    launch.variables.push_back(inner_.emplace().Variable());
   }
   tree_.emplace(launch);
   wants_restart_ = false;
@@ -185,6 +190,9 @@ void Supervisor::Finish(Cause cause) {
   if (tree_ && tree_->has_spared() && options_.policy.role != Role::kTask) {
     Log(options_.command[0] + " has left processes running; --end-leftovers would end them");
   }
+  const bool has_failed = (cause == Cause::kEnded && !outcome_.status.ok()) ||
+                          (cause == Cause::kUnhealthy && program_check_ &&
+                           program_check_->condition().health == Health::kFailing);
   tree_.reset();
   if (program_check_) program_check_->Stop();
   if (decisions_.is_last_run() || cause == Cause::kRestart) return;
@@ -192,6 +200,9 @@ void Supervisor::Finish(Cause cause) {
   if (cause == Cause::kLost) reason = "the leadership is lost";
   if (cause == Cause::kEnded) reason = "the program has ended: " + reason;
   if (!wants_restart_) crash_ = reason;
+  if (has_failed && options_.policy.role == Role::kElect) {
+    ReportToEnclosingRollout("under `elect`, " + reason);
+  }
   if (std::exchange(logged_end_, reason) != reason) Log(reason + "; trying again");
 }
 

@@ -7,6 +7,7 @@
 
 #include "src/stele/supervisor/claim.h"
 #include "src/stele/supervisor/health_monitor.h"
+#include "src/stele/supervisor/inner_failures.h"
 #include "src/stele/supervisor/process_tree.h"
 
 namespace stele::supervisor {
@@ -52,7 +53,7 @@ class Supervisor {
   void Restart();
   void SignalProgram(int signal);
   // A program that has ended counts as failing until a later run is healthy, or until Restart.
-  Condition condition() const;
+  Condition condition();
 
  private:
   Facts Gather(const Wakeups::Signal& signal);
@@ -69,6 +70,7 @@ class Supervisor {
   std::optional<HealthMonitor> precondition_;
   std::optional<HealthMonitor> program_check_;
   std::optional<ProcessTree> tree_;
+  std::optional<InnerFailures> inner_;
   bool wants_restart_ = false;
   bool has_run_ = false;
   std::string crash_;

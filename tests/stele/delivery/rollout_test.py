@@ -50,6 +50,17 @@ class RolloutTest(DeliveryCase):
         self.apply(2)
         self.assertEqual(self.starts()[6:], ["2", "crash", "2"])
 
+    def test_a_value_that_breaks_only_the_elected_program_is_refused(self):
+        self.put_all(pool="1")
+        # The second start shows that `elect` has dealt with the first crash.
+        check = '--check=test $POOL != crash || test $(grep -c crash starts) -gt 1'
+        self.follow("exec", *FAST, check, "--check-start-period=10m", "--", "sh", "-c", '"$@"; exit',
+                    "sh", *self.command("elect", "job", "--again", "--", "sh", "-c", SERVER, "a"))
+        self.wait_for_replicas(1)
+        self.assertIn("exit status 3", self.apply("crash", code=1))
+        self.eventually(lambda: self.starts()[-1] == "1")
+        self.apply(2)
+
     def test_a_replica_that_disappears_in_its_turn_halts_the_rollout(self):
         self.put_all(pool="1")
         replicas = {name: self.replica(name, "--check-start-period=10m") for name in "ab"}
