@@ -5,8 +5,8 @@ stele_library(stele_archive
   SOURCES archive.cc audit.cc catalog.cc checkpoint_upload.cc directory_storage.cc
           envelope.cc location.cc replay.cc restore.cc retention.cc s3_credentials.cc s3_listing.cc
           s3_storage.cc segment_reader.cc uploader.cc
-          credential_source.cc inventory.cc line.cc lineage.cc ownership.cc proof.cc prune.cc
-          s3_signature.cc sealed_authorities.cc source_time.cc time_search.cc upkeep.cc key_chain.cc
+          credential_source.cc inventory.cc archive_chain.cc lineage.cc ownership.cc proof.cc prune.cc
+          s3_signature.cc sealed_authorities.cc source_time.cc time_search.cc archive_maintenance.cc key_chain.cc
           access.cc losses.cc succession.cc
   LIBS stele_archive_proto stele_member stele_text_files PkgConfig::EXPAT PkgConfig::ZSTD
        stele_curl stele_pki)

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "src/archive/line.h"
+#include "src/archive/archive_chain.h"
 
 namespace stele::archive {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/archive/line.h"
+#include "src/archive/archive_chain.h"
 
 namespace stele::archive {
 namespace {

@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "src/archive/archive_chain.h"
 #include "src/archive/audit.h"
 #include "src/archive/key_chain.h"
-#include "src/archive/line.h"
 #include "src/archive/losses.h"
 #include "src/archive/retention.h"
 

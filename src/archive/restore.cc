@@ -158,11 +158,12 @@ std::string AddBackupSettings(const NewestState& newest, const std::string& dril
 
 }  // namespace
 
-absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* line,
+absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, ArchiveChain* line,
                                              const RestoreChoices& choices, server::Disk* disk,
                                              const server::RestoreRequest& request,
                                              const ReplayOptions& options) {
-  const absl::StatusOr<ReplayPlan> plan = line->Plan(choices.point, Line::Purpose::kRestore);
+  const absl::StatusOr<ReplayPlan> plan =
+      line->Plan(choices.point, ArchiveChain::Purpose::kRestore);
   if (!plan.ok()) return plan.status();
   const ChosenArchive& from = *plan->from;
   absl::StatusOr<std::optional<SealedAuthorities>> sealed = std::nullopt;

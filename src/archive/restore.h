@@ -40,7 +40,7 @@ struct RestoredPoint {
 };
 
 // As server::RestoreBackup, whose `backup` is not used.
-absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Line* line,
+absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, ArchiveChain* line,
                                              const RestoreChoices& choices, server::Disk* disk,
                                              const server::RestoreRequest& request,
                                              const ReplayOptions& options);

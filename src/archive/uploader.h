@@ -11,11 +11,11 @@
 
 #include "absl/status/statusor.h"
 #include "src/archive/archive.h"
+#include "src/archive/archive_maintenance.h"
 #include "src/archive/audit.h"
 #include "src/archive/checkpoint_upload.h"
 #include "src/archive/ownership.h"
 #include "src/archive/proof.h"
-#include "src/archive/upkeep.h"
 
 namespace stele::archive {
 
@@ -90,7 +90,7 @@ class Uploader {
   Audit audit_;
   KnownFiles known_files_;
   std::unique_ptr<CheckpointUpload> upload_;
-  Upkeep upkeep_{&source_, &process_, &config_, &progress_, &catalog_};
+  ArchiveMaintenance upkeep_{&source_, &process_, &config_, &progress_, &catalog_};
   bool needs_checkpoint_ = false;  // the log does not continue the archive
   bool is_connected_ = true;       // a checkpoint and an unbroken log lead to progress_
   bool has_backlog_ = false;

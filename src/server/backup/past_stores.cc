@@ -32,9 +32,9 @@ bool Serves(const storage::ReadView& view, const PastStores::Question& question)
 }
 
 absl::StatusOr<archive::ReplayPlan> PlanFor(const PastStores::Question& question,
-                                            archive::Line* line,
+                                            archive::ArchiveChain* line,
                                             const archive::SegmentContent* tail) {
-  using Purpose = archive::Line::Purpose;
+  using Purpose = archive::ArchiveChain::Purpose;
   if (!question.lists_changes) return line->Plan(question.point, Purpose::kRead, tail);
   if (question.point.kind != Point::Kind::kTime) {
     return line->Plan(question.point, Purpose::kListChanges, tail);
@@ -173,7 +173,7 @@ absl::StatusOr<Reader::View> PastStores::Prepare(const Question& question) {
                   [archived](const raft::Entry& each) { return each.id.index.value <= archived; });
     tail->closed_ms = member_.host->UnixMilliseconds();
   }
-  archive::Line line({archive, *std::move(catalog)}, *lineage);
+  archive::ArchiveChain line({archive, *std::move(catalog)}, *lineage);
   const absl::StatusOr<archive::ReplayPlan> plan =
       PlanFor(question, &line, tail ? &*tail : nullptr);
   if (!plan.ok()) return plan.status();

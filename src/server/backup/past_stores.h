@@ -11,7 +11,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "src/archive/line.h"
+#include "src/archive/archive_chain.h"
 #include "src/archive/replay.h"
 #include "src/server/backup/backup_member.h"
 

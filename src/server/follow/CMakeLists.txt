@@ -1,6 +1,6 @@
 # Following etcd or another Stele: the copy, forwarded requests, and the switch in both directions.
 stele_library(stele_follow
-  SOURCES board.cc comparison.cc copier.cc fence.cc follow_member.cc follow_method.cc follower.cc
+  SOURCES follow_status.cc comparison.cc copier.cc fence.cc follow_member.cc follow_method.cc follower.cc
           forwarded_call.cc forwarder.cc mirror.cc proposal_window.cc revision_txn.cc shipper.cc
           source_clients.cc source_leases.cc source_poll.cc source_users.cc switch_rules.cc
           key_comparison.cc source_revocations.cc switchover.cc view_waits.cc

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "src/server/follow/board.h"
+#include "src/server/follow/follow_status.h"
 #include "src/server/follow/source_gate.h"
 #include "src/server/follow/view_waits.h"
 #include "src/server/replication/blocking_replica.h"
@@ -37,7 +37,7 @@ struct FollowMember {
   BlockingReplica replica;
   SourceGate* source;
   ViewWaits* waits;
-  Board* board;
+  FollowStatus* board;
   std::function<bool()> is_leader;
   std::function<std::uint64_t()> free_bytes;  // 0 if the disk is short
   const std::atomic<bool>* is_stopping;

@@ -39,7 +39,7 @@ class Follower {
     bool has_root_password;  // --initial-root-password-file
     // Told whether changes have stopped arriving from the cluster that takes the writes.
     std::function<void(bool)> set_source_lost;
-    std::atomic<std::int64_t>* confirmed_ms;  // see Board
+    std::atomic<std::int64_t>* confirmed_ms;  // see FollowStatus
     bool is_read_only;
     bool is_open;  // see AccessGuard
   };
@@ -87,7 +87,7 @@ class Follower {
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_active_ = false;
   ViewWaits waits_;
-  Board board_;
+  FollowStatus board_;
   SourceGate gate_;
   const FollowMember member_;
   AccessGuard access_;

@@ -15,7 +15,7 @@
 namespace stele::backup {
 namespace {
 
-using Purpose = archive::Line::Purpose;
+using Purpose = archive::ArchiveChain::Purpose;
 using Kind = archive::Point::Kind;
 
 struct PastFlags {
@@ -25,7 +25,7 @@ struct PastFlags {
     access.Register(flags);
   }
 
-  absl::StatusOr<archive::Line> Open(const std::string& url) const {
+  absl::StatusOr<archive::ArchiveChain> Open(const std::string& url) const {
     const absl::StatusOr<archive::Inventory> inventory = cli::ReadInventory(url, access);
     if (!inventory.ok()) return inventory.status();
     return cli::ChooseLine(*inventory, archive_id);
@@ -51,7 +51,7 @@ class PastGetCommand {
     if (!range.ok()) return range.status();
     const absl::StatusOr<archive::Point> point = cli::ParseArchivePoint(at_, "--at");
     if (!point.ok()) return point.status();
-    absl::StatusOr<archive::Line> line = past_.Open(url);
+    absl::StatusOr<archive::ArchiveChain> line = past_.Open(url);
     if (!line.ok()) return line.status();
     const absl::StatusOr<archive::ReplayPlan> plan = line->Plan(*point, Purpose::kRead);
     if (!plan.ok()) return plan.status();
@@ -99,7 +99,7 @@ class PastHistoryCommand {
     if (since->kind != Kind::kRevision && since->kind != Kind::kTime) {
       return cli::Failure(cli::kExitBadArguments, "--since: expected a revision or a time");
     }
-    absl::StatusOr<archive::Line> line = past_.Open(url);
+    absl::StatusOr<archive::ArchiveChain> line = past_.Open(url);
     if (!line.ok()) return line.status();
     stelepb::HistoryRequest request;
     request.set_key(range->key);
@@ -117,7 +117,8 @@ class PastHistoryCommand {
   bool IsFull() const { return limit_ > 0 && std::ssize(changes_) >= limit_; }
 
   // Goes back one checkpoint at a time, down to the revision `after`.
-  absl::Status Collect(archive::Line* line, stelepb::HistoryRequest request, std::int64_t after) {
+  absl::Status Collect(archive::ArchiveChain* line, stelepb::HistoryRequest request,
+                       std::int64_t after) {
     ScratchStore scratch;
     for (std::int64_t newest = line->newest().catalog.Newest().revision;
          newest > after && !IsFull();) {

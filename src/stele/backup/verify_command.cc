@@ -155,7 +155,8 @@ class VerifyCommand {
                       const stelepb::BackupProgress& progress) const {
     const auto inventory = cli::ReadInventory(config, !access_.s3_credentials_file.empty());
     if (!inventory.ok()) return inventory.status();
-    const absl::StatusOr<archive::Line> line = cli::ChooseLine(*inventory, progress.archive_id());
+    const absl::StatusOr<archive::ArchiveChain> line =
+        cli::ChooseLine(*inventory, progress.archive_id());
     if (!line.ok()) return line.status();
     const archive::ChosenArchive* const from = &line->newest();
     if (!from->catalog.authorities.empty()) {

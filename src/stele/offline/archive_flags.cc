@@ -71,8 +71,8 @@ absl::StatusOr<archive::Inventory> ReadInventory(const std::string& url,
   return ReadInventory(config, /*is_local=*/true);
 }
 
-absl::StatusOr<archive::Line> ChooseLine(const archive::Inventory& inventory,
-                                         const std::string& id) {
+absl::StatusOr<archive::ArchiveChain> ChooseLine(const archive::Inventory& inventory,
+                                                 const std::string& id) {
   absl::StatusOr<archive::ChosenArchive> chosen = inventory.Choose(id);
   if (!chosen.ok()) return chosen.status();
   const std::string& taken = chosen->archive.id();
@@ -94,7 +94,7 @@ absl::StatusOr<archive::Line> ChooseLine(const archive::Inventory& inventory,
                       "production, give --archive-id ",
                       origin.parent()));
   }
-  return archive::Line(*std::move(chosen), inventory.lineage);
+  return archive::ArchiveChain(*std::move(chosen), inventory.lineage);
 }
 
 absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text, const std::string& flag) {

@@ -32,8 +32,8 @@ absl::StatusOr<archive::Inventory> ReadInventory(const stelepb::BackupConfig& co
 absl::StatusOr<archive::Inventory> ReadInventory(const std::string& url, const ArchiveFlags& flags);
 
 // `id` may be empty. Says which archive it takes if there are several.
-absl::StatusOr<archive::Line> ChooseLine(const archive::Inventory& inventory,
-                                         const std::string& id);
+absl::StatusOr<archive::ArchiveChain> ChooseLine(const archive::Inventory& inventory,
+                                                 const std::string& id);
 
 // `latest`, a revision, `index:N`, or a time as text::ParseTime takes it.
 absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text,

@@ -45,7 +45,7 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
   if (absl::Status valid = access_.Fill(&config); !valid.ok()) return valid;
   const absl::StatusOr<archive::Inventory> inventory = ReadInventory(config, /*is_local=*/true);
   if (!inventory.ok()) return inventory.status();
-  absl::StatusOr<archive::Line> line = ChooseLine(*inventory, archive_id_);
+  absl::StatusOr<archive::ArchiveChain> line = ChooseLine(*inventory, archive_id_);
   if (!line.ok()) return line.status();
   const archive::RestoreChoices choices = {
       *point, bumps, is_drill_ ? config.url() : "",

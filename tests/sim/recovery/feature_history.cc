@@ -283,10 +283,10 @@ class FeatureHistory {
       throw Violation(absl::StrCat("unrestorable: revision ", revision, ": ", status.message()));
     };
     ++tally_["restores"];
-    archive::Line line(Choose(archive_id), {});
+    archive::ArchiveChain line(Choose(archive_id), {});
     const auto plan =
         line.Plan(point.value_or(archive::Point{archive::Point::Kind::kRevision, revision}),
-                  archive::Line::Purpose::kRestore);
+                  archive::ArchiveChain::Purpose::kRestore);
     require(plan.status());
     SimFileSystem files(0);
     ImageDisk disk(&files, &site_.images());

@@ -1,4 +1,4 @@
-#include "src/server/follow/board.h"
+#include "src/server/follow/follow_status.h"
 
 #include <algorithm>
 
@@ -17,7 +17,7 @@ constexpr std::size_t kUnderWayMax = 1000;
 
 }  // namespace
 
-void Board::ResetLag() {
+void FollowStatus::ResetLag() {
   const std::lock_guard lock(mutex_);
   written_ = arrived_ = 0;
   written_at_ = clock_.Now();
@@ -26,7 +26,7 @@ void Board::ResetLag() {
   last_lag_ = absl::ZeroDuration();
 }
 
-void Board::NoteWritten(std::int64_t revision) {
+void FollowStatus::NoteWritten(std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   written_at_ = clock_.Now();
   if (revision <= arrived_) last_lag_ = absl::ZeroDuration();
@@ -36,7 +36,7 @@ void Board::NoteWritten(std::int64_t revision) {
   written_ = std::max(written_, revision);
 }
 
-void Board::NoteArrived(std::int64_t revision) {
+void FollowStatus::NoteArrived(std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   arrived_ = revision;
   for (; !under_way_.empty() && under_way_.front().first <= revision; under_way_.pop_front()) {
@@ -47,23 +47,23 @@ void Board::NoteArrived(std::int64_t revision) {
   }
 }
 
-void Board::NoteRead(std::int64_t began_ms, std::int64_t revision) {
+void FollowStatus::NoteRead(std::int64_t began_ms, std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   if (reads_.size() == kUnderWayMax) reads_.pop_front();
   reads_.emplace_back(revision, began_ms);
 }
 
-std::int64_t Board::written() const {
+std::int64_t FollowStatus::written() const {
   const std::lock_guard lock(mutex_);
   return written_;
 }
 
-std::int64_t Board::arrived() const {
+std::int64_t FollowStatus::arrived() const {
   const std::lock_guard lock(mutex_);
   return arrived_;
 }
 
-void Board::NoteWrites(const std::vector<std::int64_t>& copied,
+void FollowStatus::NoteWrites(const std::vector<std::int64_t>& copied,
                        const std::vector<std::int64_t>& forwarded, std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   for (const std::int64_t each : copied) unclaimed_.emplace(each, clock_.Now());
@@ -74,7 +74,7 @@ void Board::NoteWrites(const std::vector<std::int64_t>& copied,
   SweepWrites();
 }
 
-void Board::SweepWrites() {
+void FollowStatus::SweepWrites() {
   const absl::Duration due = clock_.Now() - kClaimTime;
   while (!unclaimed_.empty() && unclaimed_.begin()->second <= due) {
     direct_write_at_ = unclaimed_.begin()->second;
@@ -82,13 +82,13 @@ void Board::SweepWrites() {
   }
 }
 
-absl::Duration Board::SinceDirectWrite() {
+absl::Duration FollowStatus::SinceDirectWrite() {
   const std::lock_guard lock(mutex_);
   SweepWrites();
   return clock_.Now() - direct_write_at_;
 }
 
-void Board::NoteLeasesUsed(const std::vector<std::int64_t>& leases) {
+void FollowStatus::NoteLeasesUsed(const std::vector<std::int64_t>& leases) {
   const std::lock_guard lock(mutex_);
   const absl::Duration now = clock_.Now();
   for (const std::int64_t lease : leases) leases_used_at_[lease] = now;
@@ -98,35 +98,35 @@ void Board::NoteLeasesUsed(const std::vector<std::int64_t>& leases) {
   forget_leases_at_ = now + absl::Minutes(1);
 }
 
-absl::Duration Board::SinceLeaseUsed(std::int64_t lease) const {
+absl::Duration FollowStatus::SinceLeaseUsed(std::int64_t lease) const {
   const std::lock_guard lock(mutex_);
   const auto used = leases_used_at_.find(lease);
   return used == leases_used_at_.end() ? absl::InfiniteDuration() : clock_.Now() - used->second;
 }
 
-void Board::NoteReachedBy(std::uint64_t member_id) {
+void FollowStatus::NoteReachedBy(std::uint64_t member_id) {
   const std::lock_guard lock(mutex_);
   reached_by_ = member_id;
   reached_at_ = clock_.Now();
 }
 
-std::uint64_t Board::ReachedWithin(absl::Duration time) const {
+std::uint64_t FollowStatus::ReachedWithin(absl::Duration time) const {
   const std::lock_guard lock(mutex_);
   return clock_.Now() - reached_at_ <= time ? reached_by_ : 0;
 }
 
-void Board::SetActivity(std::string activity, std::uint64_t done, std::uint64_t total) {
+void FollowStatus::SetActivity(std::string activity, std::uint64_t done, std::uint64_t total) {
   const std::lock_guard lock(mutex_);
   activity_ = std::move(activity);
   percent_ = total == 0 ? 0 : static_cast<int>(std::min<std::uint64_t>(100 * done / total, 99));
 }
 
-void Board::SetSourceClients(std::vector<std::string> signs) {
+void FollowStatus::SetSourceClients(std::vector<std::string> signs) {
   const std::lock_guard lock(mutex_);
   source_clients_ = std::move(signs);
 }
 
-void Board::SetOutcome(const std::string& task, const absl::Status& status) {
+void FollowStatus::SetOutcome(const std::string& task, const absl::Status& status) {
   const std::lock_guard lock(mutex_);
   if (status.ok()) {
     failures_.erase(task);
@@ -139,12 +139,12 @@ void Board::SetOutcome(const std::string& task, const absl::Status& status) {
                                          ": ", status.message());
 }
 
-bool Board::IsFailing(const std::string& task) const {
+bool FollowStatus::IsFailing(const std::string& task) const {
   const std::lock_guard lock(mutex_);
   return failures_.contains(task);
 }
 
-void Board::Report(bool keeps_equal, stelepb::FollowReport* report) const {
+void FollowStatus::Report(bool keeps_equal, stelepb::FollowReport* report) const {
   const std::lock_guard lock(mutex_);
   const absl::Duration now = clock_.Now();
   std::set<std::string> messages;

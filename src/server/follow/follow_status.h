@@ -26,10 +26,10 @@ inline constexpr absl::Duration kLongLease = absl::Hours(1);
 
 inline constexpr char kReachTask[] = "cannot reach the source";
 
-class Board {
+class FollowStatus {
  public:
   // Both outlive this object.
-  Board(const Clock* clock, std::atomic<std::int64_t>* confirmed_ms)
+  FollowStatus(const Clock* clock, std::atomic<std::int64_t>* confirmed_ms)
       : clock_(*clock), confirmed_ms_(*confirmed_ms) {}
 
   // Forgets the revisions, because the direction or the leader has changed.

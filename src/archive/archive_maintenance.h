@@ -12,10 +12,10 @@
 
 namespace stele::archive {
 
-class Upkeep {
+class ArchiveMaintenance {
  public:
   // The arguments are the uploader's, and outlive this object.
-  Upkeep(UploadSource* source, const UploadProcess* process, const stelepb::BackupConfig* config,
+  ArchiveMaintenance(UploadSource* source, const UploadProcess* process, const stelepb::BackupConfig* config,
          stelepb::BackupProgress* progress, Catalog* catalog)
       : source_(*source),
         process_(*process),

@@ -31,7 +31,7 @@ struct ReplayPlan {
 };
 
 // Lists an ancestor only when it is needed. One thread at a time.
-class Line {
+class ArchiveChain {
  public:
   enum class Purpose : std::uint8_t {
     kRestore,  // the store must end at the point
@@ -41,7 +41,7 @@ class Line {
     kListChanges,
   };
 
-  Line(ChosenArchive newest, const Lineage& lineage);
+  ArchiveChain(ChosenArchive newest, const Lineage& lineage);
 
   const ChosenArchive& newest() const { return parts_.front(); }
 

@@ -1,4 +1,4 @@
-#include "src/archive/line.h"
+#include "src/archive/archive_chain.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,7 +14,7 @@ Point AtIndex(std::uint64_t index) {
   return {Point::Kind::kIndex, static_cast<std::int64_t>(index)};
 }
 
-absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point, Line::Purpose purpose,
+absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point, ArchiveChain::Purpose purpose,
                                       const SegmentContent* tail) {
   const Catalog& catalog = from.catalog;
   const std::vector<Interval> intervals = catalog.Intervals();
@@ -25,11 +25,11 @@ absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point, Li
     point = AtIndex(*index);
   }
   const bool is_revision = point.kind == Point::Kind::kRevision;
-  const bool lists = purpose == Line::Purpose::kListChanges;
+  const bool lists = purpose == ArchiveChain::Purpose::kListChanges;
   point.is_for_history = lists && is_revision;
   // A checkpoint has the history since its own last compaction.
   for (const Checkpoint& checkpoint : catalog.checkpoints) {
-    if (is_revision && purpose != Line::Purpose::kRestore &&
+    if (is_revision && purpose != ArchiveChain::Purpose::kRestore &&
         point.value <= checkpoint.at.revision &&
         point.value >= checkpoint.compact_revision + (lists ? 1 : 0)) {
       return ReplayPlan{&from, {checkpoint}, point};
@@ -69,7 +69,7 @@ absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point, Li
 
 }  // namespace
 
-Line::Line(ChosenArchive newest, const Lineage& lineage)
+ArchiveChain::ArchiveChain(ChosenArchive newest, const Lineage& lineage)
     : origins_(lineage.Ancestry(newest.archive.id())) {
   parts_.push_back(std::move(newest));
 }
@@ -85,7 +85,7 @@ absl::StatusOr<ChosenArchive> OpenParent(const Location& location, const Origin&
   return ChosenArchive{*std::move(archive), *std::move(catalog)};
 }
 
-absl::StatusOr<ReplayPlan> Line::Plan(const Point& point, Purpose purpose,
+absl::StatusOr<ReplayPlan> ArchiveChain::Plan(const Point& point, Purpose purpose,
                                       const SegmentContent* tail) {
   absl::StatusOr<ReplayPlan> plan = PlanWithin(newest(), point, purpose, tail);
   for (std::size_t i = 1; i < origins_.size() && absl::IsNotFound(plan.status()); ++i) {

@@ -1,11 +1,11 @@
-#include "src/archive/upkeep.h"
+#include "src/archive/archive_maintenance.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/archive/audit.h"
-#include "src/archive/line.h"
+#include "src/archive/archive_chain.h"
 #include "src/archive/retention.h"
 
 namespace stele::archive {
@@ -16,7 +16,7 @@ constexpr std::int64_t kRemovalPauseIntervals = 6;
 
 }  // namespace
 
-std::vector<std::string> Upkeep::Problems() const {
+std::vector<std::string> ArchiveMaintenance::Problems() const {
   std::vector<std::string> problems;
   if (checkpoint_failures_ >= kLastingFailures) {
     problems.push_back("the backup makes no checkpoint: " + checkpoint_error_);
@@ -28,7 +28,7 @@ std::vector<std::string> Upkeep::Problems() const {
   return problems;
 }
 
-absl::Status Upkeep::NoteCheckpoint(absl::Status status) {
+absl::Status ArchiveMaintenance::NoteCheckpoint(absl::Status status) {
   if (!status.ok()) {
     ++checkpoint_failures_;
     checkpoint_error_ = std::string(status.message());
@@ -36,7 +36,7 @@ absl::Status Upkeep::NoteCheckpoint(absl::Status status) {
   return status;
 }
 
-absl::Status Upkeep::SealSecrets(const Archive& archive) {
+absl::Status ArchiveMaintenance::SealSecrets(const Archive& archive) {
   if (!archive.location().key) return absl::OkStatus();
   if (progress_.owes_parent_key()) {
     const auto key = std::ranges::find(process_.keys, progress_.parent_key_id(), &ArchiveKey::id);
@@ -76,7 +76,7 @@ absl::Status Upkeep::SealSecrets(const Archive& archive) {
   return absl::OkStatus();
 }
 
-bool Upkeep::NoteDamage(const ProofResult& result) {
+bool ArchiveMaintenance::NoteDamage(const ProofResult& result) {
   bool has_lost = false;
   for (const std::string& name : result.damaged) {
     if (!catalog_.Remove(name)) continue;  // it has expired meanwhile
@@ -88,12 +88,12 @@ bool Upkeep::NoteDamage(const ProofResult& result) {
   return has_lost;
 }
 
-absl::Status Upkeep::DropUnreadable(const Archive& archive, Catalog* catalog) const {
+absl::Status ArchiveMaintenance::DropUnreadable(const Archive& archive, Catalog* catalog) const {
   for (const std::string& name : progress_.damaged()) catalog->Remove(name);
   return DropBrokenCheckpoints(archive, catalog);
 }
 
-absl::Status Upkeep::QueueExpired(const Archive& archive, std::uint64_t proven, Catalog* listed) {
+absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint64_t proven, Catalog* listed) {
   const std::set<std::string> damaged(progress_.damaged().begin(), progress_.damaged().end());
   std::vector<std::string> still_damaged;
   for (const std::string& name : damaged) {
@@ -114,13 +114,13 @@ absl::Status Upkeep::QueueExpired(const Archive& archive, std::uint64_t proven, 
   return absl::OkStatus();
 }
 
-void Upkeep::KeepChunks() {
+void ArchiveMaintenance::KeepChunks() {
   std::erase_if(removals_, [](const std::string& name) { return name.starts_with("chunks/"); });
 }
 
 // After a failure, checkpoints go first. The order of the removals stays, so that a checkpoint
 // under a hold keeps its chunks.
-absl::Status Upkeep::RemoveNext(const Archive& archive) {
+absl::Status ArchiveMaintenance::RemoveNext(const Archive& archive) {
   const absl::Status removed = archive.Remove(removals_.front());
   if (removed.ok()) {
     removals_.pop_front();
