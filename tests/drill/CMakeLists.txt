@@ -11,6 +11,10 @@ endif()
 stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2 ARGS ${arguments}
   SHORT_ARGS --actions kill,partition,kill_all,restore_after_total_loss)
 
+stele_python_test(stele_drill_upgrade_test drill.py TIMEOUT 900 WEIGHT 4 LONG
+  ARGS ${arguments} --previous ${CMAKE_SOURCE_DIR}/build/long/release-bc4dd26e/steled
+       --actions kill,upgrade,partition,upgrade,restore_after_total_loss)
+
 set(parts 4)
 foreach(part RANGE 1 ${parts})
   stele_python_test(stele_drill_part_${part}_test drill.py TIMEOUT 1500 WEIGHT 4 LONG

@@ -54,8 +54,9 @@ class RolloutTest(DeliveryCase):
         self.put_all(pool="1")
         # The second start shows that `elect` has dealt with the first crash.
         check = '--check=test $POOL != crash || test $(grep -c crash starts) -gt 1'
-        self.follow("exec", *FAST, check, "--check-start-period=10m", "--", "sh", "-c", '"$@"; exit',
-                    "sh", *self.command("elect", "job", "--again", "--", "sh", "-c", SERVER, "a"))
+        self.follow("exec", *FAST, check, "--check-start-period=10m", "--",
+                    "sh", "-c", '"$@"; exit', "sh", self.binary.parent / "stele", "elect", "job",
+                    "--again", "--", "sh", "-c", SERVER, "a")
         self.wait_for_replicas(1)
         self.assertIn("exit status 3", self.apply("crash", code=1))
         self.eventually(lambda: self.starts()[-1] == "1")
