@@ -1,5 +1,6 @@
 #include "src/member/restore_backup.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -128,9 +129,12 @@ absl::StatusOr<RestoredMember> Restore(
 absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& request,
                                              absl::FunctionRef<void(std::uint64_t)> moved) {
   return RestoreStore(disk, request, [&](const std::string& dir) {
-    return storage::BoltFile::IsAt(disk->files(), request.backup)
-               ? UnpackEtcd(disk, request, dir, moved)
-               : Unpack(disk->files(), request, dir, moved);
+    absl::StatusOr<FilledStore> store = storage::BoltFile::IsAt(disk->files(), request.backup)
+                                            ? UnpackEtcd(disk, request, dir, moved)
+                                            : Unpack(disk->files(), request, dir, moved);
+    if (store.ok())
+      store->jump.by = std::max(store->jump.by, request.revision_min - store->revision);
+    return store;
   });
 }
 

@@ -204,9 +204,21 @@ class KubeletTest(unittest.TestCase):
             store.add_volume(ordinal)
         store.install(*restore)
         store.settle(1)
+        self.assertIn("compacted", store.stele("get", "kept", "--rev=1000").stderr)
+        store.must("put", "later", "x")
+        store.upgrade("logLevel=warn")
+        store.settle(1)
+        with self.refused("another point"):
+            store.upgrade("restore.from=/mnt/other")
         store.upgrade("replicaCount=3", "restore.from=")
         store.settle(3)
-        self.assertEqual(store.keys(2), {"kept"})
+        self.assertEqual(store.keys(2), {"kept", "later"})
+        store.helm("rollback", "store")
+        store.settle(1)
+        self.assertEqual(store.keys(), {"kept", "later"})
+        store.kubectl("delete", "statefulset/store-etcd", "--cascade=orphan")
+        with self.refused("later upgrade"):
+            store.upgrade("restore.from=", "auth.rbac.existingSecret=saved")
 
 
 def prepare_and_run(build, arguments):

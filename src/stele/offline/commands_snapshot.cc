@@ -1,5 +1,6 @@
 // snapshot save, snapshot status, snapshot restore and snapshot export.
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 
@@ -7,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/archive/restore.h"
 #include "src/base/url.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
@@ -21,6 +23,7 @@
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/etcd/export_etcd.h"
 #include "src/storage/posix_file_system.h"
+#include "src/system/files.h"
 
 namespace stele::cli {
 namespace {
@@ -142,6 +145,7 @@ struct RestoreFlags {
   int64_t initial_memory_map_size = 0;
   ArchiveRestore archive;
   bool is_bump_given = false;
+  int64_t revision_min = 0;
 
   void Register(FlagSet& set) {
     set.Add("name", &name, "This member's name");
@@ -192,6 +196,7 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   request.name = flags.name;
   request.token = flags.initial_cluster_token;
   request.jump = {flags.bump_revision, flags.mark_compacted};
+  request.revision_min = flags.revision_min;
   request.check_hash = !flags.skip_hash_check;
   // A second restore of a backup has the cluster ID of the first, and Patroni refuses a term that
   // falls under one ID. Nothing but the clock connects the two, and it outruns any elections.
@@ -240,6 +245,25 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
   return absl::OkStatus();
 }
 
+// For the chart's init container, which runs again at each start of its pod. A variable selects
+// this, because the chart also runs the images of releases that would refuse a new flag.
+absl::Status RestoreOnce(const std::string& id, RestoreFlags flags, const Arguments& arguments) {
+  const std::string record = flags.data_dir + "/restored-as";
+  if (fleet::ContentOf(record) == id) {
+    Session::Write("This restore is done already, so the data stays as it is.\n");
+    return absl::OkStatus();
+  }
+  if (!flags.is_bump_given && std::ranges::none_of(arguments, archive::IsArchiveUrl)) {
+    flags.is_bump_given = flags.mark_compacted = true;
+    flags.bump_revision = archive::kRevisionBump;
+    // Only the clock puts a second restore of one file above the writes that followed the first.
+    const absl::Time origin = absl::FromCivil(absl::CivilYear(2026), absl::UTCTimeZone());
+    flags.revision_min = (absl::Now() - origin) / absl::Microseconds(20);
+  }
+  const absl::Status status = Restore(flags, arguments);
+  return status.ok() ? fleet::WriteDurably(record, id) : status;
+}
+
 Runner PrepareRestore(FlagSet& set) {
   auto flags = std::make_shared<RestoreFlags>();
   flags->Register(set);
@@ -248,6 +272,8 @@ Runner PrepareRestore(FlagSet& set) {
     if (flags->data_dir.empty()) {
       flags->data_dir = flags->name + std::string(session.behavior().data_dir_suffix);
     }
+    const char* const id = std::getenv("HELM_RESTORE_ID");  // NOLINT(concurrency-mt-unsafe)
+    if (id != nullptr && *id != '\0') return RestoreOnce(id, *flags, arguments);
     return Restore(*flags, arguments);
   };
 }

@@ -77,7 +77,8 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
   if (is_drill_) std::cerr << "This is a drill: the cluster writes nothing to the URL.\n";
   if (restored->has_cas) {
     std::cerr << "The CAs are restored, so existing certificates work. Start this member, and "
-                 "invite the others.\n";
+                 "invite the others.\nIf the original cluster still runs, this copy can control "
+                 "it; use --drill for a copy.\n";
   } else if (restored->had_managed_tls) {
     std::cerr << "The CAs are not restored"
               << (choices.wants_cas ? ", because the archive lacks them" : "")

@@ -6,6 +6,7 @@ usage: restore_alone_test.py --server STELED [TEST...]
 import os
 import sys
 import unittest
+from unittest import mock
 
 from members import MembersTest, as_one_cluster
 
@@ -32,6 +33,21 @@ class RestoreAloneTest(MembersTest):
         (listed,) = first.call("cluster/member/list")["members"]
         first.call("cluster/member/update", ID=listed["ID"], peerURLs=[first.peer_url])
         self.assertEqual(self.add([first], second).count("kept"), 1)
+
+    def test_the_chart_restores_once_and_above_an_earlier_restore(self):
+        def restore(member, name):
+            with mock.patch.dict(os.environ, HELM_RESTORE_ID=name):
+                return self.stele("snapshot", "restore", self.root / "snapshot",
+                                  f"--data-dir={member.data_dir}").returncode
+
+        (first,), (second,) = self.prepare(1), self.prepare(1)
+        self.assertEqual(restore(first, "a"), 0)
+        seen = first.start().ready().fill("later", 3)
+        first.stop()
+        self.assertEqual([restore(first, "a"), restore(first, "b")], [0, 1])
+        self.assertEqual(first.start().count("later"), 3)
+        self.assertEqual(restore(second, "b"), 0)
+        self.assertGreater(int(second.start().ready().fill("new", 1)), int(seen))
 
     def test_at_most_one_serves_if_they_start_at_once(self):
         for member in self.members:

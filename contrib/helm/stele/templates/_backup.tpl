@@ -34,3 +34,23 @@
 {{ toYaml . }}
 {{- end }}
 {{- end -}}
+
+{{/*
+A list of the context and the running StatefulSet: what tells this restore from others. Each
+installation by Helm is another one, so that a used volume does not pass for restored.
+*/}}
+{{- define "stele.restoreId" -}}
+{{- $root := first . }}
+{{- $namespace := $root.Release.Namespace }}
+{{- $point := toJson $root.Values.restore | sha256sum | trunc 16 }}
+{{- $id := print $point (lookup "apps/v1" "StatefulSet" $namespace "" | empty | ternary "" (randAlphaNum 12)) }}
+{{- range (dig "spec" "template" "spec" "initContainers" (list dict) (last .) | first).env }}
+  {{- if ne .name "HELM_RESTORE_ID" }}
+  {{- else if hasPrefix $point .value }}
+    {{- $id = .value }}
+  {{- else if dig "status" "readyReplicas" 0 (last $) }}
+    {{- fail (printf "restore: the pod has restored another point already. Install a release with another name; or uninstall this one, run `kubectl --namespace %s delete pvc data-%s-0`, which deletes its data, and install it again" $namespace (include "stele.fullname" $root)) }}
+  {{- end }}
+{{- end }}
+{{- $id }}
+{{- end -}}

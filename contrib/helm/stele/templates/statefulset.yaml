@@ -54,7 +54,7 @@ spec:
       {{- fail "restore.from needs replicaCount=1; afterwards, remove it and raise replicaCount" }}
       {{- end }}
       {{- $url := printf "%s://%s:2380" $peer $host }}
-      # A restore refuses a volume that has data.
+      # A restore refuses a volume that has data, unless it comes from this very restore.
       initContainers:
         - name: restore
           {{- include "stele.containerSettings" $ | nindent 10 }}
@@ -79,6 +79,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - {name: HELM_RESTORE_ID, value: {{ include "stele.restoreId" (list $ $live) | quote }}}
           resources: {{- toYaml $.Values.resources | nindent 12 }}
           volumeMounts: {{- include "stele.dataMounts" $ | nindent 12 }}
       {{- end }}

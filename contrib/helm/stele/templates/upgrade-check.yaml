@@ -41,6 +41,14 @@
       {{- fail (printf "the new name %s would replace the store %s with an empty one; keep nameOverride and fullnameOverride as they were" $fullname .metadata.name) }}
     {{- end }}
   {{- end }}
+  {{- $orphan := (lookup "v1" "Pod" $namespace (print $fullname "-0")).spec }}
+  {{- if and .Release.IsUpgrade $orphan (has "steled" (default list (first $orphan.containers).command)) }}
+    {{- range $orphan.volumes }}
+      {{- if and (eq .name "root") (ne .secret.secretName (include "stele.access" $ | fromJson | dig "passwordSecret" "")) }}
+        {{- fail "auth.rbac cannot change while the StatefulSet is deleted; change it in a later upgrade" }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
   {{- if .Values.restore.from }}
     {{- $claims := list }}
     {{- range $ordinal := untilStep 1 9 1 }}
