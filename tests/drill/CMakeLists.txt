@@ -20,3 +20,7 @@ foreach(part RANGE 1 ${parts})
   stele_python_test(stele_drill_part_${part}_test drill.py TIMEOUT 1500 WEIGHT 4 LONG
     ARGS ${arguments} --keep-going --part ${part} ${parts})
 endforeach()
+
+if(STELE_FLEET)
+  stele_python_test(stele_ageing_test ageing.py TIMEOUT 1800 WEIGHT 4 LONG)
+endif()

@@ -15,13 +15,12 @@ import time
 from actions import ACTIONS, KNOWN_FAILURES
 from checks import CHECKS
 from fleet_actions import FLEET_ACTIONS
-from hosts import make_network
+from hosts import isolate
 from site_under_test import Site
 from workload import Workload
 
 ALL_ACTIONS = ACTIONS | FLEET_ACTIONS
-SKIPPED, INTERRUPTED = 77, 130
-ISOLATED = ["unshare", "--net", "--mount-proc", "--pid", "--kill-child"]
+INTERRUPTED = 130
 FAILURES = (AssertionError, OSError, ValueError, RuntimeError, subprocess.SubprocessError)
 
 
@@ -171,15 +170,7 @@ def parse_options():
 
 def main():
     options = parse_options()
-    if "STELE_DRILL_IS_ISOLATED" not in os.environ:
-        if subprocess.run([*ISOLATED, "true"], check=False).returncode:
-            print("skipped: the drill needs root for its namespaces")
-            return SKIPPED
-        environment = {name: value for name, value in os.environ.items()
-                       if not name.lower().endswith("_proxy")}
-        os.execvpe("unshare", [*ISOLATED, sys.executable, "-uB", *sys.argv],
-                   {**environment, "STELE_DRILL_IS_ISOLATED": "1"})
-    make_network()
+    isolate()
     print(f"seed {options.seed}")
     drill = Drill(options, tempfile.mkdtemp(prefix="stele-drill-"))
     try:

@@ -5,9 +5,12 @@ import itertools
 import os
 import signal
 import subprocess
+import sys
 
 from etcdctl_cluster import dying_with_parent
 
+SKIPPED = 77
+ISOLATED = ["unshare", "--net", "--mount-proc", "--pid", "--kill-child"]
 NUMBERS = itertools.count(1)
 FLEET_HOSTS = "10.77.0.0/24"  # of tools/fleet_lab.py
 
@@ -16,8 +19,16 @@ def system(command):
     subprocess.run(command.split(), check=True)
 
 
-def make_network():
-    """The caller has network and mount namespaces of its own."""
+def isolate():
+    """Runs this program again in namespaces of its own, and makes the bridge there."""
+    if "STELE_DRILL_IS_ISOLATED" not in os.environ:
+        if subprocess.run([*ISOLATED, "true"], check=False).returncode:
+            print("skipped: the drill needs root for its namespaces")
+            sys.exit(SKIPPED)
+        environment = {name: value for name, value in os.environ.items()
+                       if not name.lower().endswith("_proxy")}
+        os.execvpe("unshare", [*ISOLATED, sys.executable, "-uB", *sys.argv],
+                   {**environment, "STELE_DRILL_IS_ISOLATED": "1"})
     for command in ("mount -t tmpfs none /run", "ip link set lo up",
                     "ip link add switch address 02:00:00:00:00:01 up type bridge",
                     "ip address add 10.79.255.1/16 dev switch"):

@@ -26,9 +26,9 @@ def text_of(field):
 
 
 class Site(contextlib.ExitStack):
-    def __init__(self, root, server):
+    def __init__(self, root, server, flags=()):
         super().__init__()
-        self.root, self.server = root, server
+        self.root, self.server, self.flags = root, server, [*FLAGS, *flags]
         self.stele = server.parent / "stele"
         self.archive, self.key = root / "archive", root / "backup.key"
         self.url = f"file://{self.archive}"
@@ -64,7 +64,7 @@ class Site(contextlib.ExitStack):
 
     def new_member(self, binary=None):
         host = self.new_host()
-        member = SecureMember(binary or self.server, host.disk, host.name, FLAGS)
+        member = SecureMember(binary or self.server, host.disk, host.name, self.flags)
         member.host, member.address = host, f"{host.address}:2379"
         member.wrap = lambda command: host.wrap([*slow_syncs.prefix(self.root), *command])
         member.log_path = self.root / f"{host.name}.log"
