@@ -17,6 +17,7 @@ foreach(name IN ITEMS tarball image helm)
     COMMAND ${python} ${here}/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 stele_add_test(stele_kubelet_test TIMEOUT 2400 LONG WEIGHT 4
+  ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python
   COMMAND ${python} ${here}/kubelet_test.py ${CMAKE_BINARY_DIR})
 stele_add_test(stele_chart_values_test TIMEOUT 300 LONG
   COMMAND ${python} ${here}/chart_values_test.py ${CMAKE_SOURCE_DIR}/build/long/helm/bin/helm)

@@ -36,6 +36,7 @@ const LinkQuality* FindLink(const LinkMap& map, raft::NodeId from, raft::NodeId 
 LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
                     raft::NodeId leader, raft::NodeId candidate) {
   constexpr absl::Duration kSavedMin = absl::Milliseconds(10);
+  constexpr absl::Duration kRetransmission = absl::Milliseconds(200);  // TCP's least timeout
   const LinkQuality* const between = FindLink(map, leader, candidate);
   if (between == nullptr || !map.contains(candidate) || !map.at(candidate).is_fit) return {};
   // The candidate at its worst must beat the leader as it usually is, so that chance moves nothing.
@@ -44,8 +45,10 @@ LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
   for (const raft::NodeId voter : voters) {
     if (const LinkQuality* link = FindLink(map, leader, voter)) now.Add(link->usual);
     const LinkQuality* const link = FindLink(map, candidate, voter);
-    if (link != nullptr && link->is_steady)
-      then.Add(voter == leader ? between->usual : link->worst);
+    if (link == nullptr || !link->is_steady) continue;
+    // A voter that loses many packets seems cut off from each member in turn.
+    if (map.at(candidate).has_resigned && link->worst >= kRetransmission) continue;
+    then.Add(voter == leader ? between->usual : link->worst);
   }
   if (2 * now.reached() <= voters.size() || then.reached() < now.reached()) return {};
   const absl::Duration cost = then.MeanWrite(voters.size());

@@ -105,6 +105,18 @@ TEST(LinkChoiceTest, RespectsTheOperatorAndTheCandidate) {
   }
 }
 
+TEST(LinkChoiceTest, DoesNotMoveBackForAVoterWhoseLinksAreAllBad) {
+  ModelledLinks links(3);
+  links.own[3].has_resigned = true;
+  EXPECT_EQ(links.Run(20, LinksOf(2, 150)), 0U);
+  const auto stalled = [](auto from, auto to) {
+    return LinksOf(2, from == 1 ? -1 : 150)(from, to);
+  };
+  EXPECT_EQ(links.Run(20, stalled), 0U);
+  links.own[3].has_resigned = false;
+  EXPECT_EQ(links.Run(5, stalled), 3U);
+}
+
 TEST(LinkChoiceTest, TellsLossyLinksFromChance) {
   for (unsigned seed = 1; seed <= 20; ++seed) {
     std::mt19937 random(seed);
