@@ -14,6 +14,10 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: {{ default 0 .retries }}
+  {{- if ne .name "backup" }}
+  # A hook that cannot start must not act after Helm has given up, by default after five minutes.
+  activeDeadlineSeconds: 280
+  {{- end }}
   template: {{- include "stele.clientPod" . | nindent 4 }}
 {{- end -}}
 
