@@ -15,13 +15,15 @@ def measure(generator: Any, endpoints: list[str], seconds: int,
     """One record for each endpoint."""
     with contextlib.ExitStack() as stack:
         loads = [{kind: stack.enter_context(generator.start(
-            [endpoint], [kind, "--clients=1000", f"--rate={rate + index}", f"--duration={seconds}s"]))
+            [endpoint],
+            [kind, "--clients=1000", f"--rate={rate + index}", f"--duration={seconds}s"]))
             for kind, rate in RATES.items()} for index, endpoint in enumerate(endpoints)]
         meanwhile()
-        return [{kind: {name: value
+        seen = [{kind: {name: value
                         for name, value in generator.figures(load.result(seconds + 60)).items()
                         if name in FIGURES}
                  for kind, load in by_kind.items()} for by_kind in loads]
+    return seen
 
 
 def table_rows(records: list[Record]) -> Iterator[list[str]]:

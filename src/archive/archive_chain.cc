@@ -14,8 +14,8 @@ Point AtIndex(std::uint64_t index) {
   return {Point::Kind::kIndex, static_cast<std::int64_t>(index)};
 }
 
-absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point, ArchiveChain::Purpose purpose,
-                                      const SegmentContent* tail) {
+absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point,
+                                      ArchiveChain::Purpose purpose, const SegmentContent* tail) {
   const Catalog& catalog = from.catalog;
   const std::vector<Interval> intervals = catalog.Intervals();
   if (intervals.empty()) return absl::NotFoundError("the archive has no complete checkpoint");
@@ -86,7 +86,7 @@ absl::StatusOr<ChosenArchive> OpenParent(const Location& location, const Origin&
 }
 
 absl::StatusOr<ReplayPlan> ArchiveChain::Plan(const Point& point, Purpose purpose,
-                                      const SegmentContent* tail) {
+                                              const SegmentContent* tail) {
   absl::StatusOr<ReplayPlan> plan = PlanWithin(newest(), point, purpose, tail);
   for (std::size_t i = 1; i < origins_.size() && absl::IsNotFound(plan.status()); ++i) {
     if (i == parts_.size()) {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/audit.h"
 #include "src/archive/archive_chain.h"
+#include "src/archive/audit.h"
 #include "src/archive/retention.h"
 
 namespace stele::archive {
@@ -93,7 +93,8 @@ absl::Status ArchiveMaintenance::DropUnreadable(const Archive& archive, Catalog*
   return DropBrokenCheckpoints(archive, catalog);
 }
 
-absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint64_t proven, Catalog* listed) {
+absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint64_t proven,
+                                              Catalog* listed) {
   const std::set<std::string> damaged(progress_.damaged().begin(), progress_.damaged().end());
   std::vector<std::string> still_damaged;
   for (const std::string& name : damaged) {

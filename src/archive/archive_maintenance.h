@@ -15,8 +15,9 @@ namespace stele::archive {
 class ArchiveMaintenance {
  public:
   // The arguments are the uploader's, and outlive this object.
-  ArchiveMaintenance(UploadSource* source, const UploadProcess* process, const stelepb::BackupConfig* config,
-         stelepb::BackupProgress* progress, Catalog* catalog)
+  ArchiveMaintenance(UploadSource* source, const UploadProcess* process,
+                     const stelepb::BackupConfig* config, stelepb::BackupProgress* progress,
+                     Catalog* catalog)
       : source_(*source),
         process_(*process),
         config_(*config),

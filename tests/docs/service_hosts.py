@@ -34,7 +34,7 @@ class ServiceHost:
         self.run(f"hostname {self.name}", "set -o pipefail", "mount -t tmpfs none /run",
                  "mkdir -p /run/{bin,programs,upper,work} backup " + self.name,
                  f"mount --bind {programs} /run/programs", "install systemctl /run/bin",
-                 "mount -t overlay none -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work /etc",
+                 "mount -t overlay etc -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work /etc",
                  "PATH=/run/bin:/run/programs:/usr/sbin:/usr/bin", "unset TMPDIR",
                  "id stele || useradd --system --user-group --no-log-init stele",
                  f"mount --bind {self.name} /var/lib", "mount --bind . /mnt", "mount --bind . /tmp",

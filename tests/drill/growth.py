@@ -12,17 +12,19 @@ PERIODS = 5
 
 def process_gauges():
     """Of Stele's programs in this PID namespace."""
-    processes = list(pathlib.Path("/proc").glob("[0-9]*"))
-    yield "processes", len(processes)
-    for process in processes:
+    count = 0
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError, KeyError):
             status = dict(re.findall(r"(\w+):\s+(\S+)", (process / "status").read_text()))
+            # The test is process 1, and does not reap the orphans of the clients that it kills.
+            count += (status["State"], status["PPid"]) != ("Z", "1")
             if status["Name"].startswith("stele"):
                 words = (process / "cmdline").read_text().split("\0")
                 name = f"{status['Name']} {''.join(words[1:2])[:12]} ({process.name})"
                 yield f"{name}: KiB", int(status["RssAnon"])
                 yield f"{name}: threads", int(status["Threads"])
                 yield f"{name}: descriptors", len(os.listdir(process / "fd"))
+    yield "processes", count
 
 
 def directory_gauges(name, top):

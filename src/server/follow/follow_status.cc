@@ -64,7 +64,7 @@ std::int64_t FollowStatus::arrived() const {
 }
 
 void FollowStatus::NoteWrites(const std::vector<std::int64_t>& copied,
-                       const std::vector<std::int64_t>& forwarded, std::int64_t revision) {
+                              const std::vector<std::int64_t>& forwarded, std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   for (const std::int64_t each : copied) unclaimed_.emplace(each, clock_.Now());
   claims_.insert(forwarded.begin(), forwarded.end());

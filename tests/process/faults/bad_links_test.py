@@ -133,7 +133,8 @@ class TenMinutesTest(LinksCase):
     def test_a_link_that_turns_good_and_bad(self):
         faults = [{"delay_s": 0.1}, {"loss": 0.1}, {"loss": 1}]
         self.assertIn(self.new_terms(lambda is_bad: self.network.set(
-            [self.leader], self.others[:1], **(random.choice(faults) if is_bad else {}))), (1, 2, 3))
+            [self.leader], self.others[:1], **(random.choice(faults) if is_bad else {}))),
+            (1, 2, 3))
 
     def test_links_that_are_equally_bad(self):
         faults = [{"delay_s": 0.05}, {"loss": 0.05}]

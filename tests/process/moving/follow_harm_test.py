@@ -96,7 +96,8 @@ class CallsTest(HarmCase):
         member.start().wait_for_log("is loaded")
 
         def stele(*words):
-            return subprocess.run([Programs.steled.parent / "stele", *words], text=True, check=False,
+            return subprocess.run([Programs.steled.parent / "stele", *words], text=True,
+                                  check=False,
                                   env={**os.environ, **variables_in(member.ready().root_files)},
                                   capture_output=True, cwd=self.root, timeout=60)
 
@@ -167,7 +168,8 @@ class OldDataTest(HarmCase):
         proxy.open()
         member.put(b"k", b"fourth")
         self.at(members, "backup", "now")
-        member.wait_until("caught up", lambda: not member.metric("stele_finding", kind="backup-lag"))
+        member.wait_until("caught up",
+                          lambda: not member.metric("stele_finding", kind="backup-lag"))
         self.assertIn("is unknown", self.at(members, "get", "k", "--at", during, code=1))
         self.assertIn("is unknown", self.at(members, "backup", "get", archive, "k", "--at", during,
                                             code=1))
@@ -194,7 +196,8 @@ class OldDataTest(HarmCase):
         (member,) = members = self.follow([proxy])
         lease = member.call("Lease", "LeaseGrant", TTL=60).ID
         for _ in range(20):
-            self.assertEqual(next(member.client.stream("Lease", "LeaseKeepAlive", ID=lease)).TTL, 60)
+            renewal = next(member.client.stream("Lease", "LeaseKeepAlive", ID=lease))
+            self.assertEqual(renewal.TTL, 60)
         self.assertIn("unknown, because", self.at(members, "follow", "promote", code=1))
 
 

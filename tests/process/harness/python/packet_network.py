@@ -1,7 +1,7 @@
 """Members on hosts whose links delay or lose packets, so that TCP reacts as on a real network.
 
-Each host is a network namespace. Its peer address is on a tun device, whose packets a thread of this
-process carries. Its client address is on a veth pair, which no fault touches. Needs root."""
+Each host is a network namespace. Its peer address is on a tun device, whose packets a thread
+carries. Its client address is on a veth pair, which no fault touches. Needs root."""
 
 import fcntl
 import os
