@@ -26,11 +26,11 @@ std::string SecretOf(const httplib::Request& request) {
 
 }  // namespace
 
-HttpApi::HttpApi(const Site& site, const Catalog& catalog, ImageHolder& images)
-    : site_(site),
-      client_(site.client),
+HttpApi::HttpApi(const TransferContext& context, const Catalog& catalog, ImageHolder& images)
+    : context_(context),
+      client_(context.client),
       catalog_(catalog),
-      docker_(site.docker),
+      docker_(context.docker),
       exec_(client_, docker_),
       images_(client_, images) {}
 
@@ -54,7 +54,7 @@ absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
     }
     if (request.path == "/v1/exec") return exec_.Start(SecretOf(request), *body, response);
     if (request.path == "/v1/transfer/input") {
-      return ServeUpload(site_, SecretOf(request), request.get_param_value("offset"), *body,
+      return ServeUpload(context_, SecretOf(request), request.get_param_value("offset"), *body,
                          response);
     }
     exec_.TakeInput(SecretOf(request), request, *body, response);
@@ -94,9 +94,9 @@ void HttpApi::Serve(const httplib::Request& request, httplib::Response& response
   } else if (request.path == "/v1/logs") {
     ServeLogs(request, response);
   } else if (request.path == "/v1/transfer") {
-    ServeTransfer(site_, SecretOf(request), response);
+    ServeTransfer(context_, SecretOf(request), response);
   } else if (request.path == "/v1/image") {
-    ServeImageDigest(site_, SecretOf(request), request.get_param_value("job"), response);
+    ServeImageDigest(context_, SecretOf(request), request.get_param_value("job"), response);
   } else {
     Answer(response, 404, "the paths are /health, /metrics, /v1/targets and /v1/logs");
   }

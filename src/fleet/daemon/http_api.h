@@ -11,7 +11,7 @@
 #include "src/fleet/daemon/image_api.h"
 #include "src/fleet/daemon/metrics_page.h"
 #include "src/fleet/engine/docker_engine.h"
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 #include "src/http/server.h"
 #include "src/records/client_calls.h"
 
@@ -20,7 +20,7 @@ namespace stele::fleet {
 class HttpApi {
  public:
   // The arguments must outlive it.
-  HttpApi(const Site& site, const Catalog& catalog, ImageHolder& images);
+  HttpApi(const TransferContext& context, const Catalog& catalog, ImageHolder& images);
 
   // Returns the port. Serves TLS if it gets a certificate.
   absl::StatusOr<int> Listen(const std::string& address, int port, const std::string& cert_file,
@@ -33,7 +33,7 @@ class HttpApi {
   void ServeTargets(const httplib::Request& request, httplib::Response& response) const;
   void ServeLogs(const httplib::Request& request, httplib::Response& response);
 
-  const Site& site_;
+  const TransferContext& context_;
   client::Client& client_;
   const Catalog& catalog_;
   const DockerEngine& docker_;

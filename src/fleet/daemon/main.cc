@@ -145,17 +145,17 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
                           [](const std::string&, int64_t, int64_t) { return absl::OkStatus(); });
   };
   const DockerEngine docker(settings.engine_socket, defaults);
-  const Site site = {.host = host.name,
-                     .state_directory = settings.state_directory,
-                     .backups = flags.backups,
-                     .connection = global,
-                     .client = client,
-                     .docker = docker,
-                     .loop = loop,
-                     .agent = agent,
-                     .info = LogInfo,
-                     .warn = LogWarning};
-  HttpApi api(site, catalog, images);
+  const TransferContext context = {.host = host.name,
+                                   .state_directory = settings.state_directory,
+                                   .backups = flags.backups,
+                                   .connection = global,
+                                   .client = client,
+                                   .docker = docker,
+                                   .loop = loop,
+                                   .agent = agent,
+                                   .info = LogInfo,
+                                   .warn = LogWarning};
+  HttpApi api(context, catalog, images);
   if (absl::Status listening = StartHttp(flags, settings, api); !listening.ok()) return listening;
 
   LogInfo(absl::StrCat("stele-agent ", ReleaseVersion(), " on ", host.name, " (", host.address,
@@ -193,9 +193,9 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
     return true;
   });
   for (const auto chore : {KeepBackingUp, KeepVolumesTidy, KeepImagesCopied}) {
-    std::thread(chore, std::cref(site)).detach();
+    std::thread(chore, std::cref(context)).detach();
   }
-  std::thread([&] { KeepImagesTidy(site, images, flags.containers.keep_images); }).detach();
+  std::thread([&] { KeepImagesTidy(context, images, flags.containers.keep_images); }).detach();
   if (keeper) std::thread([&orderer] { orderer.Run(); }).detach();
   loop.Run([&] {
     services.Step();

@@ -22,14 +22,15 @@ void AnswerStatus(httplib::Response& response, const absl::Status& status) {
 
 }  // namespace
 
-void ServeTransfer(const Site& site, const std::string& secret, httplib::Response& response) {
-  const absl::StatusOr<Transfer> transfer = TransferOf(site, secret);
+void ServeTransfer(const TransferContext& context, const std::string& secret,
+                   httplib::Response& response) {
+  const absl::StatusOr<Transfer> transfer = TransferOf(context, secret);
   if (!transfer.ok()) return AnswerStatus(response, transfer.status());
   response.status = 200;
   response.set_chunked_content_provider(
       "application/octet-stream",
-      [&site, secret, transfer](size_t /*offset*/, httplib::DataSink& sink) {
-        PerformTransfer(site, secret, *transfer, [&sink](const std::string& bytes) {
+      [&context, secret, transfer](size_t /*offset*/, httplib::DataSink& sink) {
+        PerformTransfer(context, secret, *transfer, [&sink](const std::string& bytes) {
           return sink.write(bytes.data(), bytes.size());
         });
         sink.done();
@@ -37,23 +38,23 @@ void ServeTransfer(const Site& site, const std::string& secret, httplib::Respons
       });
 }
 
-void ServeUpload(const Site& site, const std::string& secret, const std::string& offset,
-                 const std::string& body, httplib::Response& response) {
+void ServeUpload(const TransferContext& context, const std::string& secret,
+                 const std::string& offset, const std::string& body, httplib::Response& response) {
   int64_t number = 0;
   if (!absl::SimpleAtoi(offset, &number)) return Answer(response, 400, "the offset is missing");
-  AnswerStatus(response, TakeUpload(site, secret, number, body));
+  AnswerStatus(response, TakeUpload(context, secret, number, body));
 }
 
-void ServeImageDigest(const Site& site, const std::string& secret, const std::string& job,
-                      httplib::Response& response) {
-  const auto value = [&site](const std::string& key) {
-    return ReadEntry(site.client, key).value_or(Entry()).value;
+void ServeImageDigest(const TransferContext& context, const std::string& secret,
+                      const std::string& job, httplib::Response& response) {
+  const auto value = [&context](const std::string& key) {
+    return ReadEntry(context.client, key).value_or(Entry()).value;
   };
   if (!value(LogTicketKey(job, secret))) return Answer(response, 403, "the ticket is not valid");
   const absl::StatusOr<Job> record = DecodeJob(job, value(JobKey(job)).value_or(""));
   if (!record.ok()) return AnswerStatus(response, record.status());
-  const absl::StatusOr<Image> image = site.docker.images().Get(
-      {.host = site.host, .id = "", .job = job, .container = record->current.spec.container});
+  const absl::StatusOr<Image> image = context.docker.images().Get(
+      {.host = context.host, .id = "", .job = job, .container = record->current.spec.container});
   if (!image.ok()) return AnswerStatus(response, image.status());
   Answer(response, 200, image->reference);
 }

@@ -3,18 +3,19 @@
 
 #include <string>
 
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 #include "src/http/server.h"
 
 namespace stele::fleet {
 
 // GET /v1/transfer; see transfer/operations.h.
-void ServeTransfer(const Site& site, const std::string& secret, httplib::Response& response);
+void ServeTransfer(const TransferContext& context, const std::string& secret,
+                   httplib::Response& response);
 // POST /v1/transfer/input?offset=N
-void ServeUpload(const Site& site, const std::string& secret, const std::string& offset,
-                 const std::string& body, httplib::Response& response);
+void ServeUpload(const TransferContext& context, const std::string& secret,
+                 const std::string& offset, const std::string& body, httplib::Response& response);
 // GET /v1/image?job=JOB, with a ticket for its logs: the digest that the job's tag has now.
-void ServeImageDigest(const Site& site, const std::string& secret, const std::string& job,
-                      httplib::Response& response);
+void ServeImageDigest(const TransferContext& context, const std::string& secret,
+                      const std::string& job, httplib::Response& response);
 
 }  // namespace stele::fleet

@@ -38,10 +38,10 @@ std::optional<CopyOrder> NextCopy(const FleetState& state, const Retries& retrie
   return std::nullopt;
 }
 
-absl::Status OrderCopy(const Site& site, const CopyOrder& order) {
-  const absl::StatusOr<Ticket> ticket = WriteTicket(site.client, ImageTicketKey, "");
+absl::Status OrderCopy(const TransferContext& context, const CopyOrder& order) {
+  const absl::StatusOr<Ticket> ticket = WriteTicket(context.client, ImageTicketKey, "");
   if (!ticket.ok()) return ticket.status();
-  const auto agent = AgentClient::For(order.url, site.connection, ticket->secret);
+  const auto agent = AgentClient::For(order.url, context.connection, ticket->secret);
   if (!agent.ok()) return agent.status();
   (*agent)->DetectDeadHost();
   return (*agent)->RunTransfer([](FrameKind, const std::string&) { return absl::OkStatus(); },
@@ -49,16 +49,16 @@ absl::Status OrderCopy(const Site& site, const CopyOrder& order) {
 }
 
 // None unless the agent follows this store. One that is empty or foreign needs no image.
-std::optional<FleetState> ReadUses(const Site& site) {
+std::optional<FleetState> ReadUses(const TransferContext& context) {
   FleetState state;
   for (const char* prefix : {kImageNamesPrefix, kJobsPrefix}) {
-    absl::StatusOr<Changes> records = ReadSnapshot(site.client, prefix);
+    absl::StatusOr<Changes> records = ReadSnapshot(context.client, prefix);
     if (!records.ok()) return std::nullopt;
     records->is_snapshot = false;
     if (!state.Apply(*records).empty()) return std::nullopt;
   }
   bool is_followed = false;
-  site.WithAgent([&](Agent& agent) {
+  context.WithAgent([&](Agent& agent) {
     is_followed = agent.FollowedView() != nullptr && agent.IsHealthy();
     if (is_followed) state.instances = agent.FollowedView()->instances;
   });
@@ -67,28 +67,28 @@ std::optional<FleetState> ReadUses(const Site& site) {
 
 }  // namespace
 
-void KeepImagesCopied(const Site& site) {
+void KeepImagesCopied(const TransferContext& context) {
   for (Retries retries;;) {
     std::erase_if(retries, [](const auto& each) { return each.second <= client::BootTime(); });
     std::optional<CopyOrder> order;
-    site.WithAgent([&](Agent& agent) {
+    context.WithAgent([&](Agent& agent) {
       if (agent.SchedulerView() != nullptr) order = NextCopy(*agent.SchedulerView(), retries);
     });
     if (!order) {
       absl::SleepFor(kCopyInterval);
       continue;
     }
-    const absl::Status status = OrderCopy(site, *order);
+    const absl::Status status = OrderCopy(context, *order);
     const std::string what =
         absl::StrCat("image ", order->name, " (", ShortId(order->id), ") to ", order->host);
-    if (status.ok()) site.info("copied " + what);
-    if (!status.ok()) site.warn(absl::StrCat("cannot copy ", what, ": ", status.message()));
+    if (status.ok()) context.info("copied " + what);
+    if (!status.ok()) context.warn(absl::StrCat("cannot copy ", what, ": ", status.message()));
     retries[{order->id, order->host}] = client::BootTime() + kCopyRetry;
     absl::SleepFor(absl::Milliseconds(300));  // until that host's record shows it
   }
 }
 
-void KeepImagesTidy(const Site& site, ImageHolder& holder, absl::Duration keep) {
+void KeepImagesTidy(const TransferContext& context, ImageHolder& holder, absl::Duration keep) {
   holder.Survey(/*reads=*/false);
   for (Uptime check_at;;) {
     absl::SleepFor(kImageSweepInterval);
@@ -96,7 +96,7 @@ void KeepImagesTidy(const Site& site, ImageHolder& holder, absl::Duration keep) 
     const bool reads = client::BootTime() >= check_at;
     if (reads) check_at = client::BootTime() + kImageCheckInterval;
     holder.Survey(reads);
-    if (const std::optional<FleetState> uses = ReadUses(site)) {
+    if (const std::optional<FleetState> uses = ReadUses(context)) {
       holder.Sweep(NeededImages(*uses), keep);
     }
   }

@@ -3,14 +3,14 @@
 #pragma once
 
 #include "src/fleet/images/image_holder.h"
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 
 namespace stele::fleet {
 
 // While this agent is the scheduler, it asks others to fetch the images that have too few copies.
-void KeepImagesCopied(const Site& site);
+void KeepImagesCopied(const TransferContext& context);
 
 // Checks this host's images, and removes those that have been out of use for `keep`.
-void KeepImagesTidy(const Site& site, ImageHolder& holder, absl::Duration keep);
+void KeepImagesTidy(const TransferContext& context, ImageHolder& holder, absl::Duration keep);
 
 }  // namespace stele::fleet

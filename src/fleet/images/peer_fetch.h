@@ -8,7 +8,7 @@
 
 #include "src/fleet/images/blob_store.h"
 #include "src/fleet/transfer/agent_client.h"
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 
 namespace stele::fleet {
 

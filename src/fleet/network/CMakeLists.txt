@@ -6,7 +6,7 @@ stele_library(stele_fleet_network
 # What carries them out.
 stele_library(stele_fleet_network_keeper
   SOURCES devices.cc engine_network.cc firewall.cc keeper.cc kernel.cc mirror.cc probe.cc prober.cc
-          proxy.cc removal.cc self_test.cc logins.cc surroundings.cc certificate_files.cc
+          proxy.cc removal.cc self_test.cc logins.cc external_addresses.cc certificate_files.cc
   LIBS stele_fleet_network stele_fleet_pem stele_fleet_engine stele_fleet_runtime)
 stele_optimize(1 stele_fleet_network)
 stele_optimize(0 stele_fleet_network_keeper)

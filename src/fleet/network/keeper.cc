@@ -78,7 +78,7 @@ Keeper::Keeper(KeeperOptions options, const Catalog& catalog, const DockerApi& e
       devices_(options_.directory, address_),
       proxy_(options_.directory / "proxy"),
       certificates_(options_.directory / kCertificateDirectory, options_.secret_key_file),
-      surroundings_(options_.store_endpoints),
+      external_addresses_(options_.store_endpoints),
       self_test_(Ipv4::Parse(options_.dns_server).value_or(address_), options_.lease_ttl,
                  options_.report_tests),
       subnet_(saved_subnet_),
@@ -195,7 +195,7 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
     applicant.claim.public_key = *key;
   }
   applicant.claim.probe = self_test_.name();
-  applicant.vital = surroundings_.Find(view, found, applicant.former_subnet, thorough);
+  applicant.vital = external_addresses_.Find(view, found, applicant.former_subnet, thorough);
   // Only to choose a new fleet's range: later, a login may have come from a container.
   if (!view.settings && !applicant.former_settings && !applicant.range) {
     applicant.vital.merge(PastLogins());

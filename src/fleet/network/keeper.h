@@ -16,12 +16,12 @@
 #include "src/fleet/network/certificate_files.h"
 #include "src/fleet/network/claim.h"
 #include "src/fleet/network/devices.h"
+#include "src/fleet/network/external_addresses.h"
 #include "src/fleet/network/firewall.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/mirror.h"
 #include "src/fleet/network/proxy.h"
 #include "src/fleet/network/self_test.h"
-#include "src/fleet/network/surroundings.h"
 #include "src/fleet/network/wishes.h"
 
 namespace stele::fleet::network {
@@ -97,7 +97,7 @@ class Keeper {
   Devices devices_;
   Proxy proxy_;
   const CertificateFiles certificates_;
-  Surroundings surroundings_;
+  ExternalAddresses external_addresses_;
   SelfTest self_test_;
   std::set<Ipv4> host_addresses_;
   bool is_capable_ = false;

@@ -62,20 +62,21 @@ absl::Status TouchChangedFiles(const fs::path& place, absl::Time since) {
 
 class BackupRun {
  public:
-  BackupRun(const Site& site, const std::vector<Volume>& volumes, const OnProgress& progress)
-      : site_(site),
+  BackupRun(const TransferContext& context, const std::vector<Volume>& volumes,
+            const OnProgress& progress)
+      : context_(context),
         volumes_(volumes),
         policy_(volumes.front().backup.value_or(BackupPolicy{.keep = absl::InfiniteDuration()})),
         progress_([this, &progress](const std::string& step, int64_t done, int64_t total) {
           const absl::Status going = MayGoOn();
           return going.ok() ? progress(step, done, total) : going;
         }),
-        restic_(site, progress_) {
+        restic_(context, progress_) {
     for (const Volume& volume : volumes) names_.push_back(volume.name);
   }
 
   absl::StatusOr<int64_t> Run(bool is_by_command) {
-    absl::Status status = site_.backups.Environment().status();
+    absl::Status status = context_.backups.Environment().status();
     if (status.ok()) status = Lock();
     if (status.ok()) {
       status = Open(is_by_command || volumes_.front().backup_at == absl::InfinitePast());
@@ -103,51 +104,52 @@ class BackupRun {
       return absl::DeadlineExceededError(
           "the upload took too long while the containers were stopped");
     }
-    return site_.CheckCurrent(names_);
+    return context_.CheckCurrent(names_);
   }
 
   // It is not interrupted, because restic would leave the repository locked.
   void Forget(const Snapshots& snapshots) const {
-    const Restic restic(site_, [this](const std::string& step, int64_t done, int64_t total) {
+    const Restic restic(context_, [this](const std::string& step, int64_t done, int64_t total) {
       progress_(step, done, total).IgnoreError();
       return absl::OkStatus();
     });
     const absl::Status status = restic.Forget(snapshots);
-    if (!status.ok()) site_.warn(absl::StrCat("cannot delete old backups: ", status.message()));
+    if (!status.ok()) context_.warn(absl::StrCat("cannot delete old backups: ", status.message()));
   }
 
   // restic can neither create a repository twice at once nor prune during a backup.
   absl::Status Lock() {
-    auto lease = client::Session::Create(site_.client, {kBackupLockTtlSeconds});
+    auto lease = client::Session::Create(context_.client, {kBackupLockTtlSeconds});
     if (!lease.ok()) return lease.status();
     lock_ = *std::move(lease);
     for (;; absl::SleepFor(absl::Seconds(1))) {
       const auto taken = CommitTransaction(
-          site_.client, {{{kBackupLockKey, Guard::Field::kLease, 0}},
-                         {{kBackupLockKey, EncodeSchedulerName(site_.host), lock_->lease_id()}}});
+          context_.client,
+          {{{kBackupLockKey, Guard::Field::kLease, 0}},
+           {{kBackupLockKey, EncodeSchedulerName(context_.host), lock_->lease_id()}}});
       if (!taken.ok() || taken->succeeded) return taken.status();
       if (auto going = progress_("waiting for another backup", 0, 0); !going.ok()) return going;
     }
   }
 
   absl::Status Create() const {
-    if (absl::Status mounted = CheckPlaceOfNewRepository(site_); !mounted.ok()) return mounted;
+    if (absl::Status mounted = CheckPlaceOfNewRepository(context_); !mounted.ok()) return mounted;
     if (absl::Status created = restic_.Init(); !created.ok()) return created;
     const absl::StatusOr<std::string> id = restic_.Id();
-    return id.ok() ? RememberRepository(site_, *id) : id.status();
+    return id.ok() ? RememberRepository(context_, *id) : id.status();
   }
 
   absl::Status Open(bool may_create) {
     const absl::StatusOr<std::string> id = restic_.Id();
     if (!id.ok()) return id.status();
-    if (absl::Status known = CheckRepository(site_, *id); !known.ok()) return known;
+    if (absl::Status known = CheckRepository(context_, *id); !known.ok()) return known;
     if (id->empty()) {
       if (may_create) return Create();
       return absl::NotFoundError(
-          absl::StrCat("there are no backups of volumes at ", site_.backups.url,
+          absl::StrCat("there are no backups of volumes at ", context_.backups.url,
                        " any more; if that is intended, run `stele fleet volumes backup`"));
     }
-    if (absl::Status noted = RememberRepository(site_, *id); !noted.ok()) return noted;
+    if (absl::Status noted = RememberRepository(context_, *id); !noted.ok()) return noted;
     const absl::StatusOr<std::string> listed = restic_.List();
     const absl::StatusOr<Snapshots> all = listed.ok() ? DecodeSnapshots(*listed) : listed.status();
     if (!all.ok()) return all.status();
@@ -179,7 +181,7 @@ class BackupRun {
   absl::Status ForEachVolume(
       const std::function<absl::Status(const Volume&, const fs::path&)>& work) const {
     for (const Volume& volume : with_files_) {
-      const absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(volume.name);
+      const absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(volume.name);
       absl::Status status = place.ok() ? work(volume, *place) : place.status();
       if (!status.ok()) return status;
     }
@@ -196,7 +198,7 @@ class BackupRun {
     });
     if (!status.ok() || !policy_.stop) return status;
     pause_ends_at_ = 2 * client::BootTime() - start + kMaxBackupPause;
-    status = site_.WhilePaused(names_, progress_, [&] {
+    status = context_.WhilePaused(names_, progress_, [&] {
       return ForEachVolume([&](const Volume& volume, const fs::path& place) {
         if (absl::Status touched = TouchChangedFiles(place, since); !touched.ok()) return touched;
         return Upload(volume, place, Snapshot::Kind::kFiles, /*may_change=*/false);
@@ -215,7 +217,7 @@ class BackupRun {
              std::ranges::find_first_of(other.users, own.users) != other.users.end();
     };
     bool has_sibling = true;
-    site_.WithAgent([&](Agent& agent) {
+    context_.WithAgent([&](Agent& agent) {
       const FleetState* view = agent.FollowedView();
       if (view != nullptr) has_sibling = std::ranges::any_of(view->volumes, is_sibling);
     });
@@ -224,7 +226,7 @@ class BackupRun {
 
   // Through a file, because restic would also save the input from a command that has failed.
   absl::Status BackUpDump() {
-    const fs::path file = fs::path(site_.state_directory) / "dump" / kDumpFile;
+    const fs::path file = fs::path(context_.state_directory) / "dump" / kDumpFile;
     absl::Status status = FileTree::Open(file.parent_path()).status();
     if (status.ok()) status = WriteDump(file);
     for (const Volume& volume : volumes_) {
@@ -234,20 +236,20 @@ class BackupRun {
     if (!status.ok() || !HasSeveralVolumes()) return status;
     // Nothing tells which of the volumes the dump stands for. `apply` warns of those with a driver.
     std::erase_if(with_files_, [this](const Volume& volume) {
-      return absl::IsFailedPrecondition(site_.docker.volumes().PlaceOf(volume.name).status());
+      return absl::IsFailedPrecondition(context_.docker.volumes().PlaceOf(volume.name).status());
     });
     return BackUpFiles();
   }
 
   absl::Status WriteDump(const fs::path& path) const {
     ExecRequest request = {.job = volumes_.front().backup_job, .command = policy_.dump};
-    for (const Container& each : site_.docker.List().value_or(std::vector<Container>())) {
+    for (const Container& each : context_.docker.List().value_or(std::vector<Container>())) {
       if (each.state == Container::State::kRunning && JobOfInstance(each.instance) == request.job) {
         request.instance = each.instance;
       }
     }
     if (request.instance.empty()) return absl::NotFoundError(request.job + " is not running");
-    const auto session = ExecSession::Start(site_.docker, request);
+    const auto session = ExecSession::Start(context_.docker, request);
     if (!session.ok()) return session.status();
     std::ofstream file(path, std::ios::binary);
     std::string errors;
@@ -275,7 +277,7 @@ class BackupRun {
     return file.tellp() > 0 ? absl::OkStatus() : absl::UnknownError("the dump printed nothing");
   }
 
-  const Site& site_;
+  const TransferContext& context_;
   const std::vector<Volume>& volumes_;
   std::vector<Volume> with_files_ = volumes_;
   const BackupPolicy policy_;
@@ -289,36 +291,37 @@ class BackupRun {
 };
 
 // A copy that replaces the volume has another file, because the backup is not of its data.
-fs::path BackupTimeFile(const Site& site, const Volume& volume) {
-  return fs::path(site.state_directory) / "backup-times" /
+fs::path BackupTimeFile(const TransferContext& context, const Volume& volume) {
+  return fs::path(context.state_directory) / "backup-times" /
          Sha256Hex(absl::StrCat(volume.name, "/", volume.origin, "/", volume.content));
 }
 
 }  // namespace
 
-void RecoverBackupTime(const Site& site, const Volume& volume) {
+void RecoverBackupTime(const TransferContext& context, const Volume& volume) {
   int64_t seconds = 0;
-  if (!absl::SimpleAtoi(ContentOf(BackupTimeFile(site, volume)), &seconds)) return;
+  if (!absl::SimpleAtoi(ContentOf(BackupTimeFile(context, volume)), &seconds)) return;
   const absl::Time saved = absl::FromUnixSeconds(seconds);
   if (saved <= volume.backup_at) return;
   const auto note = [&](Volume& record) {
     if (record.content == volume.content) record.backup_at = std::max(record.backup_at, saved);
   };
-  site.EditRecord(volume.name, note).IgnoreError();
+  context.EditRecord(volume.name, note).IgnoreError();
 }
 
-absl::StatusOr<int64_t> BackUpVolumes(const Site& site, const std::vector<Volume>& volumes,
-                                      bool is_by_command, const OnProgress& progress) {
-  BackupRun run(site, volumes, progress);
+absl::StatusOr<int64_t> BackUpVolumes(const TransferContext& context,
+                                      const std::vector<Volume>& volumes, bool is_by_command,
+                                      const OnProgress& progress) {
+  BackupRun run(context, volumes, progress);
   absl::StatusOr<int64_t> number = run.Run(is_by_command);
   const std::string problem(number.status().message().substr(0, 500));
   const int64_t seconds = absl::ToUnixSeconds(absl::Now());
   for (const Volume& volume : volumes) {
     if (number.ok()) {
-      WriteAtomically(BackupTimeFile(site, volume), absl::StrCat(seconds)).IgnoreError();
+      WriteAtomically(BackupTimeFile(context, volume), absl::StrCat(seconds)).IgnoreError();
     }
-    number.ok() ? site.info(absl::StrCat("made backup ", *number, " of ", volume.name))
-                : site.warn(absl::StrCat("cannot back up ", volume.name, ": ", problem));
+    number.ok() ? context.info(absl::StrCat("made backup ", *number, " of ", volume.name))
+                : context.warn(absl::StrCat("cannot back up ", volume.name, ": ", problem));
     const auto note = [&](Volume& record) {
       if (record.backup) record.backup_problem = problem;
       if (!number.ok()) return;
@@ -327,7 +330,7 @@ absl::StatusOr<int64_t> BackUpVolumes(const Site& site, const std::vector<Volume
       record.backup_due =
           NextRun(record.backup->schedule, absl::Now()).value_or(absl::InfiniteFuture());
     };
-    site.EditRecord(volume.name, note).IgnoreError();
+    context.EditRecord(volume.name, note).IgnoreError();
   }
   if (number.ok()) run.ForgetExpired();
   return number;

@@ -15,12 +15,13 @@ namespace stele::fleet {
 namespace {
 
 // Below both the fleet's prefix and the state directory.
-std::string RepositoryRecord(const Site& site) {
-  return "backup-repositories/" + ShortHash(std::string(absl::StripSuffix(site.backups.url, "/")));
+std::string RepositoryRecord(const TransferContext& context) {
+  return "backup-repositories/" +
+         ShortHash(std::string(absl::StripSuffix(context.backups.url, "/")));
 }
 
-std::string RepositoryFile(const Site& site) {
-  return site.state_directory + "/" + RepositoryRecord(site);
+std::string RepositoryFile(const TransferContext& context) {
+  return context.state_directory + "/" + RepositoryRecord(context);
 }
 
 bool IsOnSameDevice(const std::string& first, const std::string& second) {
@@ -32,40 +33,41 @@ bool IsOnSameDevice(const std::string& first, const std::string& second) {
 
 }  // namespace
 
-absl::Status CheckPlaceOfNewRepository(const Site& site) {
-  absl::string_view url = site.backups.url;
+absl::Status CheckPlaceOfNewRepository(const TransferContext& context) {
+  absl::string_view url = context.backups.url;
   if (!absl::ConsumePrefix(&url, "file://")) return absl::OkStatus();
   const std::string directory(absl::StripSuffix(url, "/"));
   const std::string folder = directory + kRepositoryFolder;
   const bool is_local =
-      IsOnSameDevice(directory, "/") || IsOnSameDevice(directory, site.state_directory);
+      IsOnSameDevice(directory, "/") || IsOnSameDevice(directory, context.state_directory);
   std::error_code ignored;
   if (!is_local || std::filesystem::is_directory(folder, ignored)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(directory,
                    " is on the host's own disk, so the backups would be lost with it; mount the "
                    "storage, or if that is intended, run `mkdir ",
-                   folder, "` on ", site.host));
+                   folder, "` on ", context.host));
 }
 
-absl::Status CheckRepository(const Site& site, const std::string& id) {
-  const std::string key = kRoot + RepositoryRecord(site);
-  const absl::StatusOr<Entry> entry = ReadEntry(site.client, key);
+absl::Status CheckRepository(const TransferContext& context, const std::string& id) {
+  const std::string key = kRoot + RepositoryRecord(context);
+  const absl::StatusOr<Entry> entry = ReadEntry(context.client, key);
   if (!entry.ok()) return entry.status();
-  const std::string known = entry->value.value_or(ContentOf(RepositoryFile(site)));
+  const std::string known = entry->value.value_or(ContentOf(RepositoryFile(context)));
   if (known.empty() || known == "new" || known == id) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
-      "the fleet's backups are not at ", site.backups.url, ", which has ",
+      "the fleet's backups are not at ", context.backups.url, ", which has ",
       id.empty() ? "no" : "another", " repository; mount or restore the storage, or to continue ",
       "without those backups, run `stele put ", key, " new`"));
 }
 
-absl::Status RememberRepository(const Site& site, const std::string& id) {
-  if (ContentOf(RepositoryFile(site)) != id) {
-    const absl::Status saved = WriteDurably(RepositoryFile(site), id);
-    if (!saved.ok()) site.warn(std::string(saved.message()));
+absl::Status RememberRepository(const TransferContext& context, const std::string& id) {
+  if (ContentOf(RepositoryFile(context)) != id) {
+    const absl::Status saved = WriteDurably(RepositoryFile(context), id);
+    if (!saved.ok()) context.warn(std::string(saved.message()));
   }
-  return CommitTransaction(site.client, {{}, {{kRoot + RepositoryRecord(site), id}}}).status();
+  return CommitTransaction(context.client, {{}, {{kRoot + RepositoryRecord(context), id}}})
+      .status();
 }
 
 }  // namespace stele::fleet

@@ -5,16 +5,16 @@
 
 #include <string>
 
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 
 namespace stele::fleet {
 
 // The first backup has no ID to compare, so a directory on the host's own disk counts as a missing
 // mount, unless an operator has made the repository's folder in it.
-absl::Status CheckPlaceOfNewRepository(const Site& site);
+absl::Status CheckPlaceOfNewRepository(const TransferContext& context);
 
 // `id` is empty if there is no repository.
-absl::Status CheckRepository(const Site& site, const std::string& id);
-absl::Status RememberRepository(const Site& site, const std::string& id);
+absl::Status CheckRepository(const TransferContext& context, const std::string& id);
+absl::Status RememberRepository(const TransferContext& context, const std::string& id);
 
 }  // namespace stele::fleet

@@ -38,11 +38,11 @@ bool HasTicket(const Agent& agent, const std::string& key) {
 
 class Operation {
  public:
-  Operation(const Site& site, const std::string& secret, const Transfer& transfer,
+  Operation(const TransferContext& context, const std::string& secret, const Transfer& transfer,
             const std::function<bool(const std::string&)>& write)
-      : site_(site),
+      : context_(context),
         secret_(secret),
-        key_(TransferKey(site.host, Sha256Hex(secret))),
+        key_(TransferKey(context.host, Sha256Hex(secret))),
         transfer_(transfer),
         volumes_(transfer.volumes),
         write_(write) {}
@@ -62,7 +62,7 @@ class Operation {
  private:
   absl::Status Perform() {
     using Action = Transfer::Action;
-    const Restic restic(site_, progress_);
+    const Restic restic(context_, progress_);
     switch (transfer_.action) {
       case Action::kSend:
         return WithoutOtherWriters([this] { return Send(); });
@@ -94,15 +94,16 @@ class Operation {
   absl::Status ListBackups(const Restic& restic) {
     const absl::StatusOr<std::string> id = restic.Id();
     if (!id.ok()) return id.status();
-    if (absl::Status known = CheckRepository(site_, *id); !known.ok()) return known;
+    if (absl::Status known = CheckRepository(context_, *id); !known.ok()) return known;
     const absl::StatusOr<std::string> listed = restic.List();
     return listed.ok() ? Emit(FrameKind::kOutput, *listed) : listed.status();
   }
 
   absl::Status WithoutOtherWriters(const std::function<absl::Status()>& work) const {
-    absl::Status status = CheckNoOtherWriter(site_.docker.api(), site_.host, volumes_);
+    absl::Status status = CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_);
     if (status.ok()) status = work();
-    return status.ok() ? CheckNoOtherWriter(site_.docker.api(), site_.host, volumes_) : status;
+    return status.ok() ? CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_)
+                       : status;
   }
 
   absl::Status Emit(FrameKind kind, std::string_view data) {
@@ -119,7 +120,7 @@ class Operation {
     reported_step_ = step;
     report_at_ = client::BootTime() + absl::Milliseconds(200);
     bool is_wanted = false;
-    site_.WithAgent([&](Agent& agent) { is_wanted = HasTicket(agent, key_); });
+    context_.WithAgent([&](Agent& agent) { is_wanted = HasTicket(agent, key_); });
     if (!is_wanted) return absl::CancelledError("the command's lease has ended");
     return Emit(FrameKind::kProgress, absl::StrCat(done, " ", total, " ", step));
   }
@@ -133,7 +134,7 @@ class Operation {
 
   absl::Status MakeStages() {
     for (const std::string& name : volumes_) {
-      const auto stage = site_.docker.volumes().Stage(name, ContentId(key_, name));
+      const auto stage = context_.docker.volumes().Stage(name, ContentId(key_, name));
       if (!stage.ok()) return stage.status();
       stages_.push_back(*stage);
     }
@@ -141,7 +142,7 @@ class Operation {
   }
 
   void WarnOfKeptFiles(const std::string& volume, const fs::path& copy) {
-    const absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(volume);
+    const absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(volume);
     if (!place.ok()) return;
     for (const std::string& warning : KeptFileWarnings(*place, copy)) {
       progress_("warning: " + warning, 0, 0).IgnoreError();
@@ -150,10 +151,10 @@ class Operation {
 
   absl::Status Staged(const std::function<absl::Status()>& fill) {
     for (const std::string& name : volumes_) {
-      absl::Status plain = site_.docker.volumes().PlaceOf(name).status();
+      absl::Status plain = context_.docker.volumes().PlaceOf(name).status();
       if (!plain.ok() && !absl::IsNotFound(plain)) return plain;
     }
-    absl::Status status = CheckNoOtherWriter(site_.docker.api(), site_.host, volumes_);
+    absl::Status status = CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_);
     if (status.ok()) status = MakeStages();
     if (status.ok()) status = fill();
     for (size_t i = 0; i < stages_.size() && status.ok(); ++i) {
@@ -171,7 +172,7 @@ class Operation {
   absl::Status CopyWhileInUse(const std::function<absl::Status(size_t, const TreeMessage&)>& emit) {
     Begin("copying", 0);
     for (const std::string& name : volumes_) {
-      const absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(name);
+      const absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(name);
       if (!place.ok()) return place.status();
       total_ += DiskUsageOf(*place);
       StringMap tops = {{"data", *place}};
@@ -194,7 +195,7 @@ class Operation {
   }
 
   absl::Status Send() {
-    absl::Status status = site_.CheckCurrent(volumes_);
+    absl::Status status = context_.CheckCurrent(volumes_);
     if (!status.ok()) return status;
     status = CopyWhileInUse([this](size_t volume, const TreeMessage& message) {
       return Emit(FrameKind::kOutput, static_cast<char>(volume) + Encode(message));
@@ -204,20 +205,20 @@ class Operation {
       return HasTicket(agent, key_) && agent.FollowedView()->transfers.at(key_).holds &&
              agent.HasSurrendered(volumes_);
     };
-    if (status.ok()) status = site_.AwaitAgent(is_held, "stopping the containers", progress_);
+    if (status.ok()) status = context_.AwaitAgent(is_held, "stopping the containers", progress_);
     return status.ok() ? SendPass(/*is_last=*/true) : status;
   }
 
   // A job must neither wait for its image while it is stopped nor be left without one.
   absl::Status PullImages(const FleetState& state) {
-    const auto own = state.hosts.find(site_.host);
+    const auto own = state.hosts.find(context_.host);
     for (const std::string& name : transfer_.jobs) {
       const auto stored = state.jobs.find(name);
       if (stored == state.jobs.end() || !stored->second.job || own == state.hosts.end()) continue;
       JobVersion version = stored->second.job->current;
       absl::Status status = Report("getting the images", 0, 0);
-      status.Update(site_.docker.images()
-                        .Get({.host = site_.host,
+      status.Update(context_.docker.images()
+                        .Get({.host = context_.host,
                               .id = "",
                               .job = name,
                               .container = version.spec.container,
@@ -229,13 +230,13 @@ class Operation {
   }
 
   absl::Status Receive() {
-    const absl::StatusOr<Changes> records = ReadSnapshot(site_.client, kRoot);
+    const absl::StatusOr<Changes> records = ReadSnapshot(context_.client, kRoot);
     if (!records.ok()) return records.status();
     FleetState state;
     state.Apply(*records);
     if (absl::Status pulled = PullImages(state); !pulled.ok()) return pulled;
     const auto sender =
-        AgentClient::For(UrlOfAgent(state, transfer_.from), site_.connection, secret_);
+        AgentClient::For(UrlOfAgent(state, transfer_.from), context_.connection, secret_);
     if (!sender.ok()) return sender.status();
     std::deque<TreeReceiver> receivers;
     for (const fs::path& stage : stages_) receivers.emplace_back(stage);
@@ -255,10 +256,10 @@ class Operation {
 
   // From a copy on this host, so that a slow reader does not keep the containers stopped.
   absl::Status Export() {
-    absl::StatusOr<fs::path> place = site_.docker.volumes().PlaceOf(volumes_[0]);
+    absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(volumes_[0]);
     if (!place.ok()) return place.status();
     bool has_writers = false;
-    site_.WithAgent([&](Agent& agent) { has_writers = agent.HasWriters(volumes_); });
+    context_.WithAgent([&](Agent& agent) { has_writers = agent.HasWriters(volumes_); });
     const auto pack = [&] {
       Begin("exporting", DiskUsageOf(*place));
       return PackTar(*place, transfer_.live, output_);
@@ -268,7 +269,7 @@ class Operation {
       // A container that starts meanwhile is not held up, but makes the export fail.
       Begin("exporting", DiskUsageOf(*place));
       return PackTar(*place, /*may_change=*/false, [&](std::string_view bytes) {
-        site_.WithAgent([&](Agent& agent) { has_writers = agent.HasWriters(volumes_); });
+        context_.WithAgent([&](Agent& agent) { has_writers = agent.HasWriters(volumes_); });
         return has_writers ? absl::AbortedError("a container has started; try again")
                            : output_(bytes);
       });
@@ -280,7 +281,7 @@ class Operation {
         CopyWhileInUse([&](size_t, const TreeMessage& message) { return receiver.Take(message); });
     if (status.ok()) {
       status =
-          site_.WhilePaused(volumes_, progress_, [this] { return SendPass(/*is_last=*/true); });
+          context_.WhilePaused(volumes_, progress_, [this] { return SendPass(/*is_last=*/true); });
     }
     if (absl::IsResourceExhausted(status)) {
       return absl::ResourceExhaustedError(absl::StrCat(status.message(), "; stop the job first"));
@@ -307,15 +308,15 @@ class Operation {
   absl::Status BackUp() {
     std::vector<Volume> records;
     for (const std::string& name : volumes_) {
-      absl::Status read = site_.EditRecord(name, [&](Volume& each) { records.push_back(each); });
+      absl::Status read = context_.EditRecord(name, [&](Volume& each) { records.push_back(each); });
       if (!read.ok()) return read;
     }
     if (records.size() != volumes_.size()) return absl::AbortedError("the volume has just changed");
-    const auto number = BackUpVolumes(site_, records, /*is_by_command=*/true, progress_);
+    const auto number = BackUpVolumes(context_, records, /*is_by_command=*/true, progress_);
     return number.ok() ? Emit(FrameKind::kOutput, absl::StrCat(*number)) : number.status();
   }
 
-  const Site& site_;
+  const TransferContext& context_;
   const std::string& secret_;
   const std::string key_;
   const Transfer& transfer_;
@@ -349,16 +350,16 @@ bool IsWellFormed(const Transfer& transfer) {
 
 }  // namespace
 
-absl::StatusOr<Transfer> TransferOf(const Site& site, const std::string& secret) {
-  const std::string key = TransferKey(site.host, Sha256Hex(secret));
-  const absl::StatusOr<Entry> ticket = ReadEntry(site.client, key);
+absl::StatusOr<Transfer> TransferOf(const TransferContext& context, const std::string& secret) {
+  const std::string key = TransferKey(context.host, Sha256Hex(secret));
+  const absl::StatusOr<Entry> ticket = ReadEntry(context.client, key);
   if (!ticket.ok()) return absl::UnavailableError("the agent cannot ask the store for permission");
   absl::StatusOr<Transfer> transfer = DecodeTransfer(ticket->value.value_or(""));
   if (secret.empty() || !transfer.ok() || !IsWellFormed(*transfer)) {
     return absl::PermissionDeniedError("the ticket is not valid");
   }
   const client::TimeLimit limit(absl::Seconds(20));
-  const absl::Status seen = site.AwaitAgent(
+  const absl::Status seen = context.AwaitAgent(
       [&key](Agent& agent) { return HasTicket(agent, key); }, "",
       [&limit](const std::string&, int64_t, int64_t) {
         return limit.IsOver() ? absl::UnavailableError("the agent does not follow the store")
@@ -367,22 +368,23 @@ absl::StatusOr<Transfer> TransferOf(const Site& site, const std::string& secret)
   return seen.ok() ? transfer : seen;
 }
 
-void PerformTransfer(const Site& site, const std::string& secret, const Transfer& transfer,
+void PerformTransfer(const TransferContext& context, const std::string& secret,
+                     const Transfer& transfer,
                      const std::function<bool(const std::string&)>& write) {
-  site.info("transfer: " + Encode(transfer));
-  Operation(site, secret, transfer, write).Run();
+  context.info("transfer: " + Encode(transfer));
+  Operation(context, secret, transfer, write).Run();
 }
 
-absl::Status TakeUpload(const Site& site, const std::string& secret, int64_t offset,
+absl::Status TakeUpload(const TransferContext& context, const std::string& secret, int64_t offset,
                         const std::string& bytes) {
-  const absl::StatusOr<Transfer> transfer = TransferOf(site, secret);
+  const absl::StatusOr<Transfer> transfer = TransferOf(context, secret);
   if (!transfer.ok()) return transfer.status();
   if (transfer->action != Transfer::Action::kImport) {
     return absl::PermissionDeniedError("the ticket is not for an import");
   }
   const std::string& name = transfer->volumes[0];
-  const auto stage =
-      site.docker.volumes().Stage(name, ContentId(TransferKey(site.host, Sha256Hex(secret)), name));
+  const auto stage = context.docker.volumes().Stage(
+      name, ContentId(TransferKey(context.host, Sha256Hex(secret)), name));
   if (!stage.ok()) return stage.status();
   // Only the first piece creates the file, so that a stage which was removed meanwhile is noticed.
   const Descriptor file(open((*stage / kArchiveFile).c_str(),

@@ -11,19 +11,20 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 
 namespace stele::fleet {
 
 // The transfer of the ticket with this secret. PermissionDenied if there is none.
-absl::StatusOr<Transfer> TransferOf(const Site& site, const std::string& secret);
+absl::StatusOr<Transfer> TransferOf(const TransferContext& context, const std::string& secret);
 
 // `write` returns false when the client is gone. The work also ends when the ticket does.
-void PerformTransfer(const Site& site, const std::string& secret, const Transfer& transfer,
+void PerformTransfer(const TransferContext& context, const std::string& secret,
+                     const Transfer& transfer,
                      const std::function<bool(const std::string&)>& write);
 
 // Stores a piece of the archive for a later kImport.
-absl::Status TakeUpload(const Site& site, const std::string& secret, int64_t offset,
+absl::Status TakeUpload(const TransferContext& context, const std::string& secret, int64_t offset,
                         const std::string& bytes);
 
 }  // namespace stele::fleet

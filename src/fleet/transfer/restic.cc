@@ -23,12 +23,12 @@ bool LacksRepository(const absl::Status& status) {
 
 absl::StatusOr<std::string> Restic::Run(const Words& arguments, const OnBytes& on_output,
                                         const std::string& directory, int tolerated_code) const {
-  absl::StatusOr<Words> words = site_.backups.Environment();
+  absl::StatusOr<Words> words = context_.backups.Environment();
   if (!words.ok()) return words.status();
   // If it outlived the agent, it would finish a snapshot of a volume that is in use again.
   words->insert(words->begin(), {"setpriv", "--pdeathsig=KILL", "env", "--chdir=" + directory,
                                  "RESTIC_PROGRESS_FPS=4"});
-  words->insert(words->end(), {"restic", "--cache-dir=" + site_.state_directory + "/restic"});
+  words->insert(words->end(), {"restic", "--cache-dir=" + context_.state_directory + "/restic"});
   const Words program = *words;
   words->insert(words->end(), arguments.begin(), arguments.end());
   absl::StatusOr<std::string> said = StreamProgram(*words, on_output, tolerated_code);
@@ -66,7 +66,7 @@ absl::StatusOr<std::string> Restic::Id() const {
 absl::StatusOr<std::string> Restic::List() const {
   auto output = OutputOf({"snapshots", "--json", "--no-lock"}, "listing the backups");
   return LacksRepository(output.status())
-             ? absl::NotFoundError("there are no backups of volumes at " + site_.backups.url)
+             ? absl::NotFoundError("there are no backups of volumes at " + context_.backups.url)
              : output;
 }
 
@@ -99,7 +99,7 @@ absl::Status Restic::BackUp(const std::filesystem::path& place, const std::strin
   const std::filesystem::path real = std::filesystem::canonical(place, error);
   if (error) return absl::NotFoundError(absl::StrCat(place.string(), ": ", error.message()));
   // With `.`, the snapshot would lack the owner and the mode of the top directory.
-  const auto said = Run({"backup", "--json", "--host=" + site_.host, "--tag=" + TagsOf(snapshot),
+  const auto said = Run({"backup", "--json", "--host=" + context_.host, "--tag=" + TagsOf(snapshot),
                          parent.empty() ? "--force" : "--parent=" + parent, "--", real.filename()},
                         take, real.parent_path(), may_change ? kUnreadableFiles : 0);
   if (!said.ok()) return said.status();

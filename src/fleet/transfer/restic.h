@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/fleet/transfer/backup_catalog.h"
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 #include "src/system/program.h"
 
 namespace stele::fleet {
@@ -15,7 +15,8 @@ inline constexpr char kDumpFile[] = "dump";
 
 class Restic {
  public:
-  Restic(const Site& site, OnProgress progress) : site_(site), progress_(std::move(progress)) {}
+  Restic(const TransferContext& context, OnProgress progress)
+      : context_(context), progress_(std::move(progress)) {}
 
   absl::Status Init() const;
   // Empty if there seems to be no repository.
@@ -35,7 +36,7 @@ class Restic {
                                   const std::string& directory = "/", int tolerated_code = 0) const;
   absl::StatusOr<std::string> OutputOf(const Words& arguments, const std::string& step) const;
 
-  const Site& site_;
+  const TransferContext& context_;
   const OnProgress progress_;
 };
 

@@ -18,7 +18,7 @@ namespace stele::fleet {
 using OnProgress =
     std::function<absl::Status(const std::string& step, int64_t done, int64_t total)>;
 
-struct Site {
+struct TransferContext {
   std::string host;
   std::string state_directory;
   const BackupSettings& backups;

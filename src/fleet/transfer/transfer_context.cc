@@ -1,4 +1,4 @@
-#include "src/fleet/transfer/site.h"
+#include "src/fleet/transfer/transfer_context.h"
 
 #include <functional>
 
@@ -11,7 +11,7 @@
 
 namespace stele::fleet {
 
-void Site::WithAgent(const std::function<void(Agent&)>& task) const {
+void TransferContext::WithAgent(const std::function<void(Agent&)>& task) const {
   absl::Notification done;
   loop.Post([&] {
     task(*agent);
@@ -20,8 +20,9 @@ void Site::WithAgent(const std::function<void(Agent&)>& task) const {
   done.WaitForNotification();
 }
 
-absl::Status Site::AwaitAgent(const std::function<bool(Agent&)>& condition, const std::string& step,
-                              const OnProgress& progress) const {
+absl::Status TransferContext::AwaitAgent(const std::function<bool(Agent&)>& condition,
+                                         const std::string& step,
+                                         const OnProgress& progress) const {
   for (bool holds = false;; absl::SleepFor(absl::Milliseconds(20))) {
     WithAgent([&](Agent& own) { holds = condition(own); });
     if (holds) return absl::OkStatus();
@@ -29,7 +30,7 @@ absl::Status Site::AwaitAgent(const std::function<bool(Agent&)>& condition, cons
   }
 }
 
-absl::Status Site::CheckCurrent(const Words& volumes) const {
+absl::Status TransferContext::CheckCurrent(const Words& volumes) const {
   for (const std::string& volume : volumes) {
     std::string doubt;
     WithAgent([&](Agent& own) { doubt = own.DoubtAbout(volume); });
@@ -38,8 +39,8 @@ absl::Status Site::CheckCurrent(const Words& volumes) const {
   return absl::OkStatus();
 }
 
-absl::Status Site::WhilePaused(const Words& volumes, const OnProgress& progress,
-                               const std::function<absl::Status()>& work) const {
+absl::Status TransferContext::WhilePaused(const Words& volumes, const OnProgress& progress,
+                                          const std::function<absl::Status()>& work) const {
   if (auto alone = CheckNoOtherWriter(docker.api(), host, volumes); !alone.ok()) return alone;
   WithAgent([&](Agent& own) { own.PauseWriters(volumes); });
   absl::Status status = AwaitAgent([&](Agent& own) { return !own.HasWriters(volumes); },
@@ -50,8 +51,8 @@ absl::Status Site::WhilePaused(const Words& volumes, const OnProgress& progress,
   return status;
 }
 
-absl::Status Site::EditRecord(const std::string& volume,
-                              const std::function<void(Volume&)>& edit) const {
+absl::Status TransferContext::EditRecord(const std::string& volume,
+                                         const std::function<void(Volume&)>& edit) const {
   const std::string key = VolumeKey(host, volume);
   while (true) {
     const absl::StatusOr<Entry> entry = ReadEntry(client, key);

@@ -12,10 +12,10 @@
 namespace stele::fleet::network {
 
 // One thread at a time.
-class Surroundings {
+class ExternalAddresses {
  public:
   // `store_endpoints` must be thread-safe.
-  explicit Surroundings(std::function<Words()> store_endpoints)
+  explicit ExternalAddresses(std::function<Words()> store_endpoints)
       : store_endpoints_(std::move(store_endpoints)) {}
 
   // The store's addresses, and those resolvers, hosts and peers of open connections in the fleet's

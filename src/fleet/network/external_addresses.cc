@@ -1,4 +1,4 @@
-#include "src/fleet/network/surroundings.h"
+#include "src/fleet/network/external_addresses.h"
 
 #include <algorithm>
 #include <chrono>
@@ -49,8 +49,8 @@ VitalAddresses ReadContacts(const View& view, const std::optional<Subnet>& own_s
 
 }  // namespace
 
-VitalAddresses Surroundings::Find(const View& view, const HostDevices& devices,
-                                  const std::optional<Subnet>& own_subnet, bool thorough) {
+VitalAddresses ExternalAddresses::Find(const View& view, const HostDevices& devices,
+                                       const std::optional<Subnet>& own_subnet, bool thorough) {
   FollowStore(thorough);
   const Subnet range = view.settings ? view.settings->range : *Subnet::Parse(kDefaultRange);
   std::set<Ipv4> subnets = {range.first};
@@ -68,7 +68,7 @@ VitalAddresses Surroundings::Find(const View& view, const HostDevices& devices,
 }
 
 // A resolver that hangs must not hold up the rules.
-void Surroundings::FollowStore(bool thorough) {
+void ExternalAddresses::FollowStore(bool thorough) {
   const bool starts = thorough && !lookup_.valid();
   if (starts) lookup_ = std::async(std::launch::async, ResolveEndpoints, store_endpoints_());
   const std::chrono::milliseconds timeout(starts ? 300 : 0);
