@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "google/protobuf/struct.pb.h"
 #include "google/protobuf/util/json_util.h"
@@ -138,32 +139,90 @@ Text OutputOf(const S3Options& options, const std::string& command) {
   return absl::UnavailableError("the program did not end within 15 s, or wrote too much");
 }
 
+// `keys` sign the request, unless they are null.
+absl::StatusOr<TemporaryKeys> AskSts(const S3Options& options, const std::string& action,
+                                     const std::map<std::string, std::string>& parameters,
+                                     const S3Credentials* keys) {
+  // The endpoint is never one of the cluster's settings, whose author must not get the token.
+  const std::string region =
+      FirstOf({Environment("AWS_REGION"),
+               options.region.starts_with("cn-") ? "cn-north-1" : kDefaultRegion});
+  SourceRequest request = {
+      .url = FirstOf({Environment("AWS_ENDPOINT_URL_STS"), Environment("AWS_ENDPOINT_URL"),
+                      AwsEndpoint("sts", region)}),
+      .method = "POST",
+      .form = absl::StrCat("Action=", action, "&Version=2011-06-15"),
+      .is_local = false};
+  for (const auto& [name, value] : parameters) {
+    if (!value.empty()) absl::StrAppend(&request.form, "&", name, "=", UriEncoded(value, false));
+  }
+  if (keys != nullptr) {
+    std::vector<std::string> url = absl::StrSplit(request.url, absl::MaxSplits('/', 3));
+    url.resize(4);
+    request.headers =
+        SignedHeaders({"POST", "/" + url[3], "", {{"host", url[2]}}, request.form, "sts"}, *keys,
+                      region, absl::Now());
+  }
+  const Text xml = AskSource(options, request);
+  if (!xml.ok()) return xml.status();
+  const auto field = [&](const char* name) {
+    return XmlText(*xml,
+                   absl::StrCat("/", action, "Response/", action, "Result/Credentials/", name));
+  };
+  return TemporaryKeys{{field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")},
+                       field("Expiration")};
+}
+
 absl::StatusOr<TemporaryKeys> AssumeRole(const S3Options& options, const std::string& role,
                                          const std::string& token_file) {
   const Text token = ReadToken(token_file);
   if (!token.ok()) return token.status();
-  // The endpoint is never one of the cluster's settings, whose author must not get the token.
-  const Text xml = AskSource(
-      options,
-      {.url = FirstOf(
-           {Environment("AWS_ENDPOINT_URL_STS"), Environment("AWS_ENDPOINT_URL"),
-            absl::StrCat("https://sts.", FirstOf({Environment("AWS_REGION"), kDefaultRegion}),
-                         ".amazonaws.com/")}),
-       .method = "POST",
-       .form = absl::StrCat(
-           "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=", UriEncoded(role, false),
-           "&RoleSessionName=",
-           UriEncoded(FirstOf({Environment("AWS_ROLE_SESSION_NAME"), "stele"}), false),
-           "&WebIdentityToken=", UriEncoded(*token, false)),
-       .is_local = false});
-  if (!xml.ok()) return xml.status();
-  const auto field = [&xml](const std::string& name) {
-    return XmlText(
-        *xml,
-        "/AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials/" + name);
-  };
-  return TemporaryKeys{{field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")},
-                       field("Expiration")};
+  return AskSts(options, "AssumeRoleWithWebIdentity",
+                {{"RoleArn", role},
+                 {"RoleSessionName", FirstOf({Environment("AWS_ROLE_SESSION_NAME"), "stele"})},
+                 {"WebIdentityToken", *token}},
+                nullptr);
+}
+
+bool NeedsAwsCli(const S3Profile& profile) {
+  return profile.contains("sso_session") || profile.contains("sso_start_url") ||
+         profile.contains("login_session") ||
+         (profile.contains("role_arn") &&
+          (profile.contains("mfa_serial") || profile.contains("credential_source")));
+}
+
+// Follows `source_profile` to one that has keys or a program.
+absl::StatusOr<TemporaryKeys> KeysOfProfile(const S3Options& options, S3Profile profile,
+                                            int depth) {
+  constexpr int kDepthMax = 5;
+  if (const auto keys = KeysIn(profile); keys.ok() && depth > 0) return TemporaryKeys{*keys, ""};
+  if (depth > 0 && profile.contains("credential_process")) {
+    return KeysOfJson(OutputOf(options, profile["credential_process"]));
+  }
+  if (NeedsAwsCli(profile)) {
+    return absl::FailedPreconditionError(
+        "SSO, MFA and credential_source are not supported; use a second profile with "
+        "`credential_process = aws configure export-credentials --profile NAME`");
+  }
+  if (profile.contains("web_identity_token_file")) {
+    return AssumeRole(options, profile["role_arn"], profile["web_identity_token_file"]);
+  }
+  if (depth == kDepthMax || !profile.contains("source_profile")) {
+    return absl::FailedPreconditionError("its source_profile leads to no keys");
+  }
+  const auto source =
+      KeysOfProfile(options, ReadS3Profile("", profile["source_profile"]), depth + 1);
+  const auto keys = source.ok() ? CheckS3Credentials(source->keys) : source.status();
+  if (!keys.ok()) return keys.status();
+  return AskSts(options, "AssumeRole",
+                {{"RoleArn", profile["role_arn"]},
+                 {"RoleSessionName", FirstOf({profile["role_session_name"], "stele"})},
+                 {"ExternalId", profile["external_id"]}},
+                &*keys);
+}
+
+bool AssumesRole(const S3Profile& profile) {
+  return profile.contains("role_arn") && profile.contains("source_profile");
 }
 
 Text AskContainer(const S3Options& options, const std::string& url) {
@@ -217,6 +276,10 @@ std::optional<TemporarySource> FindSource(const S3Options& options) {
                            }};
   }
   if (is_named) return std::nullopt;
+  if (AssumesRole(profile)) {
+    return TemporarySource{"the profile's role",
+                           [&options] { return KeysOfProfile(options, ReadS3Profile(""), 0); }};
+  }
   const std::string file =
       FirstOf({Environment("AWS_WEB_IDENTITY_TOKEN_FILE"), profile["web_identity_token_file"]});
   if (!file.empty()) {
@@ -227,6 +290,10 @@ std::optional<TemporarySource> FindSource(const S3Options& options) {
   const std::string path = Environment("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
   const std::string url = path.starts_with('/') ? "http://169.254.170.2" + path
                                                 : Environment("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  if (url.empty() && NeedsAwsCli(profile)) {
+    return TemporarySource{"the profile",
+                           [&options] { return KeysOfProfile(options, ReadS3Profile(""), 0); }};
+  }
   if (url.empty()) return std::nullopt;
   return TemporarySource{"the container's endpoint",
                          [&options, url] { return KeysOfJson(AskContainer(options, url)); }};
@@ -236,7 +303,18 @@ std::optional<TemporarySource> FindSource(const S3Options& options) {
 
 absl::StatusOr<S3Credentials> CredentialSource::Get() {
   absl::StatusOr<S3Credentials> keys = ReadS3Credentials(options_.credentials_file);
-  if (keys.ok() && !options_.uses_instance_role) return keys;
+  if (!options_.uses_instance_role) {
+    const S3Profile profile = ReadS3Profile(options_.credentials_file);
+    const bool is_named = !options_.credentials_file.empty();
+    const bool is_given = is_named ? !profile.contains("credential_process")
+                                   : !Environment("AWS_ACCESS_KEY_ID").empty();
+    if (keys.ok() && is_given) return keys;
+    if (auto own = KeysIn(profile);
+        own.ok() && (is_named || !AssumesRole(profile) || NeedsAwsCli(profile)))
+      return own;
+  }
+  // `keys` may still be those of a file's only profile, which count only if there is no other
+  // source.
   const std::lock_guard lock(mutex_);
   const absl::Time now = server::MonotonicNow();
   if (temporary_ && now < renew_at_) return *temporary_;

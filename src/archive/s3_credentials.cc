@@ -45,11 +45,6 @@ Profiles ParseProfiles(const std::string& text) {
   return profiles;
 }
 
-absl::StatusOr<S3Credentials> KeysIn(S3Profile profile) {
-  return CheckS3Credentials({profile["aws_access_key_id"], profile["aws_secret_access_key"],
-                             profile["aws_session_token"]});
-}
-
 std::string AwsFile(const char* variable, const char* name) {
   const std::string path = Environment(variable);
   return path.empty() ? absl::StrCat(Environment("HOME"), "/.aws/", name) : path;
@@ -74,8 +69,21 @@ absl::StatusOr<S3Credentials> CheckS3Credentials(S3Credentials found) {
   return found;
 }
 
+absl::StatusOr<S3Credentials> KeysIn(S3Profile profile) {
+  return CheckS3Credentials({profile["aws_access_key_id"], profile["aws_secret_access_key"],
+                             profile["aws_session_token"]});
+}
+
+std::string AwsEndpoint(const std::string& service, const std::string& region) {
+  return absl::StrCat("https://", service, ".", region, ".amazonaws.com",
+                      region.starts_with("cn-") ? ".cn" : "");
+}
+
 S3Profile ReadS3Profile(const std::string& path) {
-  const std::string name = Environment("AWS_PROFILE");
+  return ReadS3Profile(path, Environment("AWS_PROFILE"));
+}
+
+S3Profile ReadS3Profile(const std::string& path, const std::string& name) {
   const auto read = [&](const std::string& file) {
     Profiles profiles = ParseProfiles(text::ReadTextFile(file).value_or(""));
     if (profiles.size() == 1 && name.empty() && !path.empty()) return profiles.begin()->second;

@@ -30,6 +30,11 @@ absl::StatusOr<S3Credentials> CheckS3Credentials(S3Credentials found);
 // that is empty, from the credentials file and the configuration file of the AWS tools.
 using S3Profile = std::map<std::string, std::string>;
 S3Profile ReadS3Profile(const std::string& path);
+S3Profile ReadS3Profile(const std::string& path, const std::string& name);
+absl::StatusOr<S3Credentials> KeysIn(S3Profile profile);
+
+// The URL of one of AWS's services, such as `s3`.
+std::string AwsEndpoint(const std::string& service, const std::string& region);
 
 // The value of an environment variable, or "".
 std::string Environment(const char* name);

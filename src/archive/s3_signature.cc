@@ -42,9 +42,10 @@ std::vector<std::string> SignedHeaders(RequestToSign request, const S3Credential
     lines.push_back(absl::StrCat(name, ": ", value));
   }
   absl::StrAppend(&canonical, "\n", names, "\n", body_hash);
-  const std::string scope = absl::StrCat(day, "/", region, "/s3/aws4_request");
+  const std::string scope = absl::StrCat(day, "/", region, "/", request.service, "/aws4_request");
   const std::string key =
-      HmacOf(HmacOf(HmacOf(HmacOf("AWS4" + keys.secret_key, day), region), "s3"), "aws4_request");
+      HmacOf(HmacOf(HmacOf(HmacOf("AWS4" + keys.secret_key, day), region), request.service),
+             "aws4_request");
   const std::string signature =
       HmacOf(key, absl::StrCat("AWS4-HMAC-SHA256\n", time, "\n", scope, "\n",
                                absl::BytesToHexString(Sha256Of(canonical))));

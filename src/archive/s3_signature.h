@@ -19,6 +19,7 @@ struct RequestToSign {
   std::string query;                           // encoded and sorted by name
   std::map<std::string, std::string> headers;  // with `host`; names are in lower case
   std::string_view body = {};
+  std::string service = "s3";
 };
 
 // All header lines of the request, with those of the signature.

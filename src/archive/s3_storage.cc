@@ -145,9 +145,8 @@ class S3Storage final : public ObjectStorage {
   // The URL and the headers.
   curl::Request Address(const S3Request& request, const S3Credentials& keys) const {
     const std::string region = uses_default_region_ ? kDefaultRegion : options_.region;
-    const std::string endpoint = options_.endpoint.empty()
-                                     ? absl::StrCat("https://s3.", region, ".amazonaws.com")
-                                     : options_.endpoint;
+    const std::string endpoint =
+        options_.endpoint.empty() ? AwsEndpoint("s3", region) : options_.endpoint;
     const std::string scheme = endpoint.substr(0, endpoint.find("://") + 3);
     // A bucket with a dot does not match AWS's wildcard certificate.
     const bool is_in_host =

@@ -6,6 +6,7 @@ usage: proof_test.py --server STELED [TEST...]
 import http.server
 import json
 import os
+import re
 import sys
 import threading
 import unittest
@@ -119,7 +120,9 @@ class IssuerHandler(http.server.BaseHTTPRequestHandler):
     def answer(self):
         form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"] or 0)))
         self.server.paths.append(self.path)
-        if form.get(b"WebIdentityToken") == [b"a+token"] and form[b"RoleArn"] == [b"arn:role"]:
+        is_known = form.get(b"WebIdentityToken") == [b"a+token"] or re.search(
+            "Credential=SOURCE/.*/sts/", self.headers["Authorization"] or "")
+        if is_known and form[b"RoleArn"] == [b"arn:role"]:
             fields = {**KEYS, "SessionToken": self.server.session}
             text = "".join(f"<{name}>{value}</{name}>" for name, value in fields.items())
             action = form[b"Action"][0].decode()
@@ -196,6 +199,24 @@ class CredentialsTest(ArchiveCase):
         self.assert_fails(self.try_enable(self.start()), "certificate")
         for name in "SSL_CERT_FILE", "AWS_CA_BUNDLE":
             self.enable(self.start(**{name: str(authority.certificate)}))
+
+    def test_the_default_profile_comes_before_the_only_one_with_keys(self) -> None:
+        keys = f"aws_access_key_id = {ACCESS_KEY}\naws_secret_access_key = {SECRET_KEY}\n"
+        self.issuer.session = "one"
+        (self.root / "keys.json").write_text(json.dumps({**KEYS, "SessionToken": "one"}))
+        (self.root / ".aws").mkdir()
+        (self.root / ".aws/credentials").write_text(
+            "[other]\naws_access_key_id = SOURCE\naws_secret_access_key = s\n")
+        config = self.root / ".aws/config"
+        config.write_text("[default]\nsso_session = company\n")
+        member = self.start()
+        self.assert_fails(self.try_enable(member), "SSO")
+        for text in (f"credential_process = cat {self.root}/keys.json",
+                     keys + "aws_session_token = one",
+                     "role_arn = arn:role\nsource_profile = other"):
+            config.write_text(f"[default]\n{text}\n")
+            self.enable(member)
+        self.assertIn("/", self.issuer.paths)
 
     def test_web_identity(self):
         self.check_uploads(self.start(AWS_WEB_IDENTITY_TOKEN_FILE=f"{self.root}/token",
