@@ -6,7 +6,8 @@ everything on it, as a power failure would. Needs root.
 
 `Lab(programs, engine="docker")` runs Debian's Docker in place of podman, after `tools/unpack_engine
 docker`. `Host.cli` runs the command line of either engine, and `Host.import_image` loads an image.
-With `newest=True`, the engine is that of `tools/unpack_newest_engines`.
+With `newest=True`, the programs are those of `tools/unpack_newest_engines`, and Docker keeps its
+images in containerd, as new installations do.
 """
 
 import contextlib
@@ -267,7 +268,8 @@ class Host:
         path.write_text(json.dumps({
             "hosts": [f"unix://{self.socket}"], "containerd": CONTAINERD_SOCKET,
             "data-root": f"{self.directory}/images", "live-restore": True,
-            **({} if self.lab.newest else {"deprecated-key-path": f"{self.directory}/key.json"}),
+            **({"features": {"containerd-snapshotter": True}} if self.lab.newest
+               else {"deprecated-key-path": f"{self.directory}/key.json"}),
             "cgroup-parent": f"/{self.lab.directory.name}",
             "exec-opts": ["native.cgroupdriver=cgroupfs"],
             "init-path": str(DOCKER_ROOT / "usr/bin/tini-static"),

@@ -1,6 +1,6 @@
 """./dev up --fleet: a store and three hosts with real containers, until Ctrl-C.
 
-usage: fleet_up.py PROGRAM_DIRECTORY PORT [--once]
+usage: fleet_up.py PROGRAM_DIRECTORY PORT [--once] [--docker] [--newest]
 """
 
 import os
@@ -31,13 +31,13 @@ def start_store(lab: Lab, port: int) -> "subprocess.Popen[bytes]":
             stdout=log, stderr=log, start_new_session=True, preexec_fn=die_with_parent)
 
 
-def prepare_tour(lab: Lab) -> None:
+def prepare_tour(lab: Lab, site_address: str) -> None:
     """A builder and a CA for the user, who need not be root."""
     workshop = Workshop(lab)
     archive = lab.directory / "base.tar"
     example_images.write_archive(archive, [example_images.SHOP_BASE])
     workshop.cli("load", "--input", str(archive))
-    workshop.start_ca(lab.hosts[0].address)
+    workshop.start_ca(site_address)
     (workshop.shared / "env").write_text(
         f"export STELE_BUILDER={workshop.builder} CA_URL={workshop.acme_url}\n")
     for path in workshop.shared, *workshop.shared.iterdir():
@@ -63,7 +63,7 @@ def serve(lab: Lab, port: int, once: bool) -> None:
         run([*stele, "run", "web", f"--image={IMAGE}", "--count=3", "--port=8000"])
         print(run([*stele, "ps"]), end="")
         return
-    prepare_tour(lab)
+    prepare_tour(lab, lab.hosts[0].address)
     print(f"""
 The fleet is up at 127.0.0.1:{port} (logs in {lab.directory}). Try, in another terminal:
 
@@ -80,7 +80,8 @@ Ctrl-C stops everything, and deletes the store and the containers.""", flush=Tru
 def main() -> int:
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    lab = Lab(pathlib.Path(sys.argv[1]).resolve())
+    lab = Lab(pathlib.Path(sys.argv[1]).resolve(), "docker" if "--docker" in sys.argv else "podman",
+              "--newest" in sys.argv)
     store = start_store(lab, int(sys.argv[2]))
     try:
         lab.start()

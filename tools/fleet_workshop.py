@@ -28,6 +28,10 @@ class Workshop(Host):
         option = "--host" if lab.engine == "docker" else "--url"
         words = ["env", f"LD_LIBRARY_PATH={self.environment['LD_LIBRARY_PATH']}",
                  str(lab.engine_root / "usr/bin" / lab.engine), f"{option}=unix://{self.socket}"]
+        if lab.newest and lab.engine == "docker":
+            plugins = {"cliPluginsExtraDirs": [str(lab.engine_root / "usr/lib/docker")]}
+            (self.shared / "config.json").write_text(json.dumps(plugins))
+            words[1:1] = [f"DOCKER_CONFIG={self.shared}", "DOCKER_BUILDKIT=1"]
         self.builder.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n')
         self.builder.chmod(0o755)
         lab.adopt(self, self.shared)

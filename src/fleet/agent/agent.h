@@ -41,6 +41,8 @@ class Agent {
   }
   void SetNetworkReport(const NetworkReport& report) { presence_.set_network_report(report); }
   void SetImages(const Words& ids) { presence_.set_images(ids); }
+  void SetUntested(const Words& programs) { presence_.set_untested(programs); }
+  void SetImageProblem(const std::string& problem) { presence_.set_image_problem(problem); }
 
   // Whether the host is registered and in contact with the store, and its engine answers.
   bool IsHealthy() const;

@@ -37,13 +37,16 @@ void InstanceRunner::Step(Tick& tick, instance::Facts facts) {
   if (std::exchange(is_interruption_noted_, is_interrupted) != is_interrupted) {
     machine_.SetInterrupted(id_, is_interrupted);
   }
-  Perform(decision.action, decision.grace);
+  Perform(decision.action, decision.grace, decision.port);
 }
 
 std::optional<InstanceStatus> InstanceRunner::status() const {
   const bool is_adopted =
       life_.starts == 0 && life_.health && life_.status.state == InstanceStatus::State::kStarting;
-  if (is_adopted && life_.health->verdict() == Health::Verdict::kUnknown) return std::nullopt;
+  if (is_adopted &&
+      (life_.health->verdict() == Health::Verdict::kUnknown || life_.ports.HasUntried())) {
+    return std::nullopt;
+  }
   return life_.status;
 }
 
@@ -59,13 +62,15 @@ void InstanceRunner::RemoveDeadline() {
   deadline_ = -kNever;
 }
 
-void InstanceRunner::Perform(instance::Action action, absl::Duration grace) {
+void InstanceRunner::Perform(instance::Action action, absl::Duration grace, int64_t port) {
   const auto self = shared_from_this();
   switch (action) {
     case instance::Action::kNone:
       return;
     case instance::Action::kCheck:
       return Check();
+    case instance::Action::kTryPort:
+      return TryPort(port);
     case instance::Action::kPull:
       return engine_.Pull(*assignment_, [this, self](absl::StatusOr<Image> image) {
         Become(instance::AfterPull(life_, assigned(), std::move(image), machine_.Now().uptime));
@@ -99,6 +104,18 @@ void InstanceRunner::Check() {
                   if (run != life_.starts || !life_.health) return;
                   life_.health->EndCheck(result, machine_.Now().uptime);
                 });
+}
+
+void InstanceRunner::TryPort(int64_t port) {
+  ContainerSpec spec = assignment_->container;
+  spec.health = {};
+  std::erase_if(spec.ports, [port](const Port& each) { return each.container != port; });
+  spec.ports.push_back({port});
+  engine_.Check(
+      spec, *life_.container,
+      [this, self = shared_from_this(), run = life_.starts, port](const absl::Status& result) {
+        if (run == life_.starts) life_.ports.End(port, result, machine_.Now().uptime);
+      });
 }
 
 void InstanceRunner::Become(instance::Life&& life) {

@@ -47,8 +47,9 @@ class InstanceRunner : public std::enable_shared_from_this<InstanceRunner> {
   // Returns why it could not.
   std::string ExtendDeadline(Uptime permit);
   void RemoveDeadline();
-  void Perform(instance::Action action, absl::Duration grace);
+  void Perform(instance::Action action, absl::Duration grace, int64_t port);
   void Check();
+  void TryPort(int64_t port);
   void Become(instance::Life&& life);
 
   Engine& engine_;

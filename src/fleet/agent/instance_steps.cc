@@ -9,6 +9,7 @@
 #include "src/fleet/agent/health_rules.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/visitor_ports.h"
 
 namespace stele::fleet::instance {
 namespace {
@@ -96,13 +97,15 @@ class Decider {
       : life_(life), facts_(facts), assignment_(facts.assignment), tick_(tick) {}
 
   Decision Run() && {
+    life_.status.open_ports.clear();
+    life_.status.closed_ports.clear();
     const Action action = Choose();
     const bool shows_ports =
         life_.IsRunning() && life_.knowledge != Knowledge::kUnknown && assignment_ != nullptr;
     life_.status.ports.clear();
     if (shows_ports) life_.status.ports = PublishedPorts(assignment_->container, *life_.container);
     if (action >= Action::kStop || action == Action::kRun) life_.call = action;
-    return {std::move(life_), action, grace_};
+    return {std::move(life_), action, grace_, port_};
   }
 
  private:
@@ -179,6 +182,8 @@ class Decider {
     status.has_run = true;
     status.cannot_start = false;
     if (!life_.health) {
+      life_.ports = {};
+      life_.reachable_since = kNever;
       life_.health.emplace(HealthRulesOf(CheckedSpec(assignment_->container, *life_.container)),
                            tick_.uptime,
                            !assignment_->container.disposable && !LabelsFor(*assignment_).empty());
@@ -190,12 +195,7 @@ class Decider {
         Show(life_, State::kStarting, MessageOr(life_, health.message()));
         break;
       case Health::Verdict::kReady:
-        life_.was_served = true;
-        if (status.failures > 0 && tick_.Reached(health.ready_since() + kRecovery)) {
-          status.failures = 0;
-        }
-        Show(life_, State::kReady, MessageOr(life_, ""));
-        status.stable = tick_.Reached(health.ready_since() + assignment_->monitor);
+        JudgePorts();
         break;
       case Health::Verdict::kClosed:
         status.failures = std::max<int64_t>(status.failures, 1);
@@ -208,9 +208,39 @@ class Decider {
         grace_ = assignment_->container.stop_grace.value_or(kDefaultGrace);
         if (tick_.Reached(life_.retry_at)) return Action::kStop;
     }
-    if (!tick_.Reached(health.check_at())) return Action::kNone;
-    health.BeginCheck();
-    return Action::kCheck;
+    if (tick_.Reached(health.check_at())) {
+      health.BeginCheck();
+      return Action::kCheck;
+    }
+    port_ = life_.ports.Begin(tick_);
+    return port_ == 0 ? Action::kNone : Action::kTryPort;
+  }
+
+  // For an instance that passes its health check. A port that closes later is only reported.
+  void JudgePorts() {
+    InstanceStatus& status = life_.status;
+    const bool is_serving = life_.reachable_since != kNever;
+    const HealthCheck check = life_.container->health.value_or(assignment_->container.health);
+    life_.ports.Update(*assignment_, !check.command.empty(), is_serving, tick_.uptime, status);
+    if (const auto closed = is_serving ? std::nullopt : AwaitedPort(*assignment_, status)) {
+      if (!closed->is_overdue) {
+        return Show(life_, State::kStarting,
+                    MessageOr(life_, life_.ports.HasUntried() ? "" : closed->text));
+      }
+      status.failures = std::max<int64_t>(status.failures, 1);
+      Show(life_, State::kUnhealthy, closed->text);
+      status.needs_operator = true;
+      return;
+    }
+    const bool has_waited = !assignment_->routes.empty() || assignment_->required_port != 0;
+    if (!is_serving) {
+      life_.reachable_since = has_waited ? tick_.uptime : life_.health->ready_since();
+    }
+    const Uptime since = std::max(life_.health->ready_since(), life_.reachable_since);
+    life_.was_served = true;
+    if (status.failures > 0 && tick_.Reached(since + kRecovery)) status.failures = 0;
+    Show(life_, State::kReady, MessageOr(life_, ""));
+    status.stable = tick_.Reached(since + assignment_->monitor);
   }
 
   void JudgeExit() {
@@ -317,6 +347,7 @@ class Decider {
   const Assignment* const assignment_;
   Tick& tick_;
   absl::Duration grace_ = absl::ZeroDuration();
+  int64_t port_ = 0;
 };
 
 }  // namespace

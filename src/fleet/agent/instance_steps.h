@@ -20,12 +20,13 @@
 #include "src/checks/health.h"
 #include "src/fleet/agent/engine.h"
 #include "src/fleet/agent/machine.h"
+#include "src/fleet/agent/port_checks.h"
 
 namespace stele::fleet::instance {
 
 enum class Phase { kLaunching, kRunning, kFinished, kUnlisting, kDraining, kRetired };
 
-enum class Action { kNone, kPull, kRun, kCheck, kStop, kRemove };
+enum class Action { kNone, kPull, kRun, kCheck, kTryPort, kStop, kRemove };
 
 // How well `container` is known.
 enum class Knowledge {
@@ -48,9 +49,11 @@ struct Life {
   bool was_served = false;       // clients may know its address
   std::string kill_reason = {};  // why the agent itself stopped the container
   Uptime retry_at = absl::ZeroDuration();
-  Uptime phase_since = kNever;  // for kUnlisting and kDraining
-  Words warnings = {};          // for the caller to log and clear
-  bool is_interrupted = false;  // by a barrier, so its exit says nothing about the program
+  Uptime phase_since = kNever;      // for kUnlisting and kDraining
+  Words warnings = {};              // for the caller to log and clear
+  bool is_interrupted = false;      // by a barrier, so its exit says nothing about the program
+  PortChecks ports = {};            // of the present run
+  Uptime reachable_since = kNever;  // when that run first had its ports open
 
   bool IsRunning() const { return container && container->state == Container::State::kRunning; }
 };
@@ -78,6 +81,7 @@ struct Decision {
   Life life;
   Action action = Action::kNone;
   absl::Duration grace = absl::ZeroDuration();  // for kStop and kRemove
+  int64_t port = 0;                             // for kTryPort
 };
 
 Decision Decide(Life life, const Facts& facts, Tick& tick);

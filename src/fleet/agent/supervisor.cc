@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/databases.h"
 
 namespace stele::fleet {
 namespace {
@@ -146,6 +147,13 @@ std::optional<instance::Barrier> Supervisor::OtherWriterOf(const Assignment& ass
   for (const auto& [id, runner] : runners_) {
     if (!runner->assignment() || runner->occupant() == nullptr) continue;
     const Assignment& other = *runner->assignment();
+    if (const Mount* data =
+            CommonDatabase(assignment.job, assignment.container, other.job, other.container)) {
+      return instance::Barrier{absl::StrCat("waiting until ", other.id,
+                                            " stops, because two database servers would damage ",
+                                            data->source, "; give each its own volume or host"),
+                               !other.stop};
+    }
     const std::string volume = ContestedVolume(assignment, other);
     if (volume.empty()) continue;
     return instance::Barrier{absl::StrCat("waiting until ", other.job, " stops writing to ", volume,

@@ -59,6 +59,18 @@ void AddBuildSecrets(const Setting& setting, const Project& project, ImageBuild&
   }
 }
 
+void ReadFurtherContexts(const Setting& setting, ImageBuild& build) {
+  constexpr std::string_view kService = "service:";
+  for (const auto& [name, context] : setting.Pairs()) {
+    if (context && context->starts_with(kService)) {
+      build.service_contexts[name] = context->substr(kService.size());
+    } else {
+      build.flags.push_back(
+          absl::StrCat("--build-context=", name, "=", ContextAt(setting, context.value_or(""))));
+    }
+  }
+}
+
 void ReadBuildFlags(Section& keys, Words& flags) {
   AddPairs("--build-arg", keys["args"], flags);
   AddPairs("--label", keys["labels"], flags);
@@ -66,10 +78,6 @@ void ReadBuildFlags(Section& keys, Words& flags) {
   AddEach("--network", keys["network"], flags);
   AddEach("--ssh", keys["ssh"], flags);
   AddEach("--shm-size", keys["shm_size"], flags);
-  for (const auto& [name, context] : keys["additional_contexts"].Pairs()) {
-    flags.push_back(absl::StrCat("--build-context=", name, "=",
-                                 ContextAt(keys["additional_contexts"], context.value_or(""))));
-  }
   for (const auto& [key, flag] : StringMap{{"no_cache", "--no-cache"}, {"pull", "--pull"}}) {
     bool is_on = false;
     keys[key].Read(is_on);
@@ -99,6 +107,7 @@ ImageBuild ReadBuild(const Setting& service, const Project& project) {
       keys["platforms"].Error("an image is built for one; choose it with the service's `platform`");
     }
     ReadBuildFlags(keys, build.flags);
+    ReadFurtherContexts(keys["additional_contexts"], build);
     AddBuildSecrets(keys["secrets"], project, build);
   } else {
     setting.Read(context);

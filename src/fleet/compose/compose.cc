@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "src/fleet/compose/build_keys.h"
+#include "src/fleet/compose/build_order.h"
 #include "src/fleet/compose/dependency_keys.h"
 #include "src/fleet/compose/loader.h"
 #include "src/fleet/compose/mount_keys.h"
@@ -74,6 +75,8 @@ class JobCollector {
       }
     }
     ReadDependencies(services_, result.jobs);
+    ResolveServiceContexts(file, result);
+    OrderBuilds(result);
     NestRelativePaths(project_, result);
     ShareMounts(result.jobs);
     ReadRelativePaths(project_, result);
@@ -102,6 +105,22 @@ class JobCollector {
     if (*other == build) return;
     service.Error(absl::StrCat("another service builds ", Quoted(image),
                                " in another way; give each its own `image`"));
+  }
+
+  void ResolveServiceContexts(const std::string& file, ComposeFile& result) {
+    for (ImageBuild& build : result.builds) {
+      for (const auto& [name, service] : build.service_contexts) {
+        const auto other = std::ranges::find(result.jobs, JobNameOf(service), &JobRequest::name);
+        if (other == result.jobs.end()) {
+          report_.Error({file},
+                        absl::StrCat("the build of ", Quoted(build.image), " needs the service ",
+                                     Quoted(service), "; add it, or activate its profile"));
+          continue;
+        }
+        build.flags.push_back(absl::StrCat("--build-context=", name, "=docker-image://",
+                                           other->spec.container.image));
+      }
+    }
   }
 
   bool IsActive(const Setting& service) {

@@ -28,6 +28,7 @@ struct ImageBuild {
   std::string dockerfile_text;  // in place of a file
   Words flags;                  // those that docker, podman and buildah have in common
   Words variables;              // NAME=value, for secrets
+  StringMap service_contexts;   // the services whose images it takes, by the name of the context
 
   bool operator==(const ImageBuild&) const = default;
 };

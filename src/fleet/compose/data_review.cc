@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/databases.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/scheduler/succession.h"
@@ -37,6 +38,7 @@ class DataReview {
       }
       ListSharers(job);
       FindFormerNames(job);
+      FindSecondDatabase(job);
       WarnOfSameServiceElsewhere(job);
       WarnOfGapsInBackup(job);
       WarnOfDroppedAnonymousVolumes(job);
@@ -129,6 +131,29 @@ class DataReview {
             job.name, " would write to the volume ", mount.source, " beside ", orphan,
             ", which is no longer in the file; add --prune to stop ", orphan, " first");
       }
+    }
+  }
+
+  // Two that are deployed already can still be updated. Their agent starts only one of them.
+  void FindSecondDatabase(const JobRequest& job) {
+    for (const auto& [name, stored] : state_.jobs) {
+      if (!stored.job || name == job.name || stored.job->count == 0 || job.count == 0) continue;
+      const JobSpec& other = stored.job->current.spec;
+      const Mount* data = CommonDatabase(job.name, job.spec.container, name, other.container);
+      if (data == nullptr || other.container.project == file_.project ||
+          CommonDatabase(job.name, Before(job.name), name, other.container) != nullptr) {
+        continue;
+      }
+      const bool may_be_apart = !IsOwnVolume(data->volume) && job.spec.placement != other.placement;
+      if (may_be_apart) continue;
+      result_.second_database = absl::StrCat(
+          "nothing was changed, because ", job.name, " would be a second database server on ",
+          data->volume.empty() ? data->source : "volume " + data->volume, ", beside the job ", name,
+          ", and the two would lose data. Give this project its own volume, without `name` or "
+          "`external`; or stop ",
+          name, " first",
+          other.container.project.empty() ? "" : ". If both are one application, use -p ",
+          other.container.project);
     }
   }
 

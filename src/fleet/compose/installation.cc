@@ -43,6 +43,9 @@ class Installer {
       DropForbiddenLogging(job);
     }
     ReviewData(file_, state_, result_);
+    if (!result_.second_database.empty()) {
+      return absl::FailedPreconditionError(result_.second_database);
+    }
     if (!prunes_ && !result_.needs_prune.empty()) {
       return absl::FailedPreconditionError(result_.needs_prune);
     }

@@ -15,8 +15,9 @@ struct Installation {
   std::vector<JobRequest> jobs;  // in the order of the file
   Words orphans = {};            // the project's jobs whose service is no longer in the file
   Words warnings = {};
-  Words new_volumes = {};        // no host is known to have them
-  std::string needs_prune = {};  // why the jobs cannot run beside the orphans
+  Words new_volumes = {};            // no host is known to have them
+  std::string needs_prune = {};      // why the jobs cannot run beside the orphans
+  std::string second_database = {};  // why one of the jobs would damage data
 };
 
 // A job has the name of its service, and its volumes are `stele.JOB.NAME`, as long as no other

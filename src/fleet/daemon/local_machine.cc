@@ -82,18 +82,20 @@ void LocalMachine::RemoveDeadline(const std::string& instance) {
   fs::remove(fence_directory() / (instance + fence::kSuffix), ignored);
 }
 
+fs::path LocalMachine::assignments_file() const { return directory_ / kAssignmentsFile; }
+
 void LocalMachine::SaveAssignments(const std::vector<Assignment>& assignments) {
   std::string text;
   for (const Assignment& each : assignments) {
     absl::StrAppend(&text, each.id, " ", Encode(each), "\n");
   }
-  const absl::Status saved = WriteAtomically(directory_ / kAssignmentsFile, text, 0600);
+  const absl::Status saved = WriteAtomically(assignments_file(), text, 0600);
   if (!saved.ok()) LogWarning(std::string(saved.message()));
 }
 
 std::vector<Assignment> LocalMachine::LoadAssignments() {
   std::vector<Assignment> assignments;
-  std::ifstream file(directory_ / kAssignmentsFile);
+  std::ifstream file(assignments_file());
   for (std::string id, record; std::getline(file >> id, record);) {
     absl::StatusOr<Assignment> assignment = DecodeAssignment(host_, id, record);
     if (assignment.ok()) assignments.push_back(*std::move(assignment));

@@ -19,6 +19,7 @@ class LocalMachine final : public Machine {
 
   // What exclusive containers mount.
   std::filesystem::path fence_directory() const { return directory_ / "fence"; }
+  std::filesystem::path assignments_file() const;
 
   Tick Now() override;
   absl::Status SetDeadline(const std::string& instance, Uptime deadline) override;

@@ -19,6 +19,7 @@
 #include "src/fleet/agent/guarded_feed.h"
 #include "src/fleet/daemon/agent_flags.h"
 #include "src/fleet/daemon/enrolment.h"
+#include "src/fleet/daemon/host_chores.h"
 #include "src/fleet/daemon/host_identity.h"
 #include "src/fleet/daemon/http_api.h"
 #include "src/fleet/daemon/local_machine.h"
@@ -196,6 +197,8 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
     std::thread(chore, std::cref(context)).detach();
   }
   std::thread([&] { KeepImagesTidy(context, images, flags.containers.keep_images); }).detach();
+  std::thread([&] { KeepSurveyingHost(context, images.blobs()); }).detach();
+  std::thread(KeepFilesSynced, std::vector{mirror.file(), (*machine)->assignments_file()}).detach();
   if (keeper) std::thread([&orderer] { orderer.Run(); }).detach();
   loop.Run([&] {
     services.Step();
@@ -258,6 +261,7 @@ int Main(const Words& words) {
   const absl::StatusOr<client::Client*> client =
       session.client(RememberMembers(own, *settings, global));
   if (!client.ok()) return Complain(client.status(), kUsageError);
+  settings->agent.host.release = ReleaseVersion();
   settings->store_endpoints = [&session, &global] {
     Words endpoints = session.LearnedEndpoints();
     endpoints.insert(endpoints.end(), global.endpoints.begin(), global.endpoints.end());

@@ -207,10 +207,13 @@ absl::Status VolumeDisk::SetAside(const Volume& record, const fs::path& place) c
   if (!IsThere(place) || (fs::is_empty(place, error) && fs::remove(place, error))) {
     return absl::OkStatus();
   }
-  const Volume former = {.host = host_,
-                         .name = absl::StrCat(record.name, "-replaced-", ShortHash(record.content)),
-                         .project = record.project,
-                         .released = true};
+  const Volume former = {
+      .host = host_,
+      .name = absl::StrCat(record.name, kReplacedInfix, ShortHash(record.content)),
+      .project = record.project,
+      .released = true,
+      .cause = record.cause,
+      .changed_at = record.changed_at};
   const absl::StatusOr<fs::path> aside = Locate(former.name, true);
   if (!aside.ok()) return aside.status();
   const absl::Status labelled = WriteLabel(former, *aside);

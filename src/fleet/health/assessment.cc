@@ -9,6 +9,7 @@
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/model/visitor_ports.h"
 #include "src/fleet/network/view.h"
 
 namespace stele::fleet {
@@ -59,6 +60,29 @@ std::optional<Finding> AboutJob(const std::string& name, const JobOverview& over
   return std::nullopt;
 }
 
+std::optional<Finding> AboutDomains(const std::string& job, const JobOverview& overview) {
+  for (const InstanceOverview& each : overview.instances) {
+    const auto closed = UnservedDomain(each.assignment->domains, each.status);
+    if (each.state != "ready" || each.assignment->stop || !closed || !closed->is_overdue) continue;
+    return Finding{fault::kPort, job,
+                   absl::StrCat("instance ", each.assignment->id, ": ", closed->text),
+                   "correct the service and apply it again; see stele fleet logs " + job};
+  }
+  return std::nullopt;
+}
+
+void AssessEquipment(const Host& host, bool has_images, Findings& findings) {
+  for (const std::string& program : host.untested) {
+    findings.push_back({"version", host.name, absl::StrCat("host ", host.name, " has ", program),
+                        "try a deployment and a restore there, or install a tested version",
+                        false});
+  }
+  if (host.image_problem.empty()) return;
+  findings.push_back({"image", host.name,
+                      absl::StrCat("host ", host.name, " can take no image: ", host.image_problem),
+                      "free space on that host, or drain it", has_images});
+}
+
 // A host that is down has no record, so it is known only by what it still holds.
 std::map<std::string, bool> KnownHosts(const FleetState& state, const Changes& snapshot) {
   std::map<std::string, bool> hosts;
@@ -77,6 +101,10 @@ std::map<std::string, bool> KnownHosts(const FleetState& state, const Changes& s
 void AssessHosts(const FleetState& state, Assessment& assessment) {
   for (const auto& [name, is_up] : assessment.hosts) {
     const bool is_needed = !state.drains.contains(name);
+    if (is_up && state.hosts.at(name).host) {
+      AssessEquipment(*state.hosts.at(name).host, is_needed && !state.images.empty(),
+                      assessment.findings);
+    }
     if (!is_up) {
       assessment.findings.push_back(
           {"host", name, absl::StrCat("host ", name, " is down"),
@@ -92,6 +120,15 @@ void AssessHosts(const FleetState& state, Assessment& assessment) {
 void AssessBackups(const FleetState& state, absl::Time now, Assessment& assessment) {
   for (const auto& [name, stored] : state.volumes) {
     const Volume& volume = stored.volume;
+    if (!volume.repository_problem.empty() && !volume.released) {
+      assessment.findings.push_back(
+          {"backup", volume.name,
+           absl::StrCat("the last backup of volume ", volume.name, " succeeded, but ",
+                        volume.repository_problem),
+           "back up the other volumes now; `restic check` names what is damaged, and `restic "
+           "forget` removes it. Then: stele fleet volumes backup " +
+               volume.name});
+    }
     if (!volume.backup || volume.released || volume.remove) continue;
     assessment.backups[name] = volume.backup_at;
     if (volume.backup_problem.empty() && now <= volume.backup_due + kBackupGrace) continue;
@@ -162,6 +199,7 @@ Assessment Assess(const Changes& snapshot, absl::Time now) {
   std::map<std::string, JobOverview> overviews = OverviewOf(state, now);
   for (const auto& [name, overview] : overviews) {
     if (const auto finding = AboutJob(name, overview, now)) assessment.findings.push_back(*finding);
+    if (const auto finding = AboutDomains(name, overview)) assessment.findings.push_back(*finding);
   }
   // The network's findings say why, so its faults are not repeated for each job.
   MarkUnreachable(state, overviews);

@@ -48,7 +48,8 @@ std::optional<Finding> OrderProblem(const FleetState& state, const std::string& 
   const bool is_answer = order->second.problem.starts_with("the CA says");
   return Finding{
       "", "", absl::StrCat("the order failed on ", order->second.host, ": ", order->second.problem),
-      absl::StrCat(is_answer ? "check that its DNS records lead to port 80 of the hosts"
+      absl::StrCat(is_answer ? "check that its DNS records lead to port 80 of the hosts, and that "
+                               "it has no AAAA record"
                              : "check the URL of --acme, and that the hosts reach it",
                    ". The next attempt is at ", MinuteText(order->second.retry_at),
                    "; to make it now: stele fleet tls retry ", name)};

@@ -18,7 +18,11 @@ namespace {
 // The engine reports the failure of a load in any line of its output.
 std::string LoadErrorOf(const std::string& output) {
   for (const absl::string_view line : absl::StrSplit(output, '\n')) {
-    std::string error = PullErrorOf(Json::parse(line.begin(), line.end(), nullptr, false));
+    const Json message = Json::parse(line.begin(), line.end(), nullptr, false);
+    // With the containerd store, Docker reports this one as progress.
+    std::string progress = message.is_object() ? TextAt(message, "/stream") : "";
+    if (progress.starts_with("Error unpacking")) return progress;
+    std::string error = PullErrorOf(message);
     if (!error.empty()) return error;
   }
   return "";
@@ -133,6 +137,8 @@ absl::Status ImageHolder::Load(const std::string& id, const ImageConfig& config,
                .status();
   if (const std::string error = LoadErrorOf(output); !error.empty()) {
     status = absl::UnknownError(error);
+    // The next attempt would take the name for a loaded image.
+    engine_.Call({.method = "DELETE", .url = "/images/" + EngineNameOf(id)}).IgnoreError();
   }
   if (status.ok()) status = engine_.Call({.url = "/images/" + EngineNameOf(id) + "/json"}).status();
   return Explained(status, "the engine cannot load it");

@@ -44,7 +44,10 @@ struct Host {
   std::string dispute = {};         // set while it does not follow this store; `problem` says why
   Words compose_volumes = {};       // those that Docker Compose has left there
   bool makes_backups = false;
-  Words images = {};  // the IDs of the pushed images that it has whole
+  Words images = {};               // the IDs of the pushed images that it has whole
+  std::string release = {};        // of the agent; empty before 0.5.0
+  Words untested = {};             // its programs that are older or newer than those in the tests
+  std::string image_problem = {};  // why it has no room for a pushed image
 
   bool operator==(const Host&) const = default;
 };
@@ -82,6 +85,9 @@ struct Assignment {
   absl::Time run_at = absl::InfinitePast();
   Words filled_volumes = {};          // they have had data, so it must not start if one is missing
   std::optional<Words> sharers = {};  // see JobVersion
+  std::vector<Domain> domains = {};   // those of its job; the agent tests their ports
+  std::vector<Domain> routes = {};    // the same, but a change waits until the new ports are open
+  int64_t required_port = 0;          // a published one that its predecessor had open
 
   bool operator==(const Assignment&) const = default;
 };
@@ -113,6 +119,9 @@ struct InstanceStatus {
   bool has_run = false;          // its container has been started
   bool cannot_start = false;     // the last failure was the engine's, not the program's
   bool needs_operator = false;   // waiting is unlikely to help
+  // Of the ports that visitors use, as seen from the host. One that is in neither may still open.
+  std::vector<int64_t> open_ports = {};
+  std::vector<int64_t> closed_ports = {};
 
   bool operator==(const InstanceStatus&) const = default;
 };
@@ -141,6 +150,12 @@ struct Volume {
   absl::Time backup_due = absl::InfiniteFuture();  // stays in the past until a backup succeeds
   absl::Time backup_at = absl::InfinitePast();     // of the last one that succeeded
   std::string backup_problem = {};                 // why the last attempt failed
+  std::string repository_problem = {};  // what the last backup found, and could not repair
+  // The command that brought this copy or released it, such as `an import`, and its time.
+  std::string cause = {};
+  absl::Time changed_at = absl::InfinitePast();
+  int64_t replaced_revision = 0;   // of the store, when its jobs last got other data
+  std::string source_digest = {};  // of the project's folder that was imported
 
   bool operator==(const Volume&) const = default;
 };
@@ -165,13 +180,23 @@ struct SavedMark {
 
 // What a command asks an agent to do with volumes. It is a ticket on the command's lease.
 struct Transfer {
-  enum class Action { kSend, kReceive, kExport, kImport, kBackUp, kListBackups, kRestore, kDump };
+  enum class Action {
+    kSend,
+    kReceive,
+    kExport,
+    kImport,
+    kBackUp,
+    kListBackups,
+    kRestore,
+    kDump,
+    kCopy
+  };
 
   Action action = Action::kSend;
   Words volumes = {};
   std::string from = {};  // kReceive: the other host
   Words jobs = {};        // kReceive: their images are pulled first
-  Words snapshots = {};   // kRestore, kDump: one for each volume
+  Words snapshots = {};   // kRestore, kDump: one for each volume. kCopy: the source volumes
   bool live = false;      // kExport: nothing is stopped
   bool holds = false;     // kSend: no container may run with the volumes
 };

@@ -31,6 +31,7 @@ struct Endpoint {
   std::string address;
   std::vector<Attachment> networks = {};
   std::vector<Port> ports = {};
+  std::vector<Domain> routes = {};  // where this instance serves the domains of its job
 
   bool operator==(const Endpoint&) const = default;
 };

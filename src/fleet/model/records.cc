@@ -340,6 +340,9 @@ void Fields(Visitor& field, Host& host) {
   field("compose_volumes", host.compose_volumes);
   field("makes_backups", host.makes_backups);
   field("images", host.images);
+  field("release", host.release);
+  field("untested", host.untested);
+  field("image_problem", host.image_problem);
 }
 
 template <typename Visitor>
@@ -366,6 +369,9 @@ void Fields(Visitor& field, Assignment& assignment) {
   field("run_at", assignment.run_at);
   field("filled_volumes", assignment.filled_volumes);
   field("sharers", assignment.sharers);
+  field("domains", assignment.domains);
+  field("routes", assignment.routes);
+  field("required_port", assignment.required_port);
 }
 
 template <typename Visitor>
@@ -381,6 +387,8 @@ void Fields(Visitor& field, InstanceStatus& status) {
   field("has_run", status.has_run);
   field("cannot_start", status.cannot_start);
   field("needs_operator", status.needs_operator);
+  field("open_ports", status.open_ports);
+  field("closed_ports", status.closed_ports);
 }
 
 template <typename Visitor>
@@ -405,6 +413,11 @@ void Fields(Visitor& field, Volume& volume) {
   field("backup_due", volume.backup_due);
   field("backup_at", volume.backup_at);
   field("backup_problem", volume.backup_problem);
+  field("repository_problem", volume.repository_problem);
+  field("cause", volume.cause);
+  field("changed_at", volume.changed_at);
+  field("replaced_revision", volume.replaced_revision);
+  field("source_digest", volume.source_digest);
 }
 
 template <typename Visitor>
@@ -422,6 +435,7 @@ void Fields(Visitor& field, Endpoint& endpoint) {
   field("address", endpoint.address);
   field("networks", endpoint.networks);
   field("ports", endpoint.ports);
+  field("routes", endpoint.routes);
 }
 
 template <typename Visitor>

@@ -418,6 +418,8 @@ absl::Status Validate(const Assignment& assignment) {
   rules.Require(assignment.image.empty() || IsImageReference(assignment.image),
                 "the image must be a reference");
   CheckContainer(assignment.container, rules);
+  CheckDomains(assignment.domains, rules);
+  CheckDomains(assignment.routes, rules);
   return rules.status();
 }
 
@@ -439,6 +441,7 @@ absl::Status Validate(const Endpoint& endpoint) {
   rules.Require(IsIpAddress(endpoint.address), "the address must be an IP address");
   CheckNetworks(endpoint.networks, rules);
   CheckPorts(endpoint.ports, rules);
+  CheckDomains(endpoint.routes, rules);
   return rules.status();
 }
 

@@ -46,7 +46,9 @@ Volume LabelFrom(const Volume& record) {
           .generation = record.generation,
           .origin = record.origin,
           .content = record.content,
-          .moved_to = record.moved_to};
+          .moved_to = record.moved_to,
+          .cause = record.cause,
+          .changed_at = record.changed_at};
 }
 
 std::vector<Volume> LabelsFor(const Assignment& assignment) {
@@ -83,6 +85,10 @@ Volume Reconciled(Volume record, const Volume& label, bool is_continuous) {
   // Programs of release 0.3.0 drop the fields that they do not know.
   for (const auto field : {&Volume::project, &Volume::source, &Volume::target, &Volume::content}) {
     if ((record.*field).empty()) record.*field = label.*field;
+  }
+  if (record.cause.empty() && record.released && label.released) {
+    record.cause = label.cause;
+    record.changed_at = label.changed_at;
   }
   record.generation = std::max(record.generation, label.generation);
   if (record.content == label.content) {

@@ -12,6 +12,9 @@
 
 namespace stele::fleet {
 
+// Between the name of a volume and a hash, in the name of the one that keeps its former data.
+inline constexpr char kReplacedInfix[] = "-replaced-";
+
 // What a host has of one volume.
 struct LocalVolume {
   std::optional<Volume> label = {};

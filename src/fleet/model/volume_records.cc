@@ -6,7 +6,8 @@
 namespace stele::fleet {
 
 Words NamesOf(Transfer::Action /*unused*/) {
-  return {"send", "receive", "export", "import", "back-up", "list-backups", "restore", "dump"};
+  return {"send",         "receive", "export", "import", "back-up",
+          "list-backups", "restore", "dump",   "copy"};
 }
 
 template <typename Visitor>

@@ -29,6 +29,7 @@ class Mirror {
   Uptime Step(const std::function<void(std::shared_ptr<const View>)>& publish);
   // Without a pause.
   void Save();
+  const std::filesystem::path& file() const { return file_; }
 
  private:
   void Remember(const std::string& prefix, const Changes& changes);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/data.h"
+#include "src/fleet/model/visitor_ports.h"
 
 namespace stele::fleet::network {
 namespace {
@@ -27,6 +28,26 @@ struct Service {
   std::vector<Instance> instances = {};
 };
 
+// The port on which the instance serves what `domain` has at the port in `field`.
+int64_t OwnPort(const Endpoint& endpoint, const Domain& domain, int64_t Domain::*field) {
+  const auto own = std::ranges::find(endpoint.routes, domain.name, &Domain::name);
+  const bool has_other = own != endpoint.routes.end() && (*own).*field != 0 &&
+                         !PortsOfDomains(endpoint.routes).contains(domain.*field);
+  return has_other ? (*own).*field : domain.*field;
+}
+
+// The domains and the ports on all hosts that the job asks for.
+std::set<std::string> ClaimsOf(const Service& service) {
+  std::set<std::string> names;
+  for (const Domain& domain : service.job->domains) names.insert(domain.name);
+  for (const Instance& each : service.instances) {
+    for (const Port& port : each.endpoint->ports) {
+      if (IsEntrance(port)) names.insert(absl::StrCat(port.host, "/", port.protocol));
+    }
+  }
+  return names;
+}
+
 // Keeps the targets that were offered with the highest rank.
 struct Choice {
   void Offer(int offered_rank, Target target) {
@@ -37,6 +58,28 @@ struct Choice {
   int rank = -1;
   std::vector<Target> targets = {};
 };
+
+// While versions disagree on the port of a domain, each of those ports leads to every instance's
+// own.
+void MapMovedDomains(const Service& service, std::map<HostPort, Choice>& mapped) {
+  std::vector<Domain> domains = service.job->domains;
+  for (const Instance& each : service.instances) {
+    for (const Domain& route : each.endpoint->routes) {
+      if (std::ranges::count(domains, route) == 0) domains.push_back(route);
+    }
+  }
+  for (const Domain& domain : domains) {
+    for (const auto field : {&Domain::port, &Domain::tls_port}) {
+      Choice choice;
+      for (const Instance& each : service.instances) {
+        choice.Offer(each.is_ready, {each.address, OwnPort(*each.endpoint, domain, field)});
+      }
+      const bool is_moved = std::ranges::count(choice.targets, domain.*field, &Target::second) <
+                            std::ssize(choice.targets);
+      if (is_moved && domain.*field != 0) mapped[{Protocol::kTcp, domain.*field}] = choice;
+    }
+  }
+}
 
 // One rule serves all ports that keep their number and have the same targets.
 void AddSpreads(Ipv4 address, const std::map<HostPort, Choice>& choices,
@@ -172,6 +215,7 @@ class Planner {
     }
     // A version that is not ready yet must not take a port from the one that is.
     std::erase_if(mapped, [&](const auto& each) { return each.second.rank < any_port.rank; });
+    MapMovedDomains(service, mapped);
     AddSpreads(service.address, mapped, plan_.services);
     if (any_port.targets.empty()) {
       plan_.empty_services.insert(service.address);
@@ -269,8 +313,21 @@ class Planner {
     return false;
   }
 
+  // A renamed service runs beside its predecessor until it is ready.
+  bool LeavesToSibling(const std::string& name, const Service& service) const {
+    const auto is_ready = [](const Service& each) {
+      return std::ranges::any_of(each.instances, &Instance::is_ready);
+    };
+    return !is_ready(service) && std::ranges::any_of(services_, [&](const auto& each) {
+      const Service& other = each.second;
+      return other.job->project == service.job->project && is_ready(other) &&
+             ClaimsOf(other).contains(name);
+    });
+  }
+
   // A domain or a port goes to the job with the lowest number.
   bool Take(const std::string& name, const Service& service, const std::string& what) {
+    if (LeavesToSibling(name, service)) return false;
     const std::string& owner = owners_.emplace(name, service.job->name).first->second;
     if (owner == service.job->name) return true;
     Unserved(service, absl::StrCat(what, " is not served, because ", owner,

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "src/fleet/model/data.h"
 
@@ -107,23 +106,25 @@ class ConfigWriter {
   }
 
  private:
-  std::string TrustedTest() const {
-    const auto format = [](std::string* out, const Subnet& each) { *out += each.Text(); };
-    return "src " + absl::StrJoin(plan_.trusted_proxies, " ", format);
+  // One line for each range, because a line has at most 64 words.
+  void DefineTrusted() {
+    for (const Subnet& range : plan_.trusted_proxies) {
+      absl::StrAppend(&text_, "  acl trusted src ", range.Text(), "\n");
+    }
   }
 
   void AddListener(const char* name, int64_t port) {
     absl::StrAppend(&text_, "\nfrontend ", name, "\n", BindLine(port));
     if (!plan_.expects_proxy_protocol) return;
-    absl::StrAppend(&text_, "  tcp-request connection expect-proxy layer4 if { ", TrustedTest(),
-                    " }\n");
+    DefineTrusted();
+    text_ += "  tcp-request connection expect-proxy layer4 if trusted\n";
   }
 
   // Only a trusted proxy's word about the client counts. A balancer that sends the PROXY protocol
   // does not touch the headers.
   void AddForwardingHeaders(const char* scheme) {
     const bool keeps = !plan_.trusted_proxies.empty() && !plan_.expects_proxy_protocol;
-    if (keeps) absl::StrAppend(&text_, "  acl trusted ", TrustedTest(), "\n");
+    if (keeps) DefineTrusted();
     const auto add = [&](const std::string& action, const char* condition) {
       absl::StrAppend(&text_, "  http-request ", action, keeps ? condition : "", "\n");
     };

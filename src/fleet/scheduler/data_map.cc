@@ -269,6 +269,7 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
       if (left.released) copy.generation = std::max(copy.generation, left.generation + 1);
     }
     copy.content.clear();
+    copy.cause.clear();
   }
   copy.host = host;
   copy.released = data.container.disposable;
@@ -356,6 +357,7 @@ void DataMap::AssignBackups() {
       copy.backup_job = job;
       copy.backup_due = absl::InfiniteFuture();  // its agent sets it
       copy.backup_problem.clear();
+      copy.repository_problem.clear();
       changed_.emplace(name, copy.host);
     }
   }

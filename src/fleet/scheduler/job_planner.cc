@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/visitor_ports.h"
 #include "src/fleet/scheduler/placer.h"
 #include "src/fleet/scheduler/slot.h"
 
@@ -268,6 +269,14 @@ class JobPlanner {
     return StartAction(planning_, data_, demand_, wish.slot, load, replaces, wish.tried);
   }
 
+  // A domain leaves a port that works only for another one that does.
+  static std::vector<Domain> RoutesOf(const Placed& placed, const std::vector<Domain>& domains) {
+    const bool is_untested = placed.load != nullptr && placed.load->host->release.empty();
+    const bool keeps = placed.status == nullptr || (UnservedDomain(domains, *placed.status) &&
+                                                    placed.Is(InstanceStatus::State::kReady));
+    return keeps && !is_untested ? placed.assignment->routes : domains;
+  }
+
   // Writes what changes in an assignment without a new container.
   void Refresh(const Placed& placed, const Slot& slot) {
     const Assignment& assignment = *placed.assignment;
@@ -286,9 +295,15 @@ class JobPlanner {
                                  sharers != assignment.sharers;
     // So that it is not moved for balance to a host where that has just failed.
     const bool learns = placed.IsStable() && slot.tried.size() > assignment.tried.size();
+    const std::vector<Domain>& domains =
+        assignment.container == spec_.container && !assignment.address.empty() ? spec_.domains
+                                                                               : assignment.domains;
+    const std::vector<Domain> routes = RoutesOf(placed, domains);
+    const bool has_new_domains = domains != assignment.domains || routes != assignment.routes;
     const char* news = finished != assignment.finished ? " has finished"
                        : ends_at != assignment.ends_at ? " has a new duration"
                        : has_new_volumes               ? " has volumes"
+                       : has_new_domains               ? " has other domains"
                        : learns                        ? " stays"
                                                        : nullptr;
     if (news == nullptr) return;
@@ -298,6 +313,8 @@ class JobPlanner {
     changed.image_volumes = volumes;
     changed.filled_volumes = filled;
     changed.sharers = sharers;
+    changed.domains = domains;
+    changed.routes = routes;
     if (learns) changed.tried = slot.tried;
     planning_.plan.actions.push_back({assignment.id + news, changed});
   }

@@ -81,7 +81,8 @@ Endpoint EndpointOf(const Assignment& assignment) {
           assignment.host,
           assignment.address,
           assignment.container.networks,
-          assignment.container.ports};
+          assignment.container.ports,
+          assignment.routes};
 }
 
 }  // namespace stele::fleet

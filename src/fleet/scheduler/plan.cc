@@ -92,7 +92,11 @@ Transaction TransactionOf(const Action& action, const FleetState& state) {
     const Assignment& assignment = *action.write;
     transaction.writes.push_back(
         {AssignmentKey(assignment.host, assignment.id), Encode(assignment)});
-    if (!assignment.address.empty() && !state.endpoints.contains(assignment.id)) {
+    const auto before = state.instances.find({assignment.id, assignment.host});
+    const bool has_new_routes = before != state.instances.end() && before->second.assignment &&
+                                before->second.assignment->routes != assignment.routes;
+    if (!assignment.address.empty() &&
+        (has_new_routes || !state.endpoints.contains(assignment.id))) {
       transaction.writes.push_back({EndpointKey(assignment.id), Encode(EndpointOf(assignment))});
     }
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/databases.h"
+#include "src/fleet/model/visitor_ports.h"
 
 namespace stele::fleet {
 namespace {
@@ -26,7 +28,8 @@ const JobVersion& TargetOf(const Job& job) {
 }
 
 bool StopsFirst(const JobSpec& spec, bool has_image_volumes) {
-  return spec.container.exclusive || spec.update.order == UpdatePolicy::Order::kStopFirst ||
+  return CommonDatabase("", spec.container, "", spec.container) != nullptr ||
+         spec.container.exclusive || spec.update.order == UpdatePolicy::Order::kStopFirst ||
          (spec.update.order == UpdatePolicy::Order::kAuto &&
           (has_image_volumes || KeepsData(spec.container)));
 }
@@ -67,6 +70,12 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .run_at = job.run_at,
       .sharers = target.sharers};
   assignment.filled_volumes = planning.data.FilledVolumesOf(assignment);
+  if (!assignment.address.empty()) assignment.routes = assignment.domains = target.spec.domains;
+  const int64_t published = FirstPublishedPort(assignment.container);
+  if (replaces != nullptr && replaces->status != nullptr &&
+      std::ranges::count(replaces->status->open_ports, published) > 0) {
+    assignment.required_port = published;
+  }
   Placed placed = {&assignment, nullptr, &load};
   Occupy(&load, assignment, 1);
   SetStaying(placed, true);

@@ -75,6 +75,8 @@ Transaction Succession(const FleetState& state, Volume copy) {
     if (rival.host == copy.host) continue;
     rival.released = true;
     rival.moved_to = copy.host;
+    rival.cause = copy.cause;
+    rival.changed_at = copy.changed_at;
     transaction.Append(RecordChange(state, rival));
   }
   copy.generation = std::max(copy.generation + 1, NextGeneration(state, copy.name));

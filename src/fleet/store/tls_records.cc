@@ -33,6 +33,7 @@ void Fields(Visitor& field, Certificate& certificate) {
   field("acme", certificate.acme);
   field("not_before", certificate.not_before);
   field("not_after", certificate.not_after);
+  field("renew_at", certificate.renew_at);
 }
 
 template <typename Visitor>
@@ -127,6 +128,11 @@ const Certificate* TlsRecords::CertificateFor(const std::string& domain) const {
 absl::Status Validate(const TlsSettings& settings) {
   for (const std::string& proxy : settings.trusted_proxies) {
     if (Subnet::Parse(proxy)) continue;
+    if (std::ranges::count(proxy, ':') > 1) {
+      return absl::InvalidArgumentError(
+          "the hosts serve domains only over IPv4, so leave out the trusted proxy " +
+          Quoted(proxy));
+    }
     return absl::InvalidArgumentError("the trusted proxy " + Quoted(proxy) +
                                       " must be an IPv4 address, or a network such as 10.0.0.0/8");
   }

@@ -47,6 +47,7 @@ struct Certificate {
   absl::Time not_before = absl::UnixEpoch();
   absl::Time not_after = absl::UnixEpoch();
   int64_t mod_revision = 0;
+  absl::Time renew_at = absl::InfiniteFuture();  // if the CA has asked for an early renewal
 };
 
 // Exists from the first attempt to get a certificate until one succeeds. All hosts answer the CA's

@@ -1,6 +1,7 @@
 #include "src/fleet/tls/order_attempt.h"
 
 #include <algorithm>
+#include <mutex>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -53,6 +54,23 @@ void AwaitProxies(client::Client& client, int64_t revision) {
   }
 }
 
+// Stores an account that the CA knows in place of `unknown`, unless another attempt has just done
+// so.
+absl::StatusOr<Account> ReplaceAccount(const OrderSite& site, const SecretKey& secret,
+                                       const TlsSettings& settings, const Account& unknown,
+                                       absl::Duration timeout) {
+  static std::mutex mutex;  // a CA limits the number of new accounts
+  const std::lock_guard lock(mutex);
+  Transaction unused;
+  absl::StatusOr<Account> stored = AccountFor(*site.client, secret, unused);
+  if (!stored.ok() || stored->thumbprint != unknown.thumbprint) return stored;
+  const auto key = RegisterWithLego(settings, site.state_directory / "acme/~account", timeout);
+  const absl::StatusOr<SealedKey> sealed = key.ok() ? SealAccountKey(*key, secret) : key.status();
+  if (!sealed.ok()) return sealed.status();
+  const auto saved = CommitTransaction(*site.client, {{}, {{kAcmeAccountKey, Encode(*sealed)}}});
+  return saved.ok() ? OpenAccount(*sealed, secret) : saved.status();
+}
+
 absl::Status CommitPatiently(client::Client& client, const Transaction& transaction) {
   for (const client::TimeLimit limit(kSavePatience);; absl::SleepFor(absl::Seconds(1))) {
     absl::Status status = CommitTransaction(client, transaction).status();
@@ -68,22 +86,36 @@ bool AttemptOrder(const OrderSite& site, const SecretKey& secret, const TlsRecor
   const std::string certificate_key = kCertificatesPrefix + domain;
   Transaction claim = {{Unchanged(records, kTlsSettingsKey), Unchanged(records, order_key),
                         Unchanged(records, certificate_key)}};
-  const absl::StatusOr<Account> account = AccountFor(*site.client, secret, claim);
+  absl::StatusOr<Account> account = AccountFor(*site.client, secret, claim);
   if (!account.ok()) return true;
   Order order = Claimed(records, domain, site.host, absl::Now());
   order.thumbprint = account->thumbprint;
   claim.writes.push_back({order_key, Encode(order)});
   const absl::Duration end = client::BootTime() + AttemptTime(records, domain);
-  const absl::StatusOr<Outcome> claimed = CommitTransaction(*site.client, claim);
+  absl::StatusOr<Outcome> claimed = CommitTransaction(*site.client, claim);
   if (!claimed.ok() || !claimed->succeeded) return true;
   site.info("ordering a certificate for " + domain);
   if (!records.orders.contains(domain) ||
       records.orders.at(domain).thumbprint != order.thumbprint) {
     AwaitProxies(*site.client, claimed->revision);
   }
-  const absl::StatusOr<Issued> issued =
-      RunLego(*records.settings, account->key, domain, site.state_directory / "acme" / domain,
-              end - client::BootTime());
+  const auto run = [&] {
+    return RunLego(*records.settings, account->key, domain, site.state_directory / "acme" / domain,
+                   end - client::BootTime());
+  };
+  absl::StatusOr<Issued> issued = run();
+  if (absl::IsNotFound(issued.status())) {
+    account = ReplaceAccount(site, secret, *records.settings, *account, end - client::BootTime());
+    if (account.ok()) {
+      order.thumbprint = account->thumbprint;
+      claimed = CommitTransaction(*site.client,
+                                  {{{order_key, Guard::Field::kModRevision, claimed->revision}},
+                                   {{order_key, Encode(order)}}});
+      if (!claimed.ok() || !claimed->succeeded) return true;
+      AwaitProxies(*site.client, claimed->revision);
+    }
+    issued = account.ok() ? run() : account.status();
+  }
   absl::StatusOr<Certificate> certificate =
       issued.ok() ? SealCertificate(issued->chain, issued->key, domain, secret) : issued.status();
   if (!certificate.ok()) {

@@ -4,6 +4,7 @@
 
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
+#include "src/fleet/tls/renewal_info.h"
 #include "src/system/program.h"
 
 namespace stele::fleet::tls {
@@ -11,6 +12,7 @@ namespace {
 
 // More than one, so that a domain whose challenge hangs holds up no other.
 constexpr size_t kAttemptsAtOnce = 4;
+constexpr absl::Duration kInquiryInterval = absl::Hours(6);
 
 }  // namespace
 
@@ -54,6 +56,13 @@ void Orderer::Step(const std::shared_ptr<const TlsRecords>& records, const Netwo
     const Transaction removal = {{{key, Guard::Field::kModRevision, records->RevisionOf(key)}},
                                  {{key, std::nullopt}}};
     if (!CommitTransaction(*site_.client, removal).ok()) break;
+  }
+  if (records->settings && !records->certificates.empty() && client::BootTime() >= inquire_at_) {
+    inquire_at_ = client::BootTime() + kInquiryInterval;
+    if (IsInstalled("lego")) {
+      inquiry_ =
+          std::async(std::launch::async, [this, records] { AskForEarlyRenewals(site_, *records); });
+    }
   }
   if (work.domains.empty() || site_.secret_key_file.empty() || !IsInstalled("lego")) return;
   const absl::StatusOr<SecretKey> secret = SecretKey::Read(site_.secret_key_file);

@@ -35,6 +35,8 @@ class Orderer {
   Schedule schedule_;
   std::map<std::string, std::future<bool>> attempts_;  // by domain
   absl::Duration resting_until_;                       // by uptime
+  std::future<void> inquiry_;                          // for early renewals
+  absl::Duration inquire_at_ = absl::ZeroDuration();
 };
 
 }  // namespace stele::fleet::tls

@@ -207,4 +207,28 @@ absl::StatusOr<Account> OpenAccount(const SealedKey& sealed, const SecretKey& se
   return Account{*text, absl::WebSafeBase64Escape(Sha256Of(web_key))};
 }
 
+absl::StatusOr<SealedKey> SealAccountKey(const std::string& pem, const SecretKey& secret) {
+  const KeyPtr key = ReadKey(pem);
+  if (key == nullptr || EVP_PKEY_is_a(key.get(), "EC") != 1 ||
+      EVP_PKEY_get_bits(key.get()) != 256) {
+    return absl::InvalidArgumentError("lego has made no P-256 key for the account");
+  }
+  return Seal(key.get(), secret, kAccountContext);
+}
+
+std::string RenewalIdOf(const std::string& chain) {
+  const CertificatePtr leaf(PEM_read_bio_X509(Reading(chain).get(), nullptr, nullptr, nullptr));
+  const ASN1_STRING* const authority =
+      leaf == nullptr ? nullptr : X509_get0_authority_key_id(leaf.get());
+  if (authority == nullptr) return "";
+  const auto bytes = [](const ASN1_STRING* value) {
+    return std::string(value->data, value->data + value->length);
+  };
+  std::string serial = bytes(X509_get0_serialNumber(leaf.get()));
+  // As in DER, where the first bit is the sign.
+  if (static_cast<unsigned char>(serial[0]) >= 0x80) serial.insert(0, 1, '\0');
+  return absl::StrCat(absl::WebSafeBase64Escape(bytes(authority)), ".",
+                      absl::WebSafeBase64Escape(serial));
+}
+
 }  // namespace stele::fleet::tls

@@ -19,12 +19,16 @@ absl::StatusOr<Certificate> SealCertificate(const std::string& chain, const std:
 absl::StatusOr<std::string> OpenCertificate(const Certificate& certificate,
                                             const SecretKey& secret);
 
+// The name of the first certificate in a request for its renewal time (RFC 9773); may be empty.
+std::string RenewalIdOf(const std::string& chain);
+
 struct Account {
   std::string key;         // PEM
   std::string thumbprint;  // RFC 7638
 };
 
 absl::StatusOr<SealedKey> NewAccountKey(const SecretKey& secret);
+absl::StatusOr<SealedKey> SealAccountKey(const std::string& pem, const SecretKey& secret);
 absl::StatusOr<Account> OpenAccount(const SealedKey& sealed, const SecretKey& secret);
 
 }  // namespace stele::fleet::tls

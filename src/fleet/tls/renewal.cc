@@ -32,7 +32,8 @@ int64_t AttemptsOf(const TlsRecords& records, const std::string& domain) {
 
 absl::Time RenewalTime(const Certificate& certificate) {
   const absl::Duration lifetime = certificate.not_after - certificate.not_before;
-  return certificate.not_after - lifetime / (lifetime < absl::Hours(10 * 24) ? 2 : 3);
+  return std::min(certificate.renew_at,
+                  certificate.not_after - lifetime / (lifetime < absl::Hours(10 * 24) ? 2 : 3));
 }
 
 bool NeedsOrder(const TlsRecords& records, const std::string& domain, absl::Time now) {

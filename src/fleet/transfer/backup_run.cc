@@ -24,6 +24,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/transfer/known_repository.h"
+#include "src/fleet/transfer/repository_check.h"
 #include "src/fleet/transfer/restic.h"
 #include "src/fleet/transfer/tree_stream.h"
 #include "src/records/client_calls.h"
@@ -81,7 +82,13 @@ class BackupRun {
     if (status.ok()) {
       status = Open(is_by_command || volumes_.front().backup_at == absl::InfinitePast());
     }
+    if (status.ok() && !is_new_repository_) check_.Prepare(is_by_command);
     if (status.ok()) status = policy_.dump.empty() ? BackUpFiles() : BackUpDump();
+    Words made;
+    for (const Snapshot& each : snapshots_) {
+      if (each.number == number_ && each.kind != Snapshot::Kind::kDraft) made.push_back(each.id);
+    }
+    if (status.ok()) status = check_.Prove(made);
     if (status.ok()) return number_;
     // restic also saves a snapshot that lacks files.
     std::erase_if(snapshots_, [this](const Snapshot& each) { return each.number != number_; });
@@ -89,13 +96,16 @@ class BackupRun {
     return status;
   }
 
-  void ForgetExpired() {
+  // Deletes the expired backups. Returns what is wrong with the repository then, if anything.
+  std::string Tidy() {
     Snapshots expired;
     for (const Volume& volume : volumes_) {
       std::ranges::copy(ExpiredSnapshots(snapshots_, volume, absl::Now() - policy_.keep),
                         std::back_inserter(expired));
     }
-    Forget(expired);
+    const std::string failure = Forget(expired);
+    const std::string damage = check_.RemainingDamage();
+    return damage.empty() ? failure : damage;
   }
 
  private:
@@ -107,14 +117,18 @@ class BackupRun {
     return context_.CheckCurrent(names_);
   }
 
-  // It is not interrupted, because restic would leave the repository locked.
-  void Forget(const Snapshots& snapshots) const {
+  // It is not interrupted, because restic would leave the repository locked. Returns the problem.
+  std::string Forget(const Snapshots& snapshots) const {
     const Restic restic(context_, [this](const std::string& step, int64_t done, int64_t total) {
       progress_(step, done, total).IgnoreError();
       return absl::OkStatus();
     });
     const absl::Status status = restic.Forget(snapshots);
-    if (!status.ok()) context_.warn(absl::StrCat("cannot delete old backups: ", status.message()));
+    if (status.ok()) return "";
+    std::string problem =
+        absl::StrCat("the agent cannot delete old backups: ", status.message().substr(0, 300));
+    context_.warn(problem);
+    return problem;
   }
 
   // restic can neither create a repository twice at once nor prune during a backup.
@@ -144,6 +158,7 @@ class BackupRun {
     if (!id.ok()) return id.status();
     if (absl::Status known = CheckRepository(context_, *id); !known.ok()) return known;
     if (id->empty()) {
+      is_new_repository_ = true;
       if (may_create) return Create();
       return absl::NotFoundError(
           absl::StrCat("there are no backups of volumes at ", context_.backups.url,
@@ -162,7 +177,8 @@ class BackupRun {
                       bool may_change) {
     std::string parent;
     for (const Snapshot& each : snapshots_) {
-      const bool is_sound = each.kind == Snapshot::Kind::kFiles || each.number == number_;
+      const bool is_sound =
+          (each.kind == Snapshot::Kind::kFiles && !check_.found_damage()) || each.number == number_;
       if (is_sound && each.label.name == volume.name && each.label.origin == volume.origin) {
         parent = each.id;
       }
@@ -283,10 +299,12 @@ class BackupRun {
   const BackupPolicy policy_;
   const OnProgress progress_;
   const Restic restic_;
+  RepositoryCheck check_{context_, restic_};
   Words names_;
   std::unique_ptr<client::Session> lock_;
   Snapshots snapshots_;
   int64_t number_ = 1;
+  bool is_new_repository_ = false;
   Uptime pause_ends_at_ = kNever;
 };
 
@@ -332,7 +350,13 @@ absl::StatusOr<int64_t> BackUpVolumes(const TransferContext& context,
     };
     context.EditRecord(volume.name, note).IgnoreError();
   }
-  if (number.ok()) run.ForgetExpired();
+  if (!number.ok()) return number;
+  const std::string left = run.Tidy();
+  if (!left.empty()) progress("warning: " + left, 0, 0).IgnoreError();
+  for (const Volume& volume : volumes) {
+    context.EditRecord(volume.name, [&left](Volume& record) { record.repository_problem = left; })
+        .IgnoreError();
+  }
   return number;
 }
 

@@ -80,7 +80,7 @@ absl::StatusOr<text::Words> BackupSettings::Environment() const {
     return absl::FailedPreconditionError(
         absl::StrCat("the agent needs an --s3-credentials-file with aws_access_key_id and "
                      "aws_secret_access_key under [",
-                     profile, "]"));
+                     profile, "]; backups of volumes take no role, SSO or credential_process"));
   }
   if (!s3_credentials_file.empty()) {
     variables.insert(variables.end(),
@@ -89,8 +89,9 @@ absl::StatusOr<text::Words> BackupSettings::Environment() const {
   }
   if (!s3_region.empty()) variables.push_back("AWS_DEFAULT_REGION=" + s3_region);
   if (!s3_ca_file.empty()) variables.push_back("SSL_CERT_FILE=" + whole(s3_ca_file));
-  const absl::string_view server =
-      s3_endpoint.empty() ? "s3.amazonaws.com" : absl::StripSuffix(s3_endpoint, "/");
+  const std::string aws =
+      s3_region.starts_with("cn-") ? "s3." + s3_region + ".amazonaws.com.cn" : "s3.amazonaws.com";
+  const absl::string_view server = absl::StripSuffix(s3_endpoint.empty() ? aws : s3_endpoint, "/");
   variables.push_back(absl::StrCat("RESTIC_REPOSITORY=s3:", server, "/", path, kRepositoryFolder));
   return variables;
 }

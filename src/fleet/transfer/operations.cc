@@ -84,6 +84,8 @@ class Operation {
           }
           return status;
         });
+      case Action::kCopy:
+        return Staged([this] { return Copy(); });
       case Action::kDump:
         Begin("downloading", 0);
         return restic.ReadDump(transfer_.snapshots[0], output_);
@@ -290,6 +292,22 @@ class Operation {
     return status.ok() ? pack() : status;
   }
 
+  absl::Status Copy() {
+    for (size_t i = 0; i < stages_.size(); ++i) {
+      const absl::StatusOr<fs::path> place =
+          context_.docker.volumes().PlaceOf(transfer_.snapshots[i]);
+      if (!place.ok()) return place.status();
+      Begin("copying", DiskUsageOf(*place));
+      TreeReceiver receiver(stages_[i]);
+      TreeSender sender(
+          {{"data", *place}},
+          [&receiver](const TreeMessage& message) { return receiver.Take(message); },
+          std::bind_front(&Operation::Advance, this));
+      if (absl::Status sent = sender.SendPass(/*is_last=*/true); !sent.ok()) return sent;
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status Import() {
     const fs::path& stage = stages_[0];
     absl::Status status = UnpackTar(stage / kArchiveFile, stage / "data", [&](std::string_view) {
@@ -342,8 +360,8 @@ bool IsWellFormed(const Transfer& transfer) {
   const size_t count = transfer.volumes.size();
   if (transfer.action == Action::kListBackups) return true;
   if (transfer.action == Action::kImport || transfer.action == Action::kExport) return count == 1;
-  const bool has_snapshots =
-      transfer.action == Action::kRestore || transfer.action == Action::kDump;
+  const bool has_snapshots = transfer.action == Action::kRestore ||
+                             transfer.action == Action::kDump || transfer.action == Action::kCopy;
   return count > 0 && count <= kMaxTransferVolumes &&
          (!has_snapshots || transfer.snapshots.size() == count);
 }

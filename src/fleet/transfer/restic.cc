@@ -6,11 +6,15 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
+#include "src/fleet/model/program_versions.h"
 #include "src/fleet/transfer/tar.h"
 #include "src/fleet/transfer/tree_stream.h"
 
 namespace stele::fleet {
 namespace {
+
+constexpr char kCheckStep[] = "checking the repository";
+constexpr char kRepairStep[] = "repairing the repository";
 
 bool LacksRepository(const absl::Status& status) {
   const absl::string_view message = status.message();
@@ -142,6 +146,59 @@ absl::Status Restic::Forget(const Snapshots& snapshots) const {
     arguments.emplace_back("--prune");
   }
   return OutputOf(arguments, "deleting old backups").status();
+}
+
+absl::Status Restic::RunLong(const Words& arguments, const std::string& step, std::string* output,
+                             const std::string& directory) const {
+  static constexpr size_t kKeptBytes = 64 << 10;
+  const client::TimeLimit limit(absl::Hours(12));
+  const auto take = [&](std::string_view bytes) {
+    if (output != nullptr && output->append(bytes).size() > kKeptBytes) {
+      output->erase(0, output->size() - kKeptBytes);
+    }
+    return limit.IsOver() ? absl::DeadlineExceededError(step + " takes too long")
+                          : progress_(step, 0, 0);
+  };
+  return Run(arguments, take, directory).status();
+}
+
+absl::Status Restic::ReadBack(const std::string& id) const {
+  return RunLong({"dump", "--quiet", "--no-lock", "--no-cache", "--", id, "/"},
+                 "reading the backup back");
+}
+
+absl::StatusOr<int64_t> Restic::StoredBytes() const {
+  const auto output =
+      OutputOf({"stats", "--json", "--quiet", "--no-lock", "--mode=raw-data"}, kCheckStep);
+  if (!output.ok()) return output.status();
+  const Json stats = Json::parse(output->substr(std::min(output->size(), output->find('{'))),
+                                 nullptr, /*allow_exceptions=*/false);
+  if (!stats.is_object()) return absl::UnknownError("restic did not print the repository's size");
+  return NumberAt(stats, "/total_size");
+}
+
+absl::Status Restic::Check(const std::string& share) const {
+  Words arguments = {"check", "--quiet", "--no-lock"};
+  if (!share.empty()) arguments.push_back("--read-data-subset=" + share);
+  std::string output;
+  const absl::Status status = RunLong(arguments, kCheckStep, &output);
+  return {status.code(), absl::StrCat(status.message(), " ", output)};
+}
+
+// In release 0.16 it must be turned on as an experiment.
+bool Restic::RepairsPacks() const {
+  return VersionIn(RunProgram({"restic", "version"}, absl::Minutes(1)).value_or("")) >=
+         ProgramVersion(0, 17);
+}
+
+absl::Status Restic::RepairPacks(const Words& ids, const std::string& directory) const {
+  Words arguments = {"repair", "packs"};
+  arguments.insert(arguments.end(), ids.begin(), ids.end());
+  return RunLong(arguments, kRepairStep, nullptr, directory);
+}
+
+absl::Status Restic::RebuildIndex() const {
+  return RunLong(RepairsPacks() ? Words{"repair", "index"} : Words{"rebuild-index"}, kRepairStep);
 }
 
 }  // namespace stele::fleet

@@ -31,10 +31,26 @@ class Restic {
   absl::Status ReadDump(const std::string& id, const OnBytes& on_bytes) const;
   absl::Status Forget(const Snapshots& snapshots) const;
 
+  // Reads all data of the snapshot from the repository.
+  absl::Status ReadBack(const std::string& id) const;
+  absl::StatusOr<int64_t> StoredBytes() const;
+  // Checks the structure, and the data of a `share` such as `2/7`. The error has all that restic
+  // said.
+  absl::Status Check(const std::string& share) const;
+  // Whether it has the command `repair packs`.
+  bool RepairsPacks() const;
+  // restic keeps a copy of each in `directory`.
+  absl::Status RepairPacks(const Words& ids, const std::string& directory) const;
+  // Makes the index list only what the repository has, so that a backup uploads the rest again.
+  absl::Status RebuildIndex() const;
+
  private:
   absl::StatusOr<std::string> Run(const Words& arguments, const OnBytes& on_output,
                                   const std::string& directory = "/", int tolerated_code = 0) const;
   absl::StatusOr<std::string> OutputOf(const Words& arguments, const std::string& step) const;
+  // For work whose time depends on the size of the repository. `output` gets the end of the output.
+  absl::Status RunLong(const Words& arguments, const std::string& step,
+                       std::string* output = nullptr, const std::string& directory = "/") const;
 
   const TransferContext& context_;
   const OnProgress progress_;

@@ -12,7 +12,9 @@
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/model/validation.h"
 #include "src/fleet/model/volume_label.h"
+#include "src/fleet/scheduler/data_relations.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/fleet/transfer/backup_catalog.h"
 #include "src/stele/fleet/commands.h"
@@ -41,10 +43,13 @@ struct BackupChoice : BackupHostFlag {
 
 struct RestoreFlags : BackupChoice {
   bool is_confirmed = false;
+  std::string into;
 
   void Register(cli::FlagSet& flags) {
     BackupChoice::Register(flags);
     flags.Add("yes", &is_confirmed, "Replace the data that the volumes have");
+    flags.Add("into", &into,
+              "Restore into the volumes of this project, and leave the original alone");
   }
 };
 
@@ -133,6 +138,30 @@ absl::StatusOr<Snapshots> LatestOfEach(const std::map<std::string, Snapshots>& b
   return chosen;
 }
 
+// Without the job, as after the loss of the store, any unnamed volume of the same slot counts.
+bool IsInnerVolume(const FleetState& state, const Volume& inner, const Volume& outer) {
+  for (const Volume& copy : CopiesCalled(state, VolumeIdentity(outer), "")) {
+    if (JobsWith(state, copy).empty()) continue;
+    return std::ranges::count(InnerVolumesOf(state, copy), inner.name, &Volume::name) > 0;
+  }
+  return outer.target.empty() && !inner.target.empty() &&
+         std::ranges::find_first_of(inner.users, outer.users) != inner.users.end();
+}
+
+void AddInnerSnapshots(const FleetState& state, const Snapshots& all, Snapshots& chosen) {
+  for (const Snapshot& each : all) {
+    const auto has_it = [&](const Snapshot& other) { return other.label.name == each.label.name; };
+    const auto is_around = [&](const Snapshot& outer) {
+      return outer.number == each.number && outer.kind == each.kind &&
+             IsInnerVolume(state, each.label, outer.label);
+    };
+    if (each.kind == Snapshot::Kind::kFiles && std::ranges::none_of(chosen, has_it) &&
+        std::ranges::any_of(chosen, is_around)) {
+      chosen.push_back(each);
+    }
+  }
+}
+
 // One for each volume.
 absl::StatusOr<Snapshots> ChooseSnapshots(const BackupChoice& flags, cli::Session& session,
                                           const FleetState& state, const Words& words,
@@ -141,7 +170,7 @@ absl::StatusOr<Snapshots> ChooseSnapshots(const BackupChoice& flags, cli::Sessio
       flags.at.empty() ? absl::InfiniteFuture()
                        : text::ParseTime(flags.at, absl::Now(), text::LocalZone());
   if (!until) return BadArguments("--at: give a time such as '2026-12-24 14:00'");
-  absl::StatusOr<Snapshots> all = LoadSnapshots(session, state, flags.host, words);
+  absl::StatusOr<Snapshots> all = LoadSnapshots(session, state, flags.host, {});
   if (!all.ok()) return all;
   std::map<std::string, Snapshots> by_volume;
   for (const Snapshot& each : *all) {
@@ -163,6 +192,7 @@ absl::StatusOr<Snapshots> ChooseSnapshots(const BackupChoice& flags, cli::Sessio
                                      flags.host.empty() ? "" : " for ", flags.host,
                                      "; `stele fleet volumes backups` lists them"));
   }
+  AddInnerSnapshots(state, *all, *chosen);
   return chosen;
 }
 
@@ -194,6 +224,34 @@ absl::StatusOr<Volume> RestoredCopy(const FleetState& state, const Volume& label
       absl::StrCat(copy.host, " is not up; choose a host for ", copy.name, " with --host"));
 }
 
+// The same for another project. It never is a volume that the original has.
+absl::StatusOr<Volume> CopyForProject(const FleetState& state, Volume label,
+                                      const RestoreFlags& flags) {
+  const std::string prefix = ProjectVolumeName(label.project, "");
+  if (label.project == flags.into) {
+    return BadArguments("--into: give another project than that of the backup");
+  }
+  if (label.project.empty() || (!label.name.starts_with(prefix) && label.source.empty())) {
+    return CommandError(label.name +
+                        " was not made for a Compose project, so --into has no name for it");
+  }
+  label.name = ProjectVolumeName(
+      flags.into, label.name.starts_with(prefix) ? label.name.substr(prefix.size()) : label.source);
+  for (std::string& user : label.users) user = flags.into + "." + user.substr(user.find('.') + 1);
+  label.project = flags.into;
+  absl::StatusOr<Volume> copy = RestoredCopy(state, label, flags.host);
+  if (!copy.ok()) return copy;
+  std::set<std::string> projects = {flags.into};
+  for (const Volume& known : CopiesCalled(state, copy->name, "")) projects.insert(known.project);
+  for (const std::string& job : JobsWith(state, *copy)) {
+    projects.insert(state.jobs.at(job).job->current.spec.container.project);
+  }
+  if (projects.size() == 1) return copy;
+  return CommandError(
+      absl::StrCat("nothing was changed, because ", flags.into, " shares ", copy->name,
+                   " with another project; give it its own volume, without `name` or `external`"));
+}
+
 // The files beside a dump were copied while in use, so they are restored only on exact request.
 Snapshot::Kind KindToRestore(const RestoreFlags& flags, const Words& words) {
   const bool has_project = std::ranges::any_of(
@@ -207,9 +265,14 @@ void WarnOfVolumesNotRestored(const FleetState& state, const Words& words,
   for (const Volume& copy : copies) {
     std::ranges::copy(RivalsOf(state, copy), std::back_inserter(replaced));
   }
+  std::vector<Volume> inner;
+  for (const Volume& copy : replaced) {
+    std::ranges::copy(InnerVolumesOf(state, copy), std::back_inserter(inner));
+  }
   for (const auto& [name, stored] : state.volumes) {
     const Volume& volume = stored.volume;
-    if (IsInForce(volume) && IsAmong(volume.project, words) &&
+    if (IsInForce(volume) &&
+        (IsAmong(volume.project, words) || std::ranges::count(inner, volume) > 0) &&
         std::ranges::count(replaced, volume) == 0) {
       cli::Warn(
           Printable(absl::StrCat(volume.name, " on ", volume.host,
@@ -221,6 +284,9 @@ void WarnOfVolumesNotRestored(const FleetState& state, const Words& words,
 absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const FleetState& state,
                         const Words& words) {
   if (words.empty()) return BadArguments("give volumes or a project: restore shop/data");
+  if (!flags.into.empty() && !ValidateJobName(flags.into).ok()) {
+    return BadArguments("--into: give the name of a project, in lower case");
+  }
   const absl::StatusOr<Snapshots> chosen =
       ChooseSnapshots(flags, session, state, words, KindToRestore(flags, words));
   if (!chosen.ok()) return chosen.status();
@@ -237,9 +303,13 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
           "the volume and add --backup ",
           snapshot.number));
     }
-    absl::StatusOr<Volume> copy = RestoredCopy(state, snapshot.label, flags.host);
+    absl::StatusOr<Volume> copy = flags.into.empty()
+                                      ? RestoredCopy(state, snapshot.label, flags.host)
+                                      : CopyForProject(state, snapshot.label, flags);
     if (!copy.ok()) return copy.status();
-    copy->backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(snapshot.time));
+    if (flags.into.empty()) {
+      copy->backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(snapshot.time));
+    }
     if (std::ranges::count(*chosen, snapshot.number, &Snapshot::number) < snapshot.parts) {
       cli::Warn(absl::StrCat("backup ", snapshot.number,
                              " also has other volumes of the job, which may then not fit ",
@@ -253,7 +323,7 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
     absl::StrAppend(&report, copy->name, " on ", copy->host, " is restored from backup ",
                     snapshot.number, " of ", cli::OutputTime(snapshot.time), "\n");
   }
-  WarnOfVolumesNotRestored(state, words, all);
+  WarnOfVolumesNotRestored(state, flags.into.empty() ? words : Words(), all);
   absl::Status status;
   for (const auto& [host, work] : by_host) {
     status.Update(CheckReplacement(state, work.second, flags.is_confirmed));
@@ -262,7 +332,7 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
   for (const auto& [host, work] : by_host) {
     if (status.ok()) status = tickets.Ask(host, work.first).status();
   }
-  if (status.ok()) status = tickets.Commit(all);
+  if (status.ok()) status = tickets.Commit(all, "a restore");
   if (!status.ok()) return status;
   cli::Session::Write(report);
   return AwaitCopies(session, all);
@@ -320,6 +390,9 @@ absl::Status RunBackup(const BackupHostFlag& flags, cli::Session& session, const
       names.push_back(name.first);
     }
   }
+  for (const Volume& inner : InnerVolumesOf(state, *copy)) {
+    if (!IsAmong(inner.name, names)) names.push_back(inner.name);
+  }
   const auto number =
       TransferTickets(session, state).Ask(copy->host, {Transfer::Action::kBackUp, names});
   if (!number.ok()) return number.status();
@@ -338,6 +411,7 @@ std::vector<cli::Command> VolumeBackupCommands() {
       {"fleet volumes restore", "<volume or project>...", "Restores volumes from their backups",
        "  stele fleet volumes restore shop/data --at 'yesterday 14:00' --yes\n"
        "  stele fleet volumes restore shop --host host2\n"
+       "  stele fleet volumes restore shop --into practice\n"
        "\n"
        "The former data is kept as a released volume.\n",
        OnFleet(RunRestore)},

@@ -83,7 +83,7 @@ absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vec
   if (!status.ok()) {
     return CommandError(absl::StrCat(status.message(), ". The data stays on ", from));
   }
-  return tickets.Commit(copies);
+  return tickets.Commit(copies, kMoveCause);
 }
 
 absl::Status RunMove(const MoveFlags& flags, cli::Session& session, const FleetState& state,
@@ -128,6 +128,7 @@ absl::Status RunExport(const ExportFlags& flags, cli::Session& session, const Fl
   const absl::StatusOr<Volume> copy = OneCopyCalled(state, arguments[0], flags.host, "--host");
   if (!copy.ok()) return copy.status();
   if (copy->pending) return CommandError(copy->name + " is getting new data; try again");
+  WarnOfInnerVolumes(state, *copy, "the export");
   TransferTickets tickets(session, state);
   const absl::Status issued = tickets.Issue(
       copy->host,
@@ -177,6 +178,7 @@ absl::Status RunImport(const ImportFlags& flags, cli::Session& session, const Fl
       known == 0 ? NewVolumeCalled(state, word, flags.host)
                  : OneCopyCalled(state, word, known > 1 ? flags.host : "", "--host");
   if (!copy.ok()) return copy.status();
+  WarnOfInnerVolumes(state, *copy, "the import");
   if (!flags.host.empty()) copy->host = flags.host;
   std::error_code ignored;
   const bool is_own_file =

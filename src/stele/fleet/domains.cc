@@ -83,30 +83,20 @@ absl::Status RunDomains(cli::Session& session, const Words& arguments) {
 
 absl::Status AwaitCertificates(cli::Session& session, const WaitFlags& flags,
                                const std::function<bool(const DomainState&)>& is_chosen) {
-  if (flags.detach) return absl::OkStatus();
-  const client::TimeLimit limit(flags.timeout == absl::ZeroDuration() ? absl::InfiniteDuration()
-                                                                      : flags.timeout);
   std::map<std::string, AwaitedDomain> awaited;
   std::set<std::string> finished;
   Findings problems;
-  for (bool is_open = true; is_open;) {
-    const absl::StatusOr<Changes> snapshot = ReadSnapshot(**session.client(), kRoot);
-    if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
-    FleetState state;
-    state.Apply(*snapshot);
-    is_open = false;
-    for (const DomainState& domain : DomainStates(state, absl::Now())) {
+  const Judge certificates = [&](const Observation& seen) {
+    bool is_open = false;
+    for (const DomainState& domain : DomainStates(seen.state, seen.now)) {
       if (!is_chosen(domain) || finished.contains(domain.name)) continue;
       if (awaited[domain.name].IsOver(domain, problems)) finished.insert(domain.name);
       is_open = is_open || !finished.contains(domain.name);
     }
-    if (is_open && limit.IsOver()) {
-      return cli::Failure(cli::kExitError,
-                          "--timeout is over. The orders go on; see `stele fleet domains`");
-    }
-    if (is_open) absl::SleepFor(absl::Milliseconds(500));
-  }
-  if (problems.empty()) return absl::OkStatus();
+    return is_open ? Verdict() : JudgeProxies(seen);
+  };
+  absl::Status status = Await(session, flags, {certificates});
+  if (problems.empty()) return status;
   PrintFindings("Problem", problems);
   return cli::Failure(cli::kExitError, "the change is made, but not every domain has HTTPS");
 }

@@ -130,8 +130,8 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
   for (const Judge& judge : judges) open.push_back({&judge});
   Words failures;
   std::set<std::string> mentioned;
-  const auto is_over = [&](Awaited& awaited, std::map<std::string, JobOverview>& overviews) {
-    const Verdict verdict = (*awaited.judge)(overviews);
+  const auto is_over = [&](Awaited& awaited, Observation& seen) {
+    const Verdict verdict = (*awaited.judge)(seen);
     const std::string text = Printable(verdict.text);
     const bool is_news = std::exchange(awaited.printed, text) != text;
     if (is_news) awaited.changed_at = client::BootTime();
@@ -139,7 +139,7 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
       failures.push_back(text);
       return true;
     }
-    if (is_news) std::fprintf(stderr, "%s\n", text.c_str());
+    if (is_news && !text.empty()) std::fprintf(stderr, "%s\n", text.c_str());
     if (verdict.kind != Verdict::Kind::kBlocked) return verdict.kind == Verdict::Kind::kDone;
     if (client::BootTime() < awaited.changed_at + kBlockedPatience) return false;
     failures.push_back(text + ". It goes on by itself as soon as it can");
@@ -161,8 +161,8 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
                                        kRoot, "; use --detach"));
     }
     if (state.revision == 0) continue;
-    std::map<std::string, JobOverview> overviews = OverviewOf(state, absl::Now());
-    std::erase_if(open, [&](Awaited& awaited) { return is_over(awaited, overviews); });
+    Observation seen = {state, OverviewOf(state, absl::Now()), absl::Now()};
+    std::erase_if(open, [&](Awaited& awaited) { return is_over(awaited, seen); });
     if (!open.empty()) MentionNetworkProblems(state, mentioned);
   }
   return failures.empty() ? absl::OkStatus()

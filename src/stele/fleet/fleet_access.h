@@ -12,7 +12,7 @@
 #include "src/command/flags.h"
 #include "src/command/runner.h"
 #include "src/command/session.h"
-#include "src/fleet/health/overview.h"
+#include "src/fleet/health/outcomes.h"
 #include "src/fleet/store/fleet_state.h"
 
 namespace stele::fleet {
@@ -43,9 +43,10 @@ struct WaitFlags {
   void Register(cli::FlagSet& flags);
 };
 
-using Judge = std::function<Verdict(std::map<std::string, JobOverview>& overviews)>;
+using Judge = std::function<Verdict(Observation& seen)>;
 
-// Prints each judge's text when it changes, until all are done or have failed.
+// Every command waits for its outcome with this. Prints each judge's text when it changes, until
+// all are done or have failed.
 absl::Status Await(cli::Session& session, const WaitFlags& flags, const std::vector<Judge>& judges);
 
 // A command that decides on the fleet's records. `Flags` has a method Register(cli::FlagSet&).

@@ -115,41 +115,6 @@ absl::Status WriteDrain(cli::Session& session, const Words& arguments, const Dra
   return CommitFor(session, {{}, {write}}).status();
 }
 
-// A drained host may be shut down for good, so the others must have its images first.
-absl::Status AwaitImageCopies(cli::Session& session, const WaitFlags& wait,
-                              const std::string& host) {
-  const client::TimeLimit limit(wait.timeout == absl::ZeroDuration() ? absl::InfiniteDuration()
-                                                                     : wait.timeout);
-  for (std::string said; !wait.detach; absl::SleepFor(absl::Milliseconds(500))) {
-    const absl::StatusOr<FleetState> state = LoadFleet(session);
-    if (!state.ok()) return state.status();
-    const bool has_others = !ImageHosts(*state).empty();
-    Words waiting;
-    for (const auto& [id, image] : NeededImages(*state)) {
-      if (IsAmong(host, image.holders) &&
-          (!has_others || !HostsForCopy(*state, id, image.arch).empty())) {
-        waiting.push_back(image.name);
-      }
-    }
-    if (waiting.empty()) break;
-    const std::string names = Printable(absl::StrJoin(waiting, ", "));
-    if (!has_others) {
-      cli::Warn("no other host can take the images " + names);
-      break;
-    }
-    if (limit.IsOver()) {
-      return cli::Failure(
-          cli::kExitError,
-          absl::StrCat("--timeout is over, and ", names,
-                       " are not copied yet; see the agent's log on ", state->scheduler));
-    }
-    if (std::exchange(said, names) != names) {
-      std::fprintf(stderr, "%s: waiting until other hosts have %s\n", host.c_str(), names.c_str());
-    }
-  }
-  return absl::OkStatus();
-}
-
 cli::Runner PrepareDrain(cli::FlagSet& flags) {
   auto drain = std::make_shared<Drain>();
   auto wait = std::make_shared<WaitFlags>();
@@ -160,11 +125,10 @@ cli::Runner PrepareDrain(cli::FlagSet& flags) {
     if (absl::Status written = WriteDrain(session, arguments, drain.get()); !written.ok()) {
       return written;
     }
-    if (absl::Status copied = AwaitImageCopies(session, *wait, arguments[0]); !copied.ok()) {
-      return copied;
-    }
-    return Await(session, *wait,
-                 {[&](const auto& overviews) { return JudgeDrain(arguments[0], overviews); }});
+    const std::string& host = arguments[0];
+    return Await(session, *wait, {std::bind_front(JudgeImageCopies, host), [&](Observation& seen) {
+                                    return JudgeDrain(host, seen.jobs);
+                                  }});
   };
 }
 

@@ -60,19 +60,6 @@ absl::Status CheckHttpsIsKept(const FleetState& state, const Words& hosts) {
       absl::StrJoin(commands, " and "), " with --detach first, or add --drop-https"));
 }
 
-absl::Status AwaitAgreement(cli::Session& session, const std::string& host) {
-  for (const client::TimeLimit limit(absl::Minutes(5)); !limit.IsOver();
-       absl::SleepFor(absl::Milliseconds(200))) {
-    const absl::StatusOr<FleetState> state = LoadFleet(session);
-    if (!state.ok()) return state.status();
-    if (!state->hosts.contains(host)) break;
-    if (!DisputeOf(*state, host).empty()) continue;
-    cli::Session::Write(Printable(host) + " follows this store\n");
-    return absl::OkStatus();
-  }
-  return CommandError(host + " is down, or does not follow yet; see `stele fleet hosts`");
-}
-
 absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const FleetState& state,
                        const Words& arguments) {
   if (flags.all != arguments.empty()) return BadArguments("give the names of hosts, or --all");
@@ -92,7 +79,11 @@ absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const Fl
                       .status());
   }
   for (const std::string& host : hosts) {
-    if (status.ok()) status = AwaitAgreement(session, host);
+    if (status.ok()) {
+      status =
+          Await(session, {.timeout = absl::Minutes(5)}, {std::bind_front(JudgeAgreement, host)});
+    }
+    if (status.ok()) cli::Session::Write(Printable(host) + " follows this store\n");
   }
   return status;
 }
@@ -100,7 +91,7 @@ absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const Fl
 // A renamed host lists its released copies again under the new name. The name of a replaced copy
 // is unique to the transfer that replaced it.
 bool IsListedAgain(const Volume& copy, const Volume& other) {
-  const bool is_identified = !copy.origin.empty() || absl::StrContains(copy.name, "-replaced-");
+  const bool is_identified = !copy.origin.empty() || absl::StrContains(copy.name, kReplacedInfix);
   return is_identified && other.host != copy.host && !other.remove && !other.pending &&
          other.origin == copy.origin && other.generation == copy.generation;
 }

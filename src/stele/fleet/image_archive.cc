@@ -1,5 +1,7 @@
 #include "src/stele/fleet/image_archive.h"
 
+#include <fstream>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
@@ -94,6 +96,12 @@ absl::Status AddOciEntries(const fs::path& directory, const std::string& name, c
   return status;
 }
 
+bool IsZstdFile(const fs::path& path) {
+  std::string magic(4, '\0');
+  std::ifstream(path, std::ios::binary).read(magic.data(), std::ssize(magic));
+  return magic == "\x28\xb5\x2f\xfd";
+}
+
 absl::StatusOr<ArchivedImage> ImageOfEntry(const fs::path& directory, const ArchiveEntry& entry) {
   const absl::StatusOr<fs::path> path = MemberOf(directory, entry.config);
   const absl::StatusOr<std::string> text = path.ok() ? text::ReadBytes(*path, 4) : path.status();
@@ -108,6 +116,11 @@ absl::StatusOr<ArchivedImage> ImageOfEntry(const fs::path& directory, const Arch
   for (size_t i = 0; i < entry.layers.size(); ++i) {
     const absl::StatusOr<fs::path> layer = MemberOf(directory, entry.layers[i]);
     if (!layer.ok()) return layer.status();
+    if (IsZstdFile(*layer)) {
+      return absl::InvalidArgumentError(
+          "a layer is compressed with zstd; save the image with gzip or without compression, or "
+          "let the hosts pull it from a registry");
+    }
     if (image.parts.emplace(config->layers[i], *layer).second) {
       image.record.bytes += static_cast<int64_t>(fs::file_size(*layer));
     }

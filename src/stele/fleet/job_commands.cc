@@ -23,7 +23,8 @@ absl::Status ChangeAndAwait(
   if (!change.ok()) return change.status();
   PrintChange(session, *change, flags.dry_run);
   if (flags.dry_run) return absl::OkStatus();
-  return AwaitJobs(session, flags.wait, {RolloutJudge(change->after)}, {*change});
+  return ConcludeJobs(session, flags.wait,
+                      Await(session, flags.wait, {RolloutJudge(change->after)}), {*change});
 }
 
 absl::Status EditJob(cli::Session& session, const std::string& name, const WaitFlags& wait,

@@ -10,9 +10,12 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/volume_label.h"
 #include "src/stele/fleet/domains.h"
 #include "src/stele/fleet/logs_command.h"
 #include "src/stele/fleet/reachability.h"
+#include "src/stele/fleet/volume_transfer.h"
 
 namespace stele::fleet {
 namespace {
@@ -49,6 +52,29 @@ Words ChangedFields(const JobSpec& before, const JobSpec& after) {
   return {fields.begin(), fields.end()};
 }
 
+// What only the running containers show.
+void WarnOfRunningJob(const FleetState& state, const Job& job) {
+  const ContainerSpec& spec = job.current.spec.container;
+  for (const auto& [name, stored] : state.volumes) {
+    if (IsInForce(stored.volume) && Mounts(job.name, spec, stored.volume)) {
+      WarnOfInnerVolumes(state, stored.volume, "");
+    }
+  }
+  const int64_t port =
+      spec.health.command.empty() || spec.health.disabled ? 0 : FirstPublishedPort(spec);
+  for (const auto& [name, each] : state.instances) {
+    const auto host = state.hosts.find(name.second);
+    if (port == 0 || JobOfInstance(name.first) != job.name || !each.status ||
+        each.status->state != InstanceStatus::State::kReady || host == state.hosts.end() ||
+        host->second.host.value_or(Host()).release.empty()) {
+      continue;
+    }
+    if (std::ranges::count(each.status->open_ports, port) == 0) {
+      return cli::Warn(absl::StrCat(job.name, ": ", ClosedPortText(port)));
+    }
+  }
+}
+
 // Without the content of files, which may be secret.
 Json ListedSpec(JobSpec spec) {
   for (FileSet& set : spec.container.files) {
@@ -81,24 +107,23 @@ void PrintChange(const cli::Session& session, const JobChange& change, bool dry_
                                    absl::StrJoin(fields, ", "), dry_run ? " (dry run)\n" : "\n"));
 }
 
-Judge RolloutJudge(const Job& written) {
-  return [written](std::map<std::string, JobOverview>& overviews) {
-    return JudgeRollout(written, overviews[written.name], absl::Now());
-  };
-}
+Judge RolloutJudge(const Job& written) { return std::bind_front(JudgeDeployment, written); }
 
-absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
-                       const std::vector<Judge>& judges, const std::vector<JobChange>& changes) {
-  absl::Status awaited = Await(session, flags, judges);
+absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::Status awaited,
+                          const std::vector<JobChange>& changes) {
   Words on_network;
   for (const JobChange& change : changes) {
     if (!change.after.current.spec.container.networks.empty()) {
       on_network.push_back(change.after.name);
     }
   }
-  if (awaited.ok() && (flags.detach || on_network.empty())) return awaited;
+  if (awaited.ok() && flags.detach) return awaited;
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (awaited.ok()) {
+    for (const JobChange& change : changes) {
+      if (state.ok() && change.before != change.after) WarnOfRunningJob(*state, change.after);
+    }
+    if (on_network.empty()) return awaited;
     absl::Status reachable =
         state.ok() ? CheckReachable(session, *state, on_network) : state.status();
     if (!reachable.ok() || state->tls.revisions.empty()) return reachable;
@@ -119,7 +144,7 @@ absl::Status StopJobs(cli::Session& session, const Words& jobs, bool dry_run, bo
       const auto deleted = CommitFor(session, {{}, {{JobKey(name), std::nullopt}}});
       if (!deleted.ok()) return deleted.status();
     }
-    judges.emplace_back([name](auto& overviews) { return JudgeStop(name, overviews[name]); });
+    judges.emplace_back([name](Observation& seen) { return JudgeStop(name, seen.jobs[name]); });
     if (!prints) continue;
     const Json json = {{"name", name}, {"result", "stopped"}, {"dry_run", dry_run}};
     cli::Session::Write(session.format() == cli::Format::kJson

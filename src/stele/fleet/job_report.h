@@ -18,10 +18,10 @@ void PrintChange(const cli::Session& session, const JobChange& change, bool dry_
 
 Judge RolloutJudge(const Job& written);
 
-// Like Await, and then has the network tested. After a failure it prints the last output of the
-// instances that failed.
-absl::Status AwaitJobs(cli::Session& session, const WaitFlags& flags,
-                       const std::vector<Judge>& judges, const std::vector<JobChange>& changes);
+// For the result of Await: has the network tested, and waits for certificates. After a failure it
+// prints the last output of the instances that failed.
+absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::Status awaited,
+                          const std::vector<JobChange>& changes);
 
 // Deletes the jobs, and adds a judge for each.
 absl::Status StopJobs(cli::Session& session, const Words& jobs, bool dry_run, bool prints,

@@ -9,12 +9,11 @@
 #include <cstdlib>
 #include <set>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/strip.h"
 #include "src/command/child_program.h"
 #include "src/command/exit_status.h"
+#include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 #include "src/system/files.h"
@@ -106,10 +105,10 @@ absl::StatusOr<fs::path> LocalImages::NewPath() {
 absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   if (absl::Status chosen = ChooseBuilder(); !chosen.ok()) return chosen;
   if (absl::Status valid = ValidateImageName(build.image); !valid.ok()) return valid;
-  // Another build may take the tag at any moment, so the image is exported by its ID.
-  const absl::StatusOr<fs::path> id_file = NewPath();
-  if (!id_file.ok()) return id_file.status();
-  Words words = {builder_, "build", "--tag=" + build.image, "--iidfile=" + id_file->string()};
+  // Another build may take the name at any moment, and with Docker's containerd store the ID that a
+  // build reports does not always name an image. So the image is exported by a tag of its own.
+  const std::string own_tag = "localhost/stele-build:" + NewTicketSecret().substr(0, 16);
+  Words words = {builder_, "build", "--tag=" + build.image, "--tag=" + own_tag};
   // Otherwise they drop HEALTHCHECK, and give the same source a new ID each time.
   if (Is("podman") || Is("buildah")) words.insert(words.end(), {"--format=docker", "--layers"});
   words.insert(words.end(), build.flags.begin(), build.flags.end());
@@ -126,11 +125,9 @@ absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   std::fprintf(stderr, "%s: building with %s\n", build.image.c_str(), builder_.c_str());
   const absl::Status built = RunAloud(words, build.variables);
   if (!built.ok()) return ImageFailure("nothing is deployed; cannot build " + build.image, built);
-  const std::string written = ContentOf(*id_file);
-  const std::string id(absl::StripPrefix(absl::StripAsciiWhitespace(written), "sha256:"));
-  if (IsDigest(id)) return Save(id, build.image);
-  return ImageFailure("nothing is deployed; cannot build " + build.image,
-                      absl::UnknownError(builder_ + " has written no image ID to its --iidfile"));
+  absl::StatusOr<ArchivedImage> image = Save(own_tag, build.image);
+  RunProgram({builder_, "rmi", own_tag}, absl::Minutes(1)).IgnoreError();
+  return image;
 }
 
 absl::StatusOr<ArchivedImage> LocalImages::Export(const std::string& name) {

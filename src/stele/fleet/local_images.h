@@ -33,7 +33,7 @@ class LocalImages {
  private:
   absl::Status ChooseBuilder();
   bool Is(const char* builder) const;
-  // `source` is a tagged name or an ID in the builder.
+  // `source` is a tagged name in the builder.
   absl::StatusOr<ArchivedImage> Save(const std::string& source, const std::string& name);
   // It does not exist yet.
   absl::StatusOr<std::filesystem::path> NewPath();

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <memory>
 #include <mutex>
@@ -79,10 +81,20 @@ std::vector<LogSource> FormerSourcesOf(const FleetState& state, const std::strin
   return sources;
 }
 
+// A reader that has left, such as `head`, ends the command in the usual way.
+void WriteOrEnd(const std::string& text) {
+  cli::Session::Write(text);
+  if (std::ferror(stdout) == 0 || errno != EPIPE) return;
+  std::signal(SIGPIPE, SIG_DFL);
+  std::raise(SIGPIPE);
+}
+
 class LogReader {
  public:
   LogReader(const cli::Session& session, std::string secret)
-      : session_(session), secret_(std::move(secret)) {}
+      : session_(session), secret_(std::move(secret)) {
+    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL would raise it for a lost connection
+  }
 
   // Prints the lines of one instance after the first `lines`, which it raises. NotFound if the
   // instance has no container.
@@ -128,11 +140,11 @@ class LogReader {
     }
     if (session_.format() == cli::Format::kJson) {
       const Json json = {{"instance", source.instance}, {"host", source.host}, {"line", line}};
-      return cli::Session::Write(JsonText(json) + "\n");
+      return WriteOrEnd(JsonText(json) + "\n");
     }
     // A container must not control the reader's terminal.
     if (isatty(STDOUT_FILENO) == 1) line = Printable(absl::StrReplaceAll(line, {{"\t", "    "}}));
-    cli::Session::Write(absl::StrCat(source.instance, " | ", line, "\n"));
+    WriteOrEnd(absl::StrCat(source.instance, " | ", line, "\n"));
   }
 
   const cli::Session& session_;

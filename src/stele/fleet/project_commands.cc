@@ -14,6 +14,8 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
+#include "src/fleet/scheduler/data_relations.h"
+#include "src/fleet/scheduler/planning.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
@@ -21,6 +23,7 @@
 #include "src/stele/fleet/job_report.h"
 #include "src/stele/fleet/pushed_images.h"
 #include "src/stele/fleet/volume_import.h"
+#include "src/stele/fleet/volume_transfer.h"
 
 namespace stele::fleet {
 namespace {
@@ -113,6 +116,38 @@ absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& f
   return reading;
 }
 
+bool TakesVisitorsOf(const JobSpec& successor, const JobSpec& former) {
+  return std::ranges::any_of(former.domains,
+                             [&](const Domain& domain) {
+                               return std::ranges::count(successor.domains, domain.name,
+                                                         &Domain::name) > 0;
+                             }) ||
+         std::ranges::any_of(former.container.ports, [&](const Port& port) {
+           return IsEntrance(port) &&
+                  std::ranges::count(successor.container.ports, port.host, &Port::host) > 0;
+         });
+}
+
+// Those that keep serving their visitors until the new jobs are ready.
+Words LingeringOrphans(FleetState state, Words orphans, const std::vector<JobChange>& changes) {
+  std::erase_if(orphans, [&](const std::string& name) {
+    const JobSpec& spec = state.jobs.at(name).job->current.spec;
+    return StopsFirst(spec, /*has_image_volumes=*/false) || KeepsData(spec.container) ||
+           std::ranges::none_of(changes, [&spec](const JobChange& each) {
+             return TakesVisitorsOf(each.after.current.spec, spec);
+           });
+  });
+  if (orphans.empty()) return orphans;
+  Words jobs;
+  for (const JobChange& change : changes) {
+    state.jobs[jobs.emplace_back(change.after.name)].job = change.after;
+  }
+  const Plan plan = TrialPlan(state, jobs);
+  const bool lacks_room = std::ranges::any_of(
+      jobs, [&plan](const std::string& job) { return plan.unplaced.contains(job); });
+  return lacks_room ? Words() : orphans;
+}
+
 class ApplyCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -150,7 +185,15 @@ class ApplyCommand {
     if (absl::Status pruned = Prune(session, judges); !pruned.ok() || deploy_.dry_run) {
       return pruned;
     }
-    return AwaitJobs(session, deploy_.wait, judges, changes_);
+    absl::Status awaited = Await(session, deploy_.wait, std::exchange(judges, {}));
+    if (awaited.ok()) {
+      awaited = StopJobs(session, lingering_, /*dry_run=*/false, /*prints=*/true, judges);
+    } else if (!lingering_.empty()) {
+      cli::Warn(absl::StrJoin(lingering_, ", ") +
+                " is not stopped, because its successor is not ready");
+    }
+    if (awaited.ok() && !judges.empty()) awaited = Await(session, deploy_.wait, judges);
+    return ConcludeJobs(session, deploy_.wait, awaited, changes_);
   }
 
  private:
@@ -203,6 +246,12 @@ class ApplyCommand {
     }
     JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
     change.after = Deploy(change.before, request, absl::Now());
+    if (change.before &&
+        change.before->current.spec.container == change.after.current.spec.container &&
+        HasUnmigratedData(state, request.name)) {
+      change.after = Restart(change.after);
+      installation_.warnings.push_back(request.name + " runs again, because its data was replaced");
+    }
     if (const absl::Status valid = Validate(change.after); !valid.ok()) {
       return BadArguments(valid.message());
     }
@@ -235,14 +284,17 @@ class ApplyCommand {
       changes_.push_back(*std::move(change));
     }
     if (!std::exchange(has_imported_, true)) {
-      absl::Status sent =
-          deploy_.dry_run ? absl::OkStatus() : images_.Deliver(session, state, changes_);
+      absl::Status sent = CheckMountedSources(state, file, changes_);
+      if (sent.ok() && !deploy_.dry_run) sent = images_.Deliver(session, state, changes_);
       if (sent.ok()) {
         sent = ImportLargePaths(session, state, file.imports, changes_, deploy_.dry_run);
       }
       if (!sent.ok()) return sent;
     }
     if (deploy_.dry_run) return true;
+    if (prunes_ && !deploy_.wait.detach) {
+      lingering_ = LingeringOrphans(state, installation_.orphans, changes_);
+    }
     for (const Transaction& transaction : TransactionsFor(state)) {
       const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
       if (!outcome.ok()) return outcome.status();
@@ -255,8 +307,9 @@ class ApplyCommand {
     std::map<std::string, const JobChange*> unwritten;
     for (const JobChange& change : changes_) unwritten[change.after.name] = &change;
     std::vector<Transaction> chain;
-    // A renamed service gives up its volumes, ports and domains before the new one asks for them.
+    // A renamed service gives up its volumes before the new one asks for them.
     for (const std::string& orphan : prunes_ ? installation_.orphans : Words()) {
+      if (IsAmong(orphan, lingering_)) continue;
       Transaction removal = {{}, {{JobKey(orphan), std::nullopt}}};
       if (chain.empty() || !chain.back().HasRoomFor(removal)) chain.emplace_back();
       chain.back().Append(std::move(removal));
@@ -279,7 +332,8 @@ class ApplyCommand {
   }
 
   absl::Status Prune(cli::Session& session, std::vector<Judge>& judges) const {
-    const Words& orphans = installation_.orphans;
+    Words orphans = installation_.orphans;
+    std::erase_if(orphans, [this](const std::string& job) { return IsAmong(job, lingering_); });
     if (orphans.empty()) return absl::OkStatus();
     if (prunes_) return StopJobs(session, orphans, deploy_.dry_run, /*prints=*/true, judges);
     cli::Warn(absl::StrCat("the project also has ", absl::StrJoin(orphans, ", "),
@@ -296,6 +350,7 @@ class ApplyCommand {
   std::string key_file_;
   std::optional<SecretKey> key_;
   Installation installation_;
+  Words lingering_;
   std::vector<JobChange> changes_;
 };
 

@@ -24,6 +24,8 @@
 namespace stele::fleet {
 namespace {
 
+constexpr char kUseCause[] = "`volumes use`";
+
 struct VolumeFlags {
   std::string host;
   bool is_confirmed = false;
@@ -57,6 +59,10 @@ std::string NotesOn(const FleetState& state, const Volume& volume) {
   if (volume.bytes != 0) notes.push_back(cli::FormatByteSize(static_cast<uint64_t>(volume.bytes)));
   if (volume.pending) notes.emplace_back("getting new data");
   if (!volume.moved_to.empty()) notes.push_back("moved to " + volume.moved_to);
+  if (!volume.cause.empty()) {
+    notes.push_back(absl::StrCat(volume.released ? "set aside by " : "from ", volume.cause, " at ",
+                                 cli::OutputTime(volume.changed_at)));
+  }
   if (IsInForce(volume)) {
     for (const Volume& rival : RivalsOf(state, volume)) {
       if (rival.host != volume.host) notes.push_back("another copy is on " + rival.host);
@@ -157,6 +163,7 @@ absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const F
     Volume released = copy.volume;
     released.released = true;
     released.pending = false;
+    if (!copy.volume.released) NoteCause(state, "`volumes release`", released);
     AddChange(copy, released, transaction);
   }
   if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
@@ -189,6 +196,7 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
     chosen.volume.users.clear();
   }
   Volume used = chosen.volume;
+  if (used.released || known == state.volumes.end()) NoteCause(state, kUseCause, used);
   used.released = used.remove = false;
   used.moved_to.clear();
   used.generation = NextGeneration(state, name);
@@ -219,6 +227,7 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
     }
     other.released = true;
     other.pending = false;
+    NoteCause(state, kUseCause, other);
     if (leaves_for_good) other.moved_to = flags.host;
     AddChange(copy, other, transaction);
   }
@@ -240,10 +249,66 @@ std::string ConflictOver(const FleetState& state, const Volume& volume) {
   return "";
 }
 
+// The volume whose former data this one keeps; empty if it is no such copy.
+std::string ReplacedVolumeOf(const FleetState& state, const std::string& name) {
+  const size_t infix = name.rfind(kReplacedInfix);
+  const bool is_kept = infix != std::string::npos && JobsWith(state, {"", name}).empty();
+  return is_kept ? name.substr(0, infix) : "";
+}
+
+// No job mounts such a copy by its name, so its data is copied back, and the present data set
+// aside.
+absl::Status UseReplaced(const std::string& host, cli::Session& session, const FleetState& state,
+                         const Words& names) {
+  const auto kept = ChosenCopies(state, names, host);
+  if (!kept.ok()) return kept.status();
+  Transfer transfer = {Transfer::Action::kCopy};
+  std::vector<Volume> copies;
+  for (const StoredVolume& each : *kept) {
+    const std::string name = ReplacedVolumeOf(state, each.volume.name);
+    if (name.empty() || IsAmong(name, transfer.volumes)) {
+      return BadArguments("give only replaced copies, and one for each volume");
+    }
+    const bool has_several = CopiesCalled(state, name, "").size() > 1;
+    absl::StatusOr<Volume> copy = OneCopyCalled(state, name, has_several ? host : "", "--host");
+    if (!copy.ok()) return copy.status();
+    if (IsForeign(*copy, each.volume.project)) {
+      return CommandError(absl::StrCat(name, " now belongs to project ", copy->project,
+                                       "; export the copy instead"));
+    }
+    if (kept->size() == 1) WarnOfInnerVolumes(state, *copy, "this");
+    copy->host = host;
+    copy->source_digest.clear();
+    copies.push_back(*copy);
+    transfer.volumes.push_back(name);
+    transfer.snapshots.push_back(each.volume.name);
+  }
+  absl::Status status = CheckReplacement(state, copies, /*is_confirmed=*/true);
+  if (!status.ok()) return status;
+  if (state.hosts.at(host).host.value_or(Host()).release.empty()) {
+    return CommandError(
+        absl::StrCat("the agent of ", host,
+                     " is too old for this; upgrade it, or export the copy and import it"));
+  }
+  TransferTickets tickets(session, state);
+  status = tickets.Ask(host, transfer).status();
+  if (status.ok()) status = tickets.Commit(copies, kUseCause);
+  if (!status.ok()) return status;
+  for (size_t i = 0; i < copies.size(); ++i) {
+    Say(copies[i], "has the data of " + transfer.snapshots[i]);
+  }
+  return AwaitCopies(session, copies);
+}
+
 absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
                     const Words& arguments) {
   if (flags.host.empty() || arguments.empty()) {
     return BadArguments("give the volumes, and their host with --host");
+  }
+  for (const std::string& name : arguments) {
+    if (!ReplacedVolumeOf(state, name).empty()) {
+      return UseReplaced(flags.host, session, state, arguments);
+    }
   }
   const std::set names(arguments.begin(), arguments.end());
   Transaction transaction;
@@ -258,31 +323,12 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
                                                    ", and name all of the job's volumes"));
   }
   if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
+  std::vector<Volume> copies;
   for (const std::string& name : names) {
-    Say({flags.host, name}, "is the copy to use; its jobs move there");
+    Say(copies.emplace_back(after.volumes.at({name, flags.host}).volume),
+        "is the copy to use; its jobs move there");
   }
-  return absl::OkStatus();
-}
-
-absl::Status AwaitRemoval(cli::Session& session, const Volume& volume) {
-  const client::TimeLimit limit(absl::Minutes(10));
-  for (; !limit.IsOver(); absl::SleepFor(absl::Milliseconds(200))) {
-    const absl::StatusOr<FleetState> state = LoadFleet(session);
-    if (!state.ok()) return state.status();
-    const auto stored = state->volumes.find({volume.name, volume.host});
-    if (stored == state->volumes.end()) {
-      Say(volume, "is removed");
-      return absl::OkStatus();
-    }
-    if (!state->hosts.contains(volume.host)) break;
-    if (stored->second.volume.remove) continue;
-    return cli::Failure(cli::kExitError,
-                        Printable(absl::StrCat(volume.host, " cannot remove ", volume.name, ": ",
-                                               stored->second.volume.problem)));
-  }
-  return cli::Failure(cli::kExitError,
-                      Printable(absl::StrCat(volume.host, " has not removed ", volume.name,
-                                             " yet, and will when it can")));
+  return AwaitCopies(session, copies);
 }
 
 absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
@@ -326,7 +372,11 @@ absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const Fl
     Say(volume,
         "is forgotten. Its files stay, because the host is down or the fleet did not make them");
   }
-  for (const Volume& volume : deleted) status.Update(AwaitRemoval(session, volume));
+  for (const Volume& volume : deleted) {
+    const absl::Status removed = Await(session, {}, {std::bind_front(JudgeRemoval, volume)});
+    if (removed.ok()) Say(volume, "is removed");
+    status.Update(removed);
+  }
   return status;
 }
 
@@ -371,6 +421,8 @@ Json VolumesJson(const FleetState& state) {
                     {"generation", volume.generation},
                     {"bytes", volume.bytes},
                     {"moved_to", volume.moved_to},
+                    {"cause", volume.cause},
+                    {"changed_at", volume.cause.empty() ? Json() : ToJson(volume.changed_at)},
                     {"backup_schedule", volume.backup ? volume.backup->schedule : ""},
                     {"backup_at",
                      volume.backup_at == absl::InfinitePast() ? Json() : ToJson(volume.backup_at)},
@@ -389,7 +441,9 @@ std::vector<cli::Command> VolumeCommands() {
       {"fleet volumes release", "<volume>...", "Lets a volume's jobs start empty on another host",
        "", PrepareVolumeChange(RunRelease, nullptr)},
       {"fleet volumes use", "<volume>... --host <host>",
-       "Moves a volume's jobs to the copy on a host", "It copies no data.\n",
+       "Moves a volume's jobs to the copy on a host",
+       "It copies no data between hosts. For a volume with -replaced- in its name, it brings that\n"
+       "data back, and keeps the present data in the same way.\n",
        PrepareVolumeChange(RunUse, "The data has been copied to the host by hand")},
   };
 }

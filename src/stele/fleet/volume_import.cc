@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
 #include "src/command/progress.h"
+#include "src/fleet/compose/source_folders.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/transfer/tar.h"
@@ -103,7 +104,10 @@ absl::Status ImportVolume(cli::Session& session, const FleetState& state, const 
   absl::Status status = tickets.Issue(copy.host, {Transfer::Action::kImport, {copy.name}});
   if (status.ok()) status = UploadPath(tickets, copy.host, path, is_archive);
   if (status.ok()) status = tickets.Run(copy.host);
-  return status.ok() ? tickets.Commit({copy}) : status;
+  if (!status.ok()) return status;
+  Volume imported = copy;
+  imported.source_digest = IsStandIn(copy.name) && !is_archive ? SourceDigest(path) : "";
+  return tickets.Commit({imported}, "an import");
 }
 
 absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
@@ -138,6 +142,41 @@ absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
     absl::Status imported =
         ImportVolume(session, state, *placed->volume, path, /*is_archive=*/false);
     if (!imported.ok()) return imported;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckMountedSources(const FleetState& state, const ComposeFile& file,
+                                 const std::vector<JobChange>& changes) {
+  for (const JobChange& change : changes) {
+    const ContainerSpec& spec = change.after.current.spec.container;
+    const auto build = std::ranges::find(file.builds, spec.image, &ImageBuild::image);
+    for (const Mount& mount : spec.mounts) {
+      const auto path = file.imports.find(mount.volume);
+      if (build == file.builds.end() || path == file.imports.end() ||
+          !IsSourceOf(*build, path->second)) {
+        continue;
+      }
+      const std::string advice =
+          absl::StrCat(change.after.name, " mounts ", path->second, " at ", mount.target,
+                       ", and that folder is too large to be sent with each deployment. Remove the "
+                       "mount, and let the Dockerfile copy the code");
+      const std::vector<Volume> copies = CopiesCalled(state, mount.volume, "");
+      if (copies.empty()) {
+        cli::Warn(Printable(advice));
+        continue;
+      }
+      // Release 0.4.0 and restores leave no digest.
+      const bool is_current =
+          copies[0].source_digest.empty()
+              ? change.before && change.before->current.spec.container.image_id == spec.image_id
+              : copies[0].source_digest == SourceDigest(path->second);
+      if (is_current) continue;
+      return CommandError(
+          absl::StrCat("nothing was changed, because the container would run older code: ", advice,
+                       "; or replace all files of its volume first: stele fleet volumes import ",
+                       mount.volume, " ", path->second, " --yes"));
+    }
   }
   return absl::OkStatus();
 }

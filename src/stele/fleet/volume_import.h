@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/fleet/compose/compose.h"
 #include "src/stele/fleet/fleet_access.h"
 
 namespace stele::fleet {
@@ -19,5 +20,9 @@ absl::Status ImportVolume(cli::Session& session, const FleetState& state, const 
 absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
                               const StringMap& paths, const std::vector<JobChange>& changes,
                               bool dry_run);
+
+// Fails if a service that was just built would see older code in the volume of such a path.
+absl::Status CheckMountedSources(const FleetState& state, const ComposeFile& file,
+                                 const std::vector<JobChange>& changes);
 
 }  // namespace stele::fleet

@@ -23,6 +23,7 @@
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/model/volume_records.h"
+#include "src/fleet/scheduler/data_relations.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/records/client_calls.h"
 #include "src/stele/fleet/job_report.h"
@@ -176,31 +177,44 @@ absl::Status CheckReplacement(const FleetState& state, const std::vector<Volume>
 }
 
 absl::Status AwaitCopies(cli::Session& session, const std::vector<Volume>& copies) {
-  for (;; absl::SleepFor(absl::Milliseconds(200))) {
-    const absl::StatusOr<FleetState> state = LoadFleet(session);
-    if (!state.ok()) return state.status();
-    bool is_pending = false;
-    for (const Volume& copy : copies) {
-      const auto stored = state->volumes.find({copy.name, copy.host});
-      if (stored == state->volumes.end()) return CommandError(copy.name + " was removed meanwhile");
-      if (!stored->second.volume.pending) continue;
-      is_pending = true;
-      const auto host = state->hosts.find(copy.host);
-      const std::string problem =
-          host == state->hosts.end()
-              ? "it is down"
-              : host->second.host.value_or(Host()).problem + stored->second.volume.problem;
-      if (problem.empty()) continue;
-      return CommandError(absl::StrCat(copy.host, " has not put ", copy.name,
-                                       " in place yet, and will when it can: ", problem));
-    }
-    if (is_pending) continue;
-    std::vector<Judge> judges;
-    for (const std::string& job : JobsOfCopies(*state, copies)) {
-      judges.push_back(RolloutJudge(*state->jobs.at(job).job));
-    }
-    return Await(session, {}, judges);
+  std::vector<Judge> judges;
+  for (const Volume& copy : copies) judges.emplace_back(std::bind_front(JudgeCopy, copy));
+  if (absl::Status placed = Await(session, {}, std::exchange(judges, {})); !placed.ok()) {
+    return placed;
   }
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return state.status();
+  std::set<std::string> jobs;
+  std::set<std::string> migrations;
+  for (const Volume& copy : copies) {
+    for (const std::string& job : JobsWith(*state, copy)) {
+      if (!jobs.insert(job).second) continue;
+      judges.emplace_back(std::bind_front(JudgeJobOnCopy, *state->jobs.at(job).job, copy));
+    }
+    // It does not run by itself, because it may be what the restore has undone.
+    for (const std::string& job : MigrationsOf(*state, copy)) {
+      if (!HasUnmigratedData(*state, job) || !migrations.insert(job).second) continue;
+      cli::Warn(absl::StrCat(
+          job, " has not run on this data; the next `apply` runs it, as does `stele fleet restart ",
+          job, "`"));
+    }
+  }
+  return Await(session, {}, judges);
+}
+
+void WarnOfInnerVolumes(const FleetState& state, const Volume& copy, const std::string& work) {
+  for (const Volume& inner : InnerVolumesOf(state, copy)) {
+    cli::Warn(Printable(absl::StrCat(
+        "the files of ", inner.target, " are not in ", copy.name, " but in the volume ", inner.name,
+        work.empty() ? ""
+                     : ", which " + work + " leaves out; repeat the command for that volume")));
+  }
+}
+
+void NoteCause(const FleetState& state, const std::string& cause, Volume& copy) {
+  copy.cause = cause;
+  copy.changed_at = absl::FromUnixSeconds(absl::ToUnixSeconds(absl::Now()));
+  if (cause != kMoveCause) copy.replaced_revision = state.revision;
 }
 
 absl::Status WriteToStdout(const std::string& bytes) {
@@ -293,7 +307,7 @@ absl::StatusOr<std::string> TransferTickets::Ask(const std::string& host,
   return output;
 }
 
-absl::Status TransferTickets::Commit(std::vector<Volume> copies) {
+absl::Status TransferTickets::Commit(std::vector<Volume> copies, const std::string& cause) {
   constexpr int kAttempts = 10;  // agents also write sizes and times into the records
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const absl::StatusOr<FleetState> now = LoadFleet(session_);
@@ -305,6 +319,7 @@ absl::Status TransferTickets::Commit(std::vector<Volume> copies) {
         return CommandError(copy.name + " was changed meanwhile, so this command changed nothing");
       }
       copy.content = ContentId(KeyOn(copy.host), copy.name);
+      NoteCause(*now, cause, copy);
       change.Append(Succession(*now, copy));
     }
     for (const std::string& host : hosts_) change.writes.push_back({KeyOn(host), std::nullopt});

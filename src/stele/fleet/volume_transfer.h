@@ -34,6 +34,14 @@ absl::Status CheckReplacement(const FleetState& state, const std::vector<Volume>
 // Waits until the agents have put the copies in place, and their jobs are ready.
 absl::Status AwaitCopies(cli::Session& session, const std::vector<Volume>& copies);
 
+// Names the volumes that hide a part of `copy`. `work` is what leaves them out, such as `the
+// export`.
+void WarnOfInnerVolumes(const FleetState& state, const Volume& copy, const std::string& work);
+
+inline constexpr char kMoveCause[] = "a move";
+// Notes in the record why and when the copy came or was released.
+void NoteCause(const FleetState& state, const std::string& cause, Volume& copy);
+
 absl::Status WriteToStdout(const std::string& bytes);
 
 // The tickets of one command. When it ends, however it does, their lease ends, and with it all
@@ -55,7 +63,7 @@ class TransferTickets {
   absl::StatusOr<std::string> Ask(const std::string& host, const Transfer& transfer);
 
   // Makes the data that Run has brought the current one, and ends the tickets.
-  absl::Status Commit(std::vector<Volume> copies);
+  absl::Status Commit(std::vector<Volume> copies, const std::string& cause);
 
  private:
   std::string KeyOn(const std::string& host) const;

@@ -177,5 +177,42 @@ TEST_F(InstallationTest, ASecretIsNeverStoredWithoutAKey) {
   EXPECT_THAT(Encode(Deploy({}, job, absl::UnixEpoch())), testing::Not(HasSubstr(plain)));
 }
 
+TEST_F(InstallationTest, ASecondDatabaseIsRefusedAndOtherSharingIsNot) {
+  const std::map<std::string, bool> is_refused = {
+      {"db: {image: a, volumes: [v:/data]}", true},
+      {"store: {image: 'bitnami/redis:7', volumes: [v:/data]}", true},
+      {"main: {image: a, volumes: [v:/var/lib/postgresql/data]}", true},
+      {"db: {image: a, volumes: [/srv/rows:/data]}", true},
+      {"db: {image: a, volumes: ['v:/data:ro']}", false},
+      {"db: {image: postgres, volumes: [v:/backups, own:/data]}", false},
+      {"admin: {image: mongo-express, volumes: [v:/data]}", false},
+      {"web: {image: a, volumes: [v:/uploads]}", false},
+  };
+  for (const auto& [service, expected] : is_refused) {
+    state_ = {};
+    const std::string file = "services: {" + service + "}\nvolumes: {v: {name: common}}";
+    Apply("live", file);
+    EXPECT_EQ(Refusal("staging", file).find("second database") != std::string::npos, expected)
+        << service;
+    EXPECT_EQ(Refusal("live", file), "");
+  }
+}
+
+TEST_F(InstallationTest, BuildsFollowTheImagesThatTheyNameAndThenTheirDependencies) {
+  options_.builds = true;
+  Save("Dockerfile", "FROM scratch AS p-a");
+  Save("a/Dockerfile", "FROM scratch\r\nCOPY --from=p-b:latest /x /x\r\n");
+  const ComposeFile file = Accepted(R"(services:
+  a: {build: a}
+  b: {build: {additional_contexts: {base: "service:c"}}}
+  c: {build: ., depends_on: [a]}
+  d: {build: ., depends_on: [e]}
+  e: {build: .}
+)");
+  Words order;
+  for (const ImageBuild& build : file.builds) order.push_back(build.image);
+  EXPECT_THAT(order, ElementsAre("p-c", "p-b", "p-a", "p-e", "p-d"));
+}
+
 }  // namespace
 }  // namespace stele::fleet

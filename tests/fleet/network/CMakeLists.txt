@@ -32,3 +32,5 @@ set(run ${CMAKE_COMMAND} -E env GRPC_ENABLE_FORK_SUPPORT=0
 stele_add_test(stele_fleet_https_test LONG SERIAL TIMEOUT 900 LABELS process COMMAND ${run})
 stele_add_test(stele_fleet_https_test.short TIMEOUT 600 LABELS process short
                COMMAND ${run} -k ProxyTest)
+stele_add_test(stele_fleet_newest_https_test LONG TIMEOUT 600 LABELS process
+               COMMAND ${run} --engine docker --newest -k ProxyTest)

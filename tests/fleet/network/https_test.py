@@ -1,9 +1,12 @@
 """Domains get certificates from a real ACME server, and every host serves them."""
 
+import base64
 import http.client
+import http.server
 import json
 import os
 import pathlib
+import ssl
 import sys
 import threading
 import time
@@ -93,12 +96,14 @@ class ProxyTest(HttpsCase):
                    {"name": "wrong.example.com", "port": 9000},
                    {"name": "a.own.example.com", "port": 9000},
                    {"name": "plain.example.com", "port": 9000, "https": False}]
-        cls.deploy({"web": job("site", [attachment("site.default", "web")], on_host("host1"),
-                               domains=domains)})
+        web = job("site", [attachment("site.default", "web")], on_host("host1"))
+        cls.deploy({"web": web})
         server = cls.containers_of("web")[0].start(sys.executable, "-c", SERVER)
         cls.addClassCleanup(server.communicate)
         cls.addClassCleanup(cls.hosts[0].kill)
         assert server.stdout.readline() == "listening\n"
+        web["current"]["spec"]["domains"] = domains
+        cls.deploy({"web": web})
         cls.enabled = cls.enable(code=1)
 
     def test_a_domain_that_fails_holds_up_no_other(self):
@@ -148,7 +153,10 @@ class ProxyTest(HttpsCase):
 
         self.assertEqual(seen(self.fetch(host, headers=forged)), [caller, "https", None])
         self.assertTrue(is_redirected())
-        self.stele("fleet", "tls", "enable", f"--trusted-proxy={caller}")
+        self.assertIn("only over IPv4", self.stele(
+            "fleet", "tls", "enable", "--trusted-proxy=2001:db8::/32", code=128).stderr)
+        self.stele("fleet", "tls", "enable", *(f"--trusted-proxy=10.1.{n}.0/24" for n in range(99)),
+                   f"--trusted-proxy={caller}")
         self.assertEqual(seen(lab_case.get(host.address, headers={"Host": SITE, **forged})),
                          [f"192.0.2.7, {caller}", "https", "1.2.3.4"])
         self.assertEqual(seen(self.fetch(host)), [caller, "https", None])
@@ -213,6 +221,69 @@ class ProxyTest(HttpsCase):
             self.assertEqual(self.fetch(host, "a.own.example.com", authority=trusted)[0], 200)
         self.stele("fleet", "tls", "rm", "*.own.example.com")
         self.assertEqual(self.fetch(self.hosts[0], "a.own.example.com")[0], 200)
+
+
+class CaTest(HttpsCase):
+    host_flags = [[]]
+
+    def test_an_order_with_the_rules_of_lego_5_and_an_early_renewal(self) -> None:
+        (host,) = self.hosts
+        lego = self.lab.directory / "lego"
+        lego.write_text(f"#!/bin/sh\nexec {sys.executable} "
+                        f"{pathlib.Path(__file__).resolve().with_name('lego_5.py')} "
+                        f'{fleet_lab.ENGINE_ROOT}/usr/bin/lego "$@"\n')
+        lego.chmod(0o755)
+        host.agent.end()
+        host.environment["PATH"] = f"{lego.parent}:{host.environment['PATH']}"
+        host.start_agent()
+        self.workshop.point("wrong.example.com", [self.workshop.address])
+        self.deploy({"web": job("site", [attachment("site.default", "web")], on_host(host.name),
+                                domains=[{"name": name, "port": 8000}
+                                         for name in (SITE, "wrong.example.com")])})
+        self.assertRegex(self.enable(code=1).stderr, "wrong.example.com.*the CA says connection")
+        self.assertEqual(self.fetch(host)[0], 200)
+        self.assertNotIn("2 accounts", self.workshop.ca.log_path.read_text())
+
+        # Debian 12's pebble gives no renewal information, so another server takes its place.
+        with self.workshop.connect(host, SITE).sock as connection:
+            url, authority = self.serve_revocation(connection.getpeercert()["serialNumber"])
+        host.agent.end()
+        for name in "settings", f"certificates/{SITE}":
+            key = f"/stele/fleet/network/tls/{name}"
+            self.stele("put", key,
+                       json.dumps({**self.records(key)[""], "acme": url, "acme_ca": authority}))
+        host.start_agent()
+        self.wait("the certificate is ordered again", lambda: SITE in self.records(ORDERS))
+        self.assertIn("asks for an early renewal", host.agent.log_path.read_text())
+
+    def serve_revocation(self, serial: str) -> tuple[str, str]:
+        """Returns the URL of the directory, and the server's certificate."""
+        number = int(serial, 16)
+        name = base64.urlsafe_b64encode(number.to_bytes(number.bit_length() // 8 + 1, "big"))
+        window = {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                is_asked = self.path.endswith("." + name.decode().rstrip("="))
+                body = json.dumps({"suggestedWindow": window} if is_asked else {"renewalInfo": url})
+                self.send_response(200)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+        address = fleet_lab.CALLER_ADDRESS
+        certificate, key = (self.lab.directory / f"info.{end}" for end in ("pem", "key"))
+        fleet_lab.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=a",
+                       "-addext", f"subjectAltName=IP:{address}", "-out", str(certificate),
+                       "-keyout", str(key)])
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(certificate, key)
+        server = self.enterContext(http.server.HTTPServer((address, 0), Handler))
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        url = f"https://{address}:{server.server_port}/acme"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return url, certificate.read_text()
 
 
 class RenewalTest(HttpsCase):

@@ -134,5 +134,15 @@ TEST(NetworkPlan, RoutesDomainsAndLeavesOtherNamesToTheJobWithThePort) {
   EXPECT_THAT(plan.faults, ::testing::Contains(Saying("install haproxy")));
 }
 
+TEST(NetworkPlan, EachVersionGetsItsDomainOnItsOwnPort) {
+  View view = ThreeHosts();
+  AddJob(view, "web", "a", {{"net"}}, {"21.2", "22.2"}, {}, {{"a.example", 8000}});
+  view.endpoints["web-1"].routes = {{"a.example", 3000}};
+  view.endpoints["web-2"].routes = {{"a.example", 8000}};
+  EXPECT_EQ(Shown(PlanOfH1(view, {"web-1"}).services), "tcp 8000 > 21.2:3000; > 21.2");
+  EXPECT_EQ(Shown(PlanOfH1(view, {"web-1", "web-2"}).services),
+            "tcp 3000,8000 > 21.2:3000 22.2:8000; > 21.2 22.2");
+}
+
 }  // namespace
 }  // namespace stele::fleet::network

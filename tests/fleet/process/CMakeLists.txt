@@ -50,7 +50,8 @@ stele_add_test(stele_fleet_volumes_test.short TIMEOUT 900 LABELS process short
                COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/volumes_test.py ${programs} -k a_move)
 stele_add_test(stele_fleet_volumes_docker_test LONG SERIAL TIMEOUT 900 LABELS process
                COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/volumes_test.py ${programs} --engine docker)
-foreach(name volumes database volume_identity volume_restore volume_sharing volume_upgrade)
+foreach(name volumes database outcomes volume_identity volume_proof volume_restore volume_sharing
+             volume_upgrade)
   stele_add_test(stele_fleet_${name}_test LONG SERIAL TIMEOUT 1500 LABELS process
                  COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${programs})
 endforeach()
@@ -65,4 +66,9 @@ foreach(engine podman docker)
   stele_add_test(stele_fleet_newest_images_${engine}_test LONG SERIAL TIMEOUT 900 LABELS process
                  COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/images_test.py ${programs} --engine ${engine}
                          --newest -k TravelTest)
+endforeach()
+foreach(name tour outcomes volume_proof)
+  stele_add_test(stele_fleet_newest_${name}_test LONG SERIAL TIMEOUT 1500 LABELS process
+                 COMMAND ${run} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${programs} --engine docker
+                         --newest)
 endforeach()

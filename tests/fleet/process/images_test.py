@@ -115,6 +115,8 @@ class RefusalTest(ImagesCase):
                        str(blobs)])
         self.assertRegex(self.apply("two", "--build", code=1).stderr,
                          f"nothing has changed, because {host.name} runs web.*too full")
+        fleet_lab.wait_until("the status names the full disk",
+                             lambda: "can take no image" in self.stele("status").stdout)
         fleet_lab.run([*host.namespaces.enter, "umount", str(blobs)])
         archive = self.archive_with(architecture="s390x")
         refused = self.stele("fleet", "push", f"--archive={archive}", "site-web", code=1)
@@ -122,7 +124,7 @@ class RefusalTest(ImagesCase):
         self.assertIn("web unchanged", self.apply("two").stdout)
         self.assertEqual(self.containers(), before)
 
-    def archive_with(self, damages=False, **settings):
+    def archive_with(self, damages=False, magic=b"", **settings):
         """The lab's image as an OCI archive with one more layer, which is compressed."""
         directory = self.lab.directory / "layout"
         shutil.rmtree(directory, ignore_errors=True)
@@ -139,7 +141,7 @@ class RefusalTest(ImagesCase):
                   "rootfs": {"type": "layers",
                              "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]}}
         manifest = {"config": add(json.dumps(config).encode()),
-                    "layers": [add(gzip.compress(layer + b"x" * damages, 1))]}
+                    "layers": [add(magic + gzip.compress(layer + b"x" * damages, 1))]}
         (directory / "index.json").write_text(
             json.dumps({"manifests": [add(json.dumps(manifest).encode())]}))
         return shutil.make_archive(str(directory), "tar", directory)
@@ -148,6 +150,8 @@ class RefusalTest(ImagesCase):
         push = ["fleet", "push", "--archive"]
         self.assertIn("does not match its digest",
                       self.stele(*push, self.archive_with(damages=True), "tool", code=1).stderr)
+        zstd = self.archive_with(magic=bytes.fromhex("28b52ffd"))
+        self.assertIn("with zstd", self.stele(*push, zstd, "tool", code=1).stderr)
         self.assertIn("add a name", self.stele(*push, self.archive_with(), code=1).stderr)
         self.assertIn("no image", self.stele(*push, self.lab.image, "tool", code=1).stderr)
         self.stele(*push, self.archive_with(), "tool")

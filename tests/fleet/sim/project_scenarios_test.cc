@@ -322,5 +322,60 @@ TEST_F(ProjectScenario, AScheduledJobRunsOnceEachTimeAndNotOnADeploy) {
   EXPECT_EQ(world_.Starts(), 5);
 }
 
+JobRequest WithDomain(const std::string& image, int64_t port = 80) {
+  JobRequest request = Web(2, image);
+  request.spec.container.networks = {{"net"}};
+  request.spec.container.health.command = {"check"};
+  request.spec.domains = {{"web.example", port}};
+  return request;
+}
+
+TEST_F(ProjectScenario, AVersionThatVisitorsCannotReachReplacesNothing) {
+  for (const bool has_domain : {true, false}) {
+    JobRequest request = WithDomain("v1");
+    if (!has_domain) request.spec.domains.clear();
+    Start(request);
+    request.spec.container.image = "loopback";
+    world_.Deploy(request);
+    const auto has_changed = [this] {
+      return Serving() != 2 || world_.Running("web", "v1").size() != 2;
+    };
+    EXPECT_EQ(world_.Until(has_changed, Seconds(20)), absl::InfiniteDuration());
+    for (size_t host = 0; host < world_.hosts.size(); ++host) {
+      world_.KillAgent(host);
+      world_.StartAgent(host);
+    }
+    EXPECT_EQ(world_.Until(has_changed), absl::InfiniteDuration());
+    EXPECT_THAT(world_.JobNamed("web").reason, HasSubstr("listen on 0.0.0.0:80"));
+  }
+}
+
+TEST_F(ProjectScenario, ADomainDoesNotMoveToAClosedPort) {
+  Start(WithDomain("v1"));
+  world_.Deploy(WithDomain("v1", 81));
+  ExpectServiceFor(Minutes(5), 2);
+  for (const auto& [name, instance] : state().instances) {
+    EXPECT_EQ(instance.assignment->routes.at(0).port, 80);
+    EXPECT_THAT(instance.status->closed_ports, testing::ElementsAre(81));
+  }
+}
+
+TEST_F(ProjectScenario, ADatabaseNeverHasASecondServerOnItsData) {
+  JobRequest request = Web(1, "postgres:16", "live");
+  request.spec.container.mounts = {
+      {Mount::Type::kVolume, "data", "/data", false, "stele-.data", true}};
+  request.spec.update.order = UpdatePolicy::Order::kStartFirst;
+  Start(request);
+  request.spec.container.image = "postgres:17";
+  for (const auto& [name, count] : {std::pair("live", 1), {"live", 2}, {"staging", 1}}) {
+    request.name = name;
+    request.count = count;
+    world_.Deploy(request);
+    EXPECT_EQ(world_.Until([this] { return world_.Running().size() > 1; }),
+              absl::InfiniteDuration());
+    EXPECT_EQ(world_.Running("live", "postgres:17").size(), 1);
+  }
+}
+
 }  // namespace
 }  // namespace stele::fleet::sim

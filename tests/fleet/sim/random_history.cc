@@ -72,6 +72,7 @@ class History {
       container.mounts = {{Mount::Type::kVolume, "both", "/data", false, "stele-p.both", true}};
     }
     if (time_.Chance(50)) container.networks = {{"p_default", {request.name}}};
+    if (!container.networks.empty() && number % 2 == 1) request.spec.domains = {{request.name, 80}};
     container.ready_timeout = absl::Seconds(10);
     if (time_.Chance(15)) placement.constraints = {{"label.zone", "a", time_.Chance(50)}};
     if (time_.Chance(15)) placement.spread_by = "label.zone";

@@ -223,8 +223,11 @@ void SimProcess::Remove(const std::string& instance, absl::Duration grace, bool 
   CallEngine<absl::Status>(std::min(grace, host_.Delay(20, 800)), remove, std::move(done));
 }
 
-void SimProcess::Check(const ContainerSpec& /*spec*/, const Container& container, Done done) {
-  const bool serves = host_.Serves(container.instance);
+void SimProcess::Check(const ContainerSpec& spec, const Container& container, Done done) {
+  const bool is_open =
+      !spec.health.command.empty() ||
+      (spec.image != "loopback" && (spec.ports.empty() || spec.ports[0].container == 80));
+  const bool serves = is_open && host_.Serves(container.instance);
   Deliver(absl::Milliseconds(2), [serves, done = std::move(done)] {
     done(serves ? absl::OkStatus() : absl::UnknownError("connection refused"));
   });

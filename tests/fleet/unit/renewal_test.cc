@@ -138,6 +138,11 @@ TEST(Renewal, TheCauseIsTheLastMessageOfTheLog) {
       "the CA says dns :: no such host");
   EXPECT_EQ(LegoProblem("2026/01/02 03:04:06 Could not create client: refused"),
             "Could not create client: refused");
+  EXPECT_EQ(LegoProblem(
+                R"({"level":"INFO","msg":"trying"})"
+                "\n"
+                R"({"msg":"Error","error":"failed:\nurn:ietf:params:acme:error:dns :: no host"})"),
+            "the CA says dns :: no host");
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "src/fleet/model/host.h"
+#include "src/fleet/model/program_versions.h"
 
 namespace stele::fleet {
 namespace {
@@ -48,6 +49,15 @@ TEST(FleetAllowances, OnlyTheListedPathMayBeMounted) {
   EXPECT_EQ(missing("/srv/link:/a"), "--allow-mount /srv/link");
   EXPECT_EQ(missing("/srv/../etc:/a"), "--allow-mount /etc");
   EXPECT_EQ(MissingAllowance({}, {.image = "a", .cap_add = {"SYS_ADMIN"}}), "--allow-privileged");
+}
+
+TEST(ProgramVersions, OnlyOneOutsideTheTestedRangeIsNamed) {
+  EXPECT_EQ(UntestedVersion("restic", "restic 0.9.6 compiled with go1.14"),
+            "restic 0.9, but Stele is tested with 0.14 to 0.19");
+  EXPECT_NE(UntestedVersion("nft", "nftables v9.0.6 (Name)"), "");
+  EXPECT_EQ(UntestedVersion("docker", "20.10.24+dfsg1"), "");
+  EXPECT_EQ(UntestedVersion("haproxy", "HAProxy version 2.6.12-1+deb12u3 2025/10/03"), "");
+  EXPECT_EQ(UntestedVersion("lego", "lego version dev linux/amd64"), "");
 }
 
 }  // namespace

@@ -232,4 +232,18 @@ TEST_F(FleetTrees, AFileThatIsNoLongerSentIsSetAsideUnlessTheWholePathIsMissing)
 
 }  // namespace
 
+TEST(FleetVolumes, TheFieldsForOutcomesOpenWhole) {
+  std::ifstream file(SourcePath("/tests/fleet/unit/golden/outcomes.txt"));
+  StringMap golden;
+  for (std::string key, value; std::getline(file >> key >> std::ws, value);) golden[key] = value;
+  const StringMap written = {
+      {"host", Encode(DecodeHost("h1", golden["host"]).value())},
+      {"assignment", Encode(DecodeAssignment("h1", "web-1-a", golden["assignment"]).value())},
+      {"endpoint", Encode(DecodeEndpoint("web-1-a", golden["endpoint"]).value())},
+      {"status", Encode(DecodeStatus(golden["status"]).value())},
+      {"volume", Encode(DecodeVolume("h1", "v", golden["volume"]).value())},
+      {"transfer", Encode(DecodeTransfer(golden["transfer"]).value())}};
+  for (const auto& [name, text] : written) EXPECT_EQ(Json::parse(text), Json::parse(golden[name]));
+}
+
 }  // namespace stele::fleet

@@ -14,3 +14,4 @@ stele_update_test(stele_fleet_update_host_test one_host_test.py WEIGHT 2 TIMEOUT
 stele_update_test(stele_fleet_update_roll_test three_hosts_test.py WEIGHT 2 TIMEOUT 900)
 stele_update_test(stele_fleet_update_qemu_test qemu_test.py LONG SERIAL TIMEOUT 5400)
 stele_update_test(stele_fleet_join_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS --join)
+stele_update_test(stele_fleet_tour_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS --tour)

@@ -1,6 +1,7 @@
-"""The reference host image under qemu: an update, a power cut, two bad systems, and --join.
+"""The reference host image under qemu: an update, a power cut, two bad systems, --join, and the
+manual's tour on cgroup v2.
 
-The guest runs in a network namespace that has only a loopback interface.
+The guest runs in a network namespace that has no way out.
 """
 
 import argparse
@@ -19,8 +20,12 @@ from bundle_server import BundleServer
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "tools"))
+sys.path.insert(0, str(ROOT / "tests/fleet/process"))
 
+import example_images  # noqa: E402
 import fleet_lab  # noqa: E402
+import fleet_up  # noqa: E402
+from tour_test import take_tour  # noqa: E402
 
 PATIENCE_S = 1200
 SKIPPED = 77
@@ -75,6 +80,7 @@ class QemuTest(unittest.TestCase):
     programs = None
     directory = None
     store_flags = ["--endpoints=127.0.0.1:2379"]
+    ports = [2379]
 
     def setUp(self):
         self.server = BundleServer("127.0.0.1", self.directory)
@@ -85,7 +91,8 @@ class QemuTest(unittest.TestCase):
         self.qemu = subprocess.Popen(
             ["qemu-system-x86_64", "-accel", "tcg", "-m", "1024", "-display", "none",
              "-serial", f"file:{self.console}", "-monitor", "stdio", "-device", "virtio-rng-pci",
-             "-nic", "user,model=virtio-net-pci,hostfwd=tcp:127.0.0.1:2379-:2379",
+             "-nic", "user,model=virtio-net-pci" + "".join(
+                 f",hostfwd=tcp::{port}-:{port}" for port in self.ports),
              "-drive", f"file={self.directory}/guest.img,format=raw,if=virtio,cache=unsafe"],
             stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0,
             preexec_fn=fleet_lab.die_with_parent)
@@ -214,16 +221,64 @@ class JoinTest(QemuTest):
                      "--update-monitor=1s", "--timeout=5m")
 
 
+class TourTest(QemuTest):
+    """The guest has the addresses of all three hosts. The store, builder and CA run outside."""
+
+    ports = [80, 443, 2390, 8080]
+
+    def setUp(self) -> None:
+        lab = fleet_lab.Lab(self.programs)
+        self.addCleanup(lab.close)
+        lab.start()
+        for address in "10.0.2.15", *(f"{fleet_lab.NETWORK}.{number}" for number in (1, 2, 3)):
+            fleet_lab.run(f"ip address add {address}/32 dev {fleet_lab.LINK}".split())
+        store = fleet_up.start_store(lab, 2379)
+        self.addCleanup(store.wait)
+        self.addCleanup(store.kill)
+        settings = self.directory / "guest"
+        (settings / "stele").unlink()
+        write(settings / "secret.key", os.urandom(32).hex())
+        write(settings / "stele-agent",
+              "STELE_ENDPOINTS=10.0.2.2:2379\nSTELE_SECRET_KEY=/var/settings/secret.key\n"
+              "STELE_TTL=60s\nSTELE_COMMAND_TIMEOUT=30s\nSTELE_DNS_UPSTREAM=none\n")
+        build_image(self.programs, self.directory, "1", [settings])
+        super().setUp()
+        (self.directory / "build").mkdir()
+        (self.directory / "examples").symlink_to(ROOT / "examples")
+        os.chdir(self.directory)
+        fleet_up.prepare_tour(lab, f"{fleet_lab.NETWORK}.1")
+
+    def test_the_tour_and_a_memory_limit_on_cgroup_v2(self) -> None:
+        images = self.directory / "images.tar"
+        built = example_images.SHOP, example_images.SHOP_BASE
+        example_images.write_archive(
+            images, [each for each in example_images.IMAGES if each not in built])
+        self.wait_for("slot A is good", lambda _: "marking slot A good" in self.this_boot())
+        greedy = self.stele(
+            "fleet", "run", "greedy", f"--image={fleet_lab.IMAGE}", "--memory=32m", "--restart=no",
+            "--port=8000", "--", "sh", "-c",
+            "cat /sys/fs/cgroup/memory.max; exec dd if=/dev/zero of=/dev/null bs=100M count=1")
+        print(greedy.stderr, flush=True)
+        self.assertIn("exited with code 137", greedy.stderr)
+        self.assertIn(f"| {32 << 20}\n", self.succeed("fleet", "logs", "greedy"))
+        self.succeed("fleet", "stop", "greedy")
+        self.succeed("fleet", "push", f"--archive={images}")
+        take_tour(self, self.directory, self.programs, PATIENCE_S)
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--programs", type=pathlib.Path, required=True)
     parser.add_argument("--images", type=pathlib.Path, help="built by the outer run")
     parser.add_argument("--join", action="store_true")
+    parser.add_argument("--tour", action="store_true")
     arguments = parser.parse_args()
+    case, versions = (("TourTest", "") if arguments.tour else
+                      ("JoinTest", "2") if arguments.join else ("UpdateTest", "1234"))
     if arguments.images:
         fleet_lab.run("ip link set lo up".split())
         QemuTest.programs, QemuTest.directory = arguments.programs, arguments.images
-        unittest.main(argv=[sys.argv[0], "-v", "JoinTest" if arguments.join else "UpdateTest"])
+        unittest.main(argv=[sys.argv[0], "-v", case])
     if os.geteuid() != 0 or os.uname().machine != "x86_64":
         print("skipped: the image is built as root on x86-64")
         return SKIPPED
@@ -232,7 +287,7 @@ def main():
         print("skipped: qemu, mmdebstrap or RAUC is missing; ./dev test --long provides them")
         return SKIPPED
     with tempfile.TemporaryDirectory(dir=ROOT / "build") as directory:
-        build_images(arguments.programs, pathlib.Path(directory), "2" if arguments.join else "1234")
+        build_images(arguments.programs, pathlib.Path(directory), versions)
         code = subprocess.run(["unshare", "--net", sys.executable, "-B", *sys.argv,
                                f"--images={directory}"], check=False).returncode
         print("The serial console is in", shutil.copy(f"{directory}/console.log",

@@ -1,0 +1,152 @@
+"""`apply` succeeds only if visitors get the code that was just built."""
+
+import contextlib
+import json
+import os
+import signal
+import threading
+import unittest
+from collections.abc import Iterator
+
+from lab_case import ROOT, fleet_lab, get, main
+from volume_case import VolumeCase, wait_until
+
+from fleet_workshop import Workshop  # lab_case has extended the path
+
+RELEASE = ROOT / "build/long/release-bc4dd26e"
+QUICK = {"deploy": {"update_config": {"monitor": "1s"}}, "init": True}
+
+
+def server(page: str, listen: str, domain: str, port: int, **keys: object) -> dict[str, object]:
+    """Its health check passes at once, whatever it listens on."""
+    script = f"echo {page} >/tmp/index.html; sleep 2; exec httpd -f -p {listen} -h /tmp"
+    return {"image": fleet_lab.IMAGE, "command": ["sh", "-c", script], **QUICK, **keys,
+            "healthcheck": {"test": "true"},
+            "x-stele": {"domains": [{"name": domain, "port": port}] if domain else [],
+                        "ready_timeout": "8s"}}
+
+
+class OutcomeCase(VolumeCase):
+    def deploy(self, project: str, services: dict[str, object], *flags: str, code: int = 0) -> str:
+        return self.apply(project, json.dumps({"services": services}), *flags, code=code)
+
+    def page(self, domain: str, port: int = 80) -> str:
+        try:
+            status, body = get(f"{self.hosts[-1].address}:{port}", headers={"Host": domain})
+        except OSError as error:
+            return repr(error)
+        return body.strip() if status == 200 else str(status)
+
+    @contextlib.contextmanager
+    def visitors_see(self, domain: str, *pages: str) -> Iterator[None]:
+        """Throughout the block they get only these pages, and afterwards the last one."""
+        seen, is_over = set(), threading.Event()
+
+        def visit() -> None:
+            while not is_over.wait(0.05):
+                seen.add(self.page(domain))
+
+        visitor = threading.Thread(target=visit)
+        visitor.start()
+        try:
+            yield
+        finally:
+            is_over.set()
+            visitor.join()
+        self.assertEqual(seen, set(pages))
+        self.assertEqual(self.page(domain), pages[-1])
+
+
+class DomainTest(OutcomeCase):
+    def test_only_a_version_that_visitors_reach_gets_the_domain(self) -> None:
+        self.deploy("a", {"a": server("one", "3000", "a.test", 3000)})
+        with self.visitors_see("a.test", "one"):
+            said = self.deploy("a", {"a": server("two", "127.0.0.1:3000", "a.test", 3000)}, code=1)
+            self.assertRegex(said, "returns to version 1.*listen on 0.0.0.0:3000")
+            self.deploy("a", {"a": server("one", "3000", "a.test", 3001)}, code=1)
+            self.assertIn("port 3001 for a.test", self.stele("status", "--fleet", code=3).stdout)
+        with self.visitors_see("a.test", "one", "three"):
+            self.deploy("a", {"a": server("three", "4000", "a.test", 4000)})
+
+    def test_a_published_port_stays_with_the_version_that_has_it_open(self) -> None:
+        def version(page: str, listen: str) -> dict[str, object]:
+            return {"b": server(page, listen, "", 0, ports=["8080:3000"])}
+        self.deploy("b", version("one", "3000"))
+        wait_until("the agent has seen the port open", lambda: "open_ports" in self.stele(
+            "get", "--prefix", f"/stele/fleet/status/{self.instances('b')[0]['host']}/b-").stdout)
+        self.deploy("b", version("two", "127.0.0.1:3000"), code=1)
+        self.assertEqual(self.page("any", 8080), "one")
+
+    def test_a_renamed_service_serves_until_its_successor_does(self) -> None:
+        self.deploy("c", {"old": server("old", "80", "c.test", 80)})
+        with self.visitors_see("c.test", "old", "new"):
+            self.deploy("c", {"new": server("bad", "81", "c.test", 80)}, "--prune", code=1)
+            self.deploy("c", {"new": server("new", "80", "c.test", 80)}, "--prune")
+        self.assertNotIn("old", self.jobs())
+
+
+class BuildTest(OutcomeCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.build = ["--build", f"--builder={Workshop(cls.lab).builder}"]
+
+    def test_an_image_is_built_after_those_that_it_uses(self) -> None:
+        self.write("d/base/Dockerfile", f"FROM {fleet_lab.IMAGE}\nCOPY lib /lib.txt\n")
+        self.write("d/named/Dockerfile", "FROM d-base\nENV A=1\n")
+        self.write("d/linked/Dockerfile", "FROM parent\nENV B=1\n")
+        linked = {"context": "linked", "additional_contexts": {"parent": "service:base"}}
+        for text in "first", "second":
+            self.write("d/base/lib", text)
+            self.deploy("d", {"named": {"build": "named", **QUICK},
+                              "linked": {"build": linked, **QUICK},
+                              "base": {"build": "base", "scale": 0}}, *self.build)
+            for job in "named", "linked":
+                self.assertEqual(self.shell(job, "cat /lib.txt"), text)
+
+    def test_a_mounted_folder_does_not_hide_new_code(self) -> None:
+        self.write("e/Dockerfile", f"FROM {fleet_lab.IMAGE}\nCOPY src /src\n")
+        services = {"e": {"build": ".", "volumes": ["./src:/src", "./data:/data"], **QUICK}}
+        self.write("e/src/large", "x" * 300_000)
+        for _ in range(2):  # neither new data nor a new checkout of the same code is an obstacle
+            self.write("e/src/main.py", "first")
+            self.write("e/data/rows", os.urandom(150_000).hex())
+            self.deploy("e", services, *self.build)
+        self.write("e/src/main.py", "second")
+        advice = self.deploy("e", services, *self.build, code=1).rpartition("stele fleet ")[2]
+        self.fleet(*advice.split())
+        self.deploy("e", services, *self.build)
+        self.assertEqual(self.shell("e", "cat /src/main.py"), "second")
+
+
+class UpgradeTest(OutcomeCase):
+    @classmethod
+    def prepare_store(cls) -> None:
+        if not (RELEASE / "stele-agent").exists():
+            raise unittest.SkipTest("release 0.4.0 is not built; ./dev test --long builds it")
+        super().prepare_store()
+        cls.lab.programs = RELEASE
+
+    def test_agents_of_release_0_4_are_replaced_under_visitors(self) -> None:
+        services = {"f": server("one", "3000", "f.test", 3000, scale=2),
+                    "db": {"image": fleet_lab.IMAGE, "volumes": ["data:/d"]}}
+        self.deploy("f", services)
+        self.shell("db", "echo rows >/d/f")
+        self.fleet("volumes", "backup", "f/data")
+        before = self.containers()
+        self.lab.programs = self.programs
+        with self.visitors_see("f.test", "one"):
+            for host in reversed(self.hosts):
+                host.agent.end(signal.SIGTERM)
+                host.start_agent()
+                self.wait_for_hosts()
+                self.assertEqual(self.deploy("f", services).count("unchanged"), 2)
+            self.assertEqual(self.containers(), before)
+            self.deploy("f", {**services, "f": server("two", "81", "f.test", 80)}, code=1)
+        self.shell("db", "rm /d/f")
+        self.fleet("volumes", "restore", "f", "--yes")
+        self.assertEqual(self.shell("db", "cat /d/f"), "rows\n")
+
+
+if __name__ == "__main__":
+    main()
