@@ -97,8 +97,6 @@ class Decider {
       : life_(life), facts_(facts), assignment_(facts.assignment), tick_(tick) {}
 
   Decision Run() && {
-    life_.status.open_ports.clear();
-    life_.status.closed_ports.clear();
     const Action action = Choose();
     const bool shows_ports =
         life_.IsRunning() && life_.knowledge != Knowledge::kUnknown && assignment_ != nullptr;
@@ -179,6 +177,8 @@ class Decider {
     life_.phase = Phase::kRunning;
     life_.is_exit_judged = false;
     InstanceStatus& status = life_.status;
+    status.open_ports.clear();
+    status.closed_ports.clear();
     status.has_run = true;
     status.cannot_start = false;
     if (!life_.health) {
@@ -239,7 +239,7 @@ class Decider {
     const Uptime since = std::max(life_.health->ready_since(), life_.reachable_since);
     life_.was_served = true;
     if (status.failures > 0 && tick_.Reached(since + kRecovery)) status.failures = 0;
-    Show(life_, State::kReady, MessageOr(life_, ""));
+    Show(life_, State::kReady, MessageOr(life_, life_.ports.Remark()));
     status.stable = tick_.Reached(since + assignment_->monitor);
   }
 

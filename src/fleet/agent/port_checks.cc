@@ -50,4 +50,10 @@ bool PortChecks::HasUntried() const {
       checks_, [](const auto& each) { return each.second.verdict() == Health::Verdict::kUnknown; });
 }
 
+std::string PortChecks::Remark() const {
+  const auto check = checks_.find(tried_once_);
+  return check == checks_.end() || check->second.message().empty() ? ""
+                                                                   : ClosedPortText(tried_once_);
+}
+
 }  // namespace stele::fleet

@@ -45,7 +45,10 @@ std::string DataNameOf(const std::string& job, const Mount& mount) {
 }  // namespace
 
 bool IsDatabaseMount(const ContainerSpec& spec, const Mount& mount) {
-  if (mount.read_only || mount.type == Mount::Type::kTmpfs || IsAnonymous(mount)) return false;
+  if (spec.disposable || mount.read_only || mount.type == Mount::Type::kTmpfs ||
+      IsAnonymous(mount)) {
+    return false;
+  }
   const Words path = absl::StrSplit(mount.target, absl::ByAnyChar("/-_."));
   if (std::ranges::any_of(path, IsBesideData)) return false;
   return NamesDatabase(spec.service) || NamesDatabase(WithoutTag(spec.image)) ||

@@ -35,7 +35,8 @@ std::optional<ClosedPort> UnservedDomain(const std::vector<Domain>& domains,
       continue;
     }
     const int64_t port = domain.port != 0 ? domain.port : domain.tls_port;
-    return ClosedPort{ClosedPortText(port, domain.name), ListsPort(status.closed_ports, port)};
+    return ClosedPort{ClosedPortText(port, domain.name), ListsPort(status.closed_ports, port),
+                      port};
   }
   return std::nullopt;
 }
@@ -45,7 +46,7 @@ std::optional<ClosedPort> AwaitedPort(const Assignment& assignment, const Instan
   if (port == 0 || ListsPort(status.open_ports, port)) {
     return UnservedDomain(assignment.routes, status);
   }
-  return ClosedPort{ClosedPortText(port), ListsPort(status.closed_ports, port)};
+  return ClosedPort{ClosedPortText(port), ListsPort(status.closed_ports, port), port};
 }
 
 std::string ClosedPortText(int64_t port, const std::string& domain) {

@@ -18,6 +18,7 @@ int64_t FirstPublishedPort(const ContainerSpec& spec);
 struct ClosedPort {
   std::string text;  // with what to do
   bool is_overdue = false;
+  int64_t number = 0;
 };
 
 // The first domain of which the instance has no port open.

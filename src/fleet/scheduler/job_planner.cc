@@ -198,6 +198,7 @@ class JobPlanner {
       return;
     }
     Action action = Start(wish, *load, nullptr);
+    for (const Placed* predecessor : slot.stopped) KeepPortOpen(*predecessor, *action.write);
     slot.MoveGoneTo(action);
     planning_.plan.actions.push_back(std::move(action));
   }

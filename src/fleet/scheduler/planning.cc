@@ -44,6 +44,14 @@ absl::Time EndOfSlot(const Job& job, int64_t slot) {
   return is_extra ? std::min(job.temporary->until, job.ends_at) : job.ends_at;
 }
 
+void KeepPortOpen(const Placed& predecessor, Assignment& assignment) {
+  const int64_t port = FirstPublishedPort(assignment.container);
+  if (predecessor.status != nullptr &&
+      std::ranges::count(predecessor.status->open_ports, port) > 0) {
+    assignment.required_port = port;
+  }
+}
+
 Action StartAction(Planning& planning, const JobData& data, const Demand& demand, int64_t slot,
                    HostLoad& load, const Placed* replaces, const Words& tried) {
   const Job& job = data.job;
@@ -71,11 +79,7 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .sharers = target.sharers};
   assignment.filled_volumes = planning.data.FilledVolumesOf(assignment);
   if (!assignment.address.empty()) assignment.routes = assignment.domains = target.spec.domains;
-  const int64_t published = FirstPublishedPort(assignment.container);
-  if (replaces != nullptr && replaces->status != nullptr &&
-      std::ranges::count(replaces->status->open_ports, published) > 0) {
-    assignment.required_port = published;
-  }
+  if (replaces != nullptr) KeepPortOpen(*replaces, assignment);
   Placed placed = {&assignment, nullptr, &load};
   Occupy(&load, assignment, 1);
   SetStaying(placed, true);

@@ -36,4 +36,7 @@ absl::Time EndOfSlot(const Job& job, int64_t slot);
 Action StartAction(Planning& planning, const JobData& data, const Demand& demand, int64_t slot,
                    HostLoad& load, const Placed* replaces, const Words& tried = {});
 
+// If the predecessor had the first published port open, the new instance is not ready without it.
+void KeepPortOpen(const Placed& predecessor, Assignment& assignment);
+
 }  // namespace stele::fleet

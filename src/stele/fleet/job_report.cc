@@ -60,17 +60,10 @@ void WarnOfRunningJob(const FleetState& state, const Job& job) {
       WarnOfInnerVolumes(state, stored.volume, "");
     }
   }
-  const int64_t port =
-      spec.health.command.empty() || spec.health.disabled ? 0 : FirstPublishedPort(spec);
+  const std::string closed = ClosedPortText(FirstPublishedPort(spec));
   for (const auto& [name, each] : state.instances) {
-    const auto host = state.hosts.find(name.second);
-    if (port == 0 || JobOfInstance(name.first) != job.name || !each.status ||
-        each.status->state != InstanceStatus::State::kReady || host == state.hosts.end() ||
-        host->second.host.value_or(Host()).release.empty()) {
-      continue;
-    }
-    if (std::ranges::count(each.status->open_ports, port) == 0) {
-      return cli::Warn(absl::StrCat(job.name, ": ", ClosedPortText(port)));
+    if (JobOfInstance(name.first) == job.name && each.status && each.status->message == closed) {
+      return cli::Warn(absl::StrCat(job.name, ": so far, ", closed));
     }
   }
 }

@@ -243,6 +243,7 @@ class CaTest(HttpsCase):
         self.assertRegex(self.enable(code=1).stderr, "wrong.example.com.*the CA says connection")
         self.assertEqual(self.fetch(host)[0], 200)
         self.assertNotIn("2 accounts", self.workshop.ca.log_path.read_text())
+        self.assertIn("has lego 5.0, but Stele is tested with", self.stele("status").stdout)
 
         # Debian 12's pebble gives no renewal information, so another server takes its place.
         with self.workshop.connect(host, SITE).sock as connection:

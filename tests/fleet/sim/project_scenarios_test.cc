@@ -350,6 +350,16 @@ TEST_F(ProjectScenario, AVersionThatVisitorsCannotReachReplacesNothing) {
   }
 }
 
+TEST_F(ProjectScenario, AJobThatStopsFirstReturnsFromAVersionThatClosesItsPort) {
+  JobRequest request = WithVolume("web");
+  request.spec.container.health.command = {"check"};
+  Start(request);
+  request.spec.container.image = "loopback";
+  world_.Deploy(request);
+  Run(Minutes(5));
+  EXPECT_EQ(world_.Running("web", "v1").size(), 1);
+}
+
 TEST_F(ProjectScenario, ADomainDoesNotMoveToAClosedPort) {
   Start(WithDomain("v1"));
   world_.Deploy(WithDomain("v1", 81));
