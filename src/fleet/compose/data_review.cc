@@ -145,7 +145,9 @@ class DataReview {
         continue;
       }
       const bool may_be_apart = !IsOwnVolume(data->volume) && job.spec.placement != other.placement;
-      if (may_be_apart) continue;
+      // After the loss of a store, two jobs may have such a name. Its label gives it to one
+      // project.
+      if (may_be_apart || data->volume.starts_with("stele.")) continue;
       result_.second_database = absl::StrCat(
           "nothing was changed, because ", job.name, " would be a second database server on ",
           data->volume.empty() ? data->source : "volume " + data->volume, ", beside the job ", name,

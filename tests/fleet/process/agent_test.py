@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import socket
 import ssl
+import signal
 import subprocess
 import sys
 import time
@@ -111,6 +112,9 @@ class EnginesTest(AgentCase):
         time.sleep(12)  # httplib gives up after two writes of 5 s
         self.assertEqual(reader.communicate(timeout=TIMEOUT_S)[0].count(b"\n"), 3000)
         self.assertEqual(reader.returncode, 0)
+        leaver = self.start("stele", "fleet", "logs", "-f", "job", stdout=subprocess.PIPE)
+        leaver.stdout.close()
+        self.assertEqual(leaver.wait(TIMEOUT_S), -signal.SIGPIPE)
 
 
 class TlsFilesTest(AgentCase):
