@@ -36,6 +36,18 @@ int64_t OwnPort(const Endpoint& endpoint, const Domain& domain, int64_t Domain::
   return has_other ? (*own).*field : domain.*field;
 }
 
+// The proxy follows the packet rules with a delay, so it turns to a new port only once a ready
+// instance has it.
+Target ProxyTarget(const Service& service, const Domain& domain, int64_t Domain::*field) {
+  int64_t port = domain.*field;
+  for (const Instance& each : service.instances) {
+    if (!each.is_ready) continue;
+    port = OwnPort(*each.endpoint, domain, field);
+    if (port == domain.*field) break;
+  }
+  return {service.address, port};
+}
+
 // The domains and the ports on all hosts that the job asks for.
 std::set<std::string> ClaimsOf(const Service& service) {
   std::set<std::string> names;
@@ -259,14 +271,14 @@ class Planner {
         Unserved(service, what + " is not served on this host; install haproxy");
       } else if (Take(domain.name, service, what)) {
         if (domain.port != 0) {
-          const Site site = {domain.name,
-                             {service.address, domain.port},
+          const Site site = {domain.name, ProxyTarget(service, domain, &Domain::port),
                              UsableCertificate(domain, service, what)};
           AddSite(service, kHttpPort, site, what);
           if (site.EndsTls()) AddSite(service, kTlsPort, site, what);
         }
         if (domain.tls_port != 0) {
-          AddSite(service, kTlsPort, {domain.name, {service.address, domain.tls_port}}, what);
+          AddSite(service, kTlsPort, {domain.name, ProxyTarget(service, domain, &Domain::tls_port)},
+                  what);
         }
       }
     }

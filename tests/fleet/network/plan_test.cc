@@ -140,6 +140,8 @@ TEST(NetworkPlan, EachVersionGetsItsDomainOnItsOwnPort) {
   view.endpoints["web-1"].routes = {{"a.example", 3000}};
   view.endpoints["web-2"].routes = {{"a.example", 8000}};
   EXPECT_EQ(Shown(PlanOfH1(view, {"web-1"}).services), "tcp 8000 > 21.2:3000; > 21.2");
+  EXPECT_EQ(PlanOfH1(view, {"web-1"}).http_sites.at(0).target.second, 3000);
+  EXPECT_EQ(PlanOfH1(view, {"web-1", "web-2"}).http_sites.at(0).target.second, 8000);
   EXPECT_EQ(Shown(PlanOfH1(view, {"web-1", "web-2"}).services),
             "tcp 3000,8000 > 21.2:3000 22.2:8000; > 21.2 22.2");
 }
