@@ -231,7 +231,9 @@ class TourTest(QemuTest):
         self.addCleanup(lab.close)
         lab.start()
         for address in "10.0.2.15", *(f"{fleet_lab.NETWORK}.{number}" for number in (1, 2, 3)):
-            fleet_lab.run(f"ip address add {address}/32 dev {fleet_lab.LINK}".split())
+            # The guest would drop a packet from its own address.
+            fleet_lab.run(f"ip route add local {address} dev {fleet_lab.LINK} "
+                          f"src {fleet_lab.CALLER_ADDRESS}".split())
         store = fleet_up.start_store(lab, 2379)
         self.addCleanup(store.wait)
         self.addCleanup(store.kill)
