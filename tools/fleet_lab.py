@@ -268,8 +268,8 @@ class Host:
         path.write_text(json.dumps({
             "hosts": [f"unix://{self.socket}"], "containerd": CONTAINERD_SOCKET,
             "data-root": f"{self.directory}/images", "live-restore": True,
-            **({"features": {"containerd-snapshotter": True}} if self.lab.newest
-               else {"deprecated-key-path": f"{self.directory}/key.json"}),
+            **({} if self.lab.newest else {"deprecated-key-path": f"{self.directory}/key.json"}),
+            "features": {"containerd-snapshotter": True} if self.lab.newest else {},
             "cgroup-parent": f"/{self.lab.directory.name}",
             "exec-opts": ["native.cgroupdriver=cgroupfs"],
             "init-path": str(DOCKER_ROOT / "usr/bin/tini-static"),
