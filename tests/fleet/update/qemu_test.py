@@ -94,7 +94,7 @@ class QemuTest(unittest.TestCase):
              "-nic", "user,model=virtio-net-pci" + "".join(
                  f",hostfwd=tcp::{port}-:{port}" for port in self.ports),
              "-drive", f"file={self.directory}/guest.img,format=raw,if=virtio,cache=unsafe"],
-            stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0,
+            stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0, start_new_session=True,
             preexec_fn=fleet_lab.die_with_parent)
         self.addCleanup(self.qemu.stdin.close)
         self.addCleanup(self.qemu.wait)
