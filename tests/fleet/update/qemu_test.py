@@ -239,6 +239,7 @@ class TourTest(QemuTest):
         self.addCleanup(store.kill)
         settings = self.directory / "guest"
         (settings / "stele").unlink()
+        write(settings / "hostname", "host1\n")
         write(settings / "secret.key", os.urandom(32).hex())
         write(settings / "stele-agent",
               "STELE_ENDPOINTS=10.0.2.2:2379\nSTELE_SECRET_KEY=/var/settings/secret.key\n"
