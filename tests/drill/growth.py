@@ -30,6 +30,8 @@ def process_gauges():
 def directory_gauges(name, top):
     blocks = []
     for directory, inner, files in os.walk(top):
+        if os.path.basename(directory) == "resolvers":
+            continue  # an agent keeps a file for each address that it has used, up to its subnet
         for each in inner + files:
             with contextlib.suppress(OSError):
                 blocks.append(os.lstat(os.path.join(directory, each)).st_blocks)

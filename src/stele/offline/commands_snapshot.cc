@@ -16,6 +16,7 @@
 #include "src/command/runner.h"
 #include "src/member/listed_urls.h"
 #include "src/member/restore_backup.h"
+#include "src/pki/private_file.h"
 #include "src/stele/offline/restore_archive.h"
 #include "src/stele/offline/snapshot_download.h"
 #include "src/stele/offline/snapshot_file.h"
@@ -23,7 +24,6 @@
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/etcd/export_etcd.h"
 #include "src/storage/posix_file_system.h"
-#include "src/system/files.h"
 
 namespace stele::cli {
 namespace {
@@ -249,7 +249,7 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
 // this, because the chart also runs the images of releases that would refuse a new flag.
 absl::Status RestoreOnce(const std::string& id, RestoreFlags flags, const Arguments& arguments) {
   const std::string record = flags.data_dir + "/restored-as";
-  if (fleet::ContentOf(record) == id) {
+  if (pki::ReadPrivateFile(record).value_or("") == id) {
     Session::Write("This restore is done already, so the data stays as it is.\n");
     return absl::OkStatus();
   }
@@ -261,7 +261,7 @@ absl::Status RestoreOnce(const std::string& id, RestoreFlags flags, const Argume
     flags.revision_min = (absl::Now() - origin) / absl::Microseconds(20);
   }
   const absl::Status status = Restore(flags, arguments);
-  return status.ok() ? fleet::WriteDurably(record, id) : status;
+  return status.ok() ? pki::WritePrivateFile(record, id) : status;
 }
 
 Runner PrepareRestore(FlagSet& set) {
