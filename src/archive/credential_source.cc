@@ -310,8 +310,9 @@ absl::StatusOr<S3Credentials> CredentialSource::Get() {
                                    : !Environment("AWS_ACCESS_KEY_ID").empty();
     if (keys.ok() && is_given) return keys;
     if (auto own = KeysIn(profile);
-        own.ok() && (is_named || !AssumesRole(profile) || NeedsAwsCli(profile)))
+        own.ok() && (is_named || !AssumesRole(profile) || NeedsAwsCli(profile))) {
       return own;
+    }
   }
   // `keys` may still be those of a file's only profile, which count only if there is no other
   // source.

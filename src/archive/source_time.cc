@@ -66,8 +66,9 @@ absl::Status CheckOutside(const stelepb::UnconfirmedSpan& span, std::int64_t tim
 absl::Status CheckConfirmed(const storage::ReadView& view, std::int64_t seen_ms,
                             std::int64_t time_ms) {
   absl::Status status;
-  for (const auto& span : view.follow().plan().unconfirmed())
+  for (const auto& span : view.follow().plan().unconfirmed()) {
     status.Update(CheckOutside(span, time_ms));
+  }
   const std::optional<std::int64_t> confirmed_ms = ConfirmedMs(view, seen_ms);
   if (!status.ok() || !confirmed_ms || time_ms <= *confirmed_ms + kSourceLagMaxMs) return status;
   stelepb::UnconfirmedSpan rest;

@@ -216,8 +216,9 @@ absl::StatusOr<std::uint64_t> IndexAt(const Archive& archive, const Catalog& cat
   }
   for (std::uint64_t next = index + 1; next <= range.last;) {
     if (tail != nullptr && next > newest.index) {
-      if (const auto met = ScanEntries(*tail, time_ms, range, &index); !met.ok())
+      if (const auto met = ScanEntries(*tail, time_ms, range, &index); !met.ok()) {
         return met.status();
+      }
       break;
     }
     absl::StatusOr<SegmentContent> content = outside("in a gap");

@@ -131,9 +131,10 @@ class Findings {
 
   // The rest must also run if someone else has compacted meanwhile, hence the semicolon.
   std::string MakeRoom() const {
-    if (Follows())
+    if (Follows()) {
       return "raise --quota-backend-bytes, or reclaim what the source has compacted: stele defrag "
              "--cluster";
+    }
     const std::string compaction = Compaction();
     return absl::StrCat("delete keys and look here again, or ",
                         compaction.empty() ? "reclaim what is compacted: "

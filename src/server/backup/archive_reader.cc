@@ -129,8 +129,9 @@ absl::Status ArchiveReader::History(const storage::ReadView& live,
   add(archive::LateChangesNote(live.follow().plan(), *response));
   const absl::Status current =
       archive::CheckConfirmed(live, *member_.source_seen_ms, member_.host->UnixMilliseconds());
-  if (!current.ok() && request.page().empty())
+  if (!current.ok() && request.page().empty()) {
     add(absl::StrCat("Warning: ", current.message(), "."));
+  }
   return status;
 }
 

@@ -78,8 +78,9 @@ absl::Status AccessGuard::Recheck() const {
 
 void AccessGuard::Enforce() const {
   const Reader::View view = member_.View();
-  if (!is_serving_ || !IsExposed(*view) || !view->follow().plan().source_needs_certificate())
+  if (!is_serving_ || !IsExposed(*view) || !view->follow().plan().source_needs_certificate()) {
     return;
+  }
   spdlog::critical("{}", std::string(MoreOpenThanSourceError().message()));
   member_.replica.host->Exit();
 }

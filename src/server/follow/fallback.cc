@@ -34,8 +34,9 @@ absl::Status GiveWay(const FollowMember& member, const storage::ReadView& view,
   LeaseUpkeep().Renew(member, absl::Seconds(1)).IgnoreError();
   return member.Amend(
       [&](stelepb::FollowPlan* plan) {
-        if (!ShipsToSource(*plan) || plan->promotions() != view.follow().plan().promotions())
+        if (!ShipsToSource(*plan) || plan->promotions() != view.follow().plan().promotions()) {
           return false;
+        }
         FallBack(verdict, plan);
         return true;
       },

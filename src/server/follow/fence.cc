@@ -108,8 +108,9 @@ absl::Status FreezeKeptSource(const FollowMember& member, const stelepb::FollowP
   // This alarm refuses puts and grants, but still allows revocations.
   absl::Status status = SetAlarm(member, etcdserverpb::AlarmRequest::ACTIVATE, plan.fence(),
                                  kSourceTimeout, etcdserverpb::NOSPACE);
-  if (status.ok() && !Planted(Mutation::kFreezeKeepsSessions))
+  if (status.ok() && !Planted(Mutation::kFreezeKeepsSessions)) {
     status = RevokeForeignSessions(member);
+  }
   if (!status.ok() && status != storage::CorruptError()) return status;
   return RaiseFence(member, /*is_stele=*/false, plan, kSourceTimeout).status();
 }

@@ -297,8 +297,9 @@ absl::Status Follower::NoteUnlisted(const std::vector<std::string>& urls) const 
 absl::Status Follower::KeepUsers() {
   absl::Status status = access_.Recheck();
   const stelepb::FollowState state = member_.View()->follow();
-  if (!member_.Leads() || !IsComparable(state) || !storage::TakesCopies(state.plan()))
+  if (!member_.Leads() || !IsComparable(state) || !storage::TakesCopies(state.plan())) {
     return status;
+  }
   if (state.plan().has_request()) return absl::CancelledError();
   // Before the users, or a reused name would have its new rights with the old certificates.
   status.Update(CopyRevocations(member_));

@@ -105,8 +105,9 @@ absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             std::int64_t source_revision) {
   const absl::StatusOr<Shared> newest = SharesRevision(member, view, source_revision);
   if (!newest.ok()) return newest.status();
-  if (*newest != Shared::kNo)
+  if (*newest != Shared::kNo) {
     return KeptSigns{.lacks_nothing = source_revision == view.current_revision()};
+  }
   const absl::StatusOr<bool> has_clients = HasClientWrites(member, view, source_revision);
   if (!has_clients.ok()) return has_clients.status();
   const absl::StatusOr<Shared> ours = source_revision > view.current_revision()

@@ -178,8 +178,9 @@ absl::StatusOr<SourcePosition> ReadSourcePosition(const FollowMember& member) {
 }
 
 absl::Status OpenSpanIfLate(const FollowMember& member) {
-  if (member.NowMs() - member.board->confirmed_ms() <= archive::kSourceLagMaxMs)
+  if (member.NowMs() - member.board->confirmed_ms() <= archive::kSourceLagMaxMs) {
     return absl::OkStatus();
+  }
   return member.Amend([&](FollowPlan* plan) {
     if (archive::HasOpenSpan(*plan)) return false;
     const Reader::View view = member.View();

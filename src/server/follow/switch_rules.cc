@@ -27,8 +27,9 @@ absl::Status CheckOperatorRequest(const FollowPlan& plan, FollowRequest::Action 
     }
     return absl::OkStatus();
   }
-  if (plan.has_fallen_back())
+  if (plan.has_fallen_back()) {
     return Unfit("etcd has taken over already; see `stele follow status`");
+  }
   if (!is_promoted) return Unfit("this cluster has not been promoted");
   if (action == FollowRequest::BACK && !plan.keeps_source()) {
     return Unfit(

@@ -40,8 +40,9 @@ std::vector<raft::Payload> BoundProposals::OnCommitted(std::span<const raft::Ent
   std::ranges::sort(ids);
   std::vector<raft::Payload> lost;
   lost.reserve(ids.size());
-  for (const std::uint64_t id : ids)
+  for (const std::uint64_t id : ids) {
     lost.push_back(std::move(proposals_.extract(id).mapped().data));
+  }
   return lost;
 }
 

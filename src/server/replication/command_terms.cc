@@ -40,8 +40,9 @@ CommandTerms TermsOf(const stelepb::Command& command, storage::ApplyRule known,
                      storage::ApplyRule allowed) {
   const bool finalizes = command.has_setting() && command.setting().name() == kFinalizeSetting;
   CommandTerms terms{.rule = finalizes ? known : allowed};
-  if (command.has_setting())
+  if (command.has_setting()) {
     terms.refusal = CheckRuleOfSetting(command.setting().name(), terms.rule);
+  }
   if ((command.has_follow() || command.is_copied()) &&
       terms.rule < storage::ApplyRule::kRevocations) {
     terms.refusal.Update(NotFinalizedError("following, or a switch to a follower,"));

@@ -23,8 +23,9 @@ class BoundProposalsTest : public ::testing::Test {
   std::vector<std::uint64_t> Commit(std::uint64_t index, std::uint64_t term, std::uint64_t id) {
     const raft::Entry entry{{{index}, {term}}, raft::EntryType::kNormal, CommandOf(id)};
     std::vector<std::uint64_t> lost;
-    for (const raft::Payload& data : bound_.OnCommitted({&entry, 1}))
+    for (const raft::Payload& data : bound_.OnCommitted({&entry, 1})) {
       lost.push_back(RequestIdOf(data.view()));
+    }
     return lost;
   }
 
