@@ -1,6 +1,6 @@
 """The container image under podman: by itself, as kubeadm runs it, and in the files of contrib/.
 
-usage: image_test.py BUILD_DIR [unittest arguments]
+usage: image_test.py BUILD_DIR|OCI_ARCHIVE [unittest arguments]
 """
 
 import json
@@ -204,8 +204,11 @@ if __name__ == "__main__":
         unittest.main(argv=[sys.argv[0], "-v", *sys.argv[3:]])
     require_root()
     with tempfile.TemporaryDirectory(prefix="stele-image-") as scratch:
-        run(SOURCE / "tools/make_tarball", sys.argv[1], scratch)
-        run(SOURCE / "tools/make_image", *pathlib.Path(scratch).glob("*.tar.gz"))
+        if os.path.isfile(sys.argv[1]):
+            run("cp", sys.argv[1], f"{sys.argv[1]}.sha256", scratch)
+        else:
+            run(SOURCE / "tools/make_tarball", sys.argv[1], scratch)
+            run(SOURCE / "tools/make_image", *pathlib.Path(scratch).glob("*.tar.gz"))
         code = run_isolated("--inside", scratch, *sys.argv[2:])
         remove_cgroups(os.path.basename(scratch))
     sys.exit(code)

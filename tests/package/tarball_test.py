@@ -1,6 +1,6 @@
 """The tarball in minimal roots of Debian 12 and 13, and in a root with only busybox.
 
-usage: tarball_test.py BUILD_DIR [unittest arguments]
+usage: tarball_test.py BUILD_DIR|TARBALL [unittest arguments]
 """
 
 import contextlib
@@ -179,5 +179,8 @@ if __name__ == "__main__":
     for release, tar in DEBIAN_ROOTS.items():
         make_debian_root(release, tar)
     with tempfile.TemporaryDirectory(prefix="stele-tarball-") as scratch:
-        run(SOURCE / "tools/make_tarball", sys.argv[1], scratch)
+        if os.path.isfile(sys.argv[1]):
+            run("cp", sys.argv[1], f"{sys.argv[1]}.sha256", scratch)
+        else:
+            run(SOURCE / "tools/make_tarball", sys.argv[1], scratch)
         sys.exit(run_isolated("--inside", scratch, *sys.argv[2:]))
