@@ -19,6 +19,7 @@ std::map<std::string, NeededImage> NeededImages(const FleetState& state) {
   for (const auto& [name, stored] : state.jobs) {
     if (!stored.job) continue;
     note(stored.job->current.spec.container).jobs.insert(name);
+    if (stored.job->earlier) note(stored.job->earlier->spec.container);
     if (!stored.job->previous) continue;
     NeededImage& previous = note(stored.job->previous->spec.container);
     if (!previous.jobs.contains(name)) previous.previous.insert(name);

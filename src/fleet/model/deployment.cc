@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/model/validation.h"
 
 namespace stele::fleet {
 namespace {
@@ -11,7 +13,7 @@ namespace {
 void StartRollout(Job& job, JobSpec spec) {
   // The last version that worked stays the one to return to.
   if (job.current.completed || !job.previous || !job.previous->completed) {
-    job.previous = job.current;
+    job.earlier = std::exchange(job.previous, job.current);
   }
   job.last_version = std::max(job.last_version, job.current.number) + 1;
   // A version that keeps the containers also keeps their image.
@@ -20,6 +22,39 @@ void StartRollout(Job& job, JobSpec spec) {
   job.current = {job.last_version, std::move(spec), false, std::move(images), job.current.sharers};
   job.rollout = Job::Rollout::kInProgress;
   job.reason.clear();
+  job.failed_instance.clear();
+  job.failed_host.clear();
+  constexpr size_t kMaxRecordBytes = 1 << 20;
+  if (job.earlier && (!job.earlier->completed || Encode(job).size() > kMaxRecordBytes)) {
+    job.earlier.reset();
+  }
+}
+
+// Fails if that version does not suit the job's present count.
+bool RestoreEarlier(Job& job) {
+  Job restored = job;
+  restored.previous = std::exchange(restored.earlier, std::nullopt);
+  if (!restored.previous || !Validate(restored).ok()) return false;
+  job = std::move(restored);
+  return true;
+}
+
+void ForgetRestart(Job& job) {
+  if (job.previous) {
+    JobSpec spec = job.current.spec;
+    spec.container.generation = job.previous->spec.container.generation;
+    if (spec == job.previous->spec &&
+        std::ranges::includes(job.previous->images, job.current.images)) {
+      RestoreEarlier(job);
+    }
+  }
+  job.earlier.reset();
+}
+
+void SwapVersions(Job& job, std::string reason) {
+  std::swap(job.current, *job.previous);
+  job.rollout = Job::Rollout::kRolledBack;
+  job.reason = std::move(reason);
   job.failed_instance.clear();
   job.failed_host.clear();
 }
@@ -112,15 +147,25 @@ Job Restart(Job job) {
   return job;
 }
 
+Job Completed(Job job) {
+  job.rollout = Job::Rollout::kComplete;
+  job.current.completed = true;
+  ForgetRestart(job);
+  return job;
+}
+
+Job Reverted(Job job, std::string reason) {
+  SwapVersions(job, std::move(reason));
+  if (!RestoreEarlier(job)) job.previous = job.earlier = std::nullopt;
+  return job;
+}
+
 absl::StatusOr<Job> RollBack(Job job, std::string reason) {
   if (!job.previous) {
     return absl::FailedPreconditionError(absl::StrCat(job.name, " has no previous version"));
   }
-  std::swap(job.current, *job.previous);
-  job.rollout = Job::Rollout::kRolledBack;
-  job.reason = std::move(reason);
-  job.failed_instance.clear();
-  job.failed_host.clear();
+  ForgetRestart(job);
+  SwapVersions(job, std::move(reason));
   return job;
 }
 

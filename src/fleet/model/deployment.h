@@ -28,7 +28,13 @@ absl::StatusOr<Job> Scale(Job job, int64_t count, std::optional<absl::Duration> 
 // Replaces all instances by a rolling update, with the same specification.
 Job Restart(Job job);
 
-// Exchanges the current and the previous version.
+// Ends a rollout that has succeeded.
+Job Completed(Job job);
+
+// Ends a rollout that has failed, and forgets its version. The job must have a previous one.
+Job Reverted(Job job, std::string reason);
+
+// Exchanges the current and the previous version. A restart is no version to return to.
 absl::StatusOr<Job> RollBack(Job job, std::string reason);
 
 }  // namespace stele::fleet

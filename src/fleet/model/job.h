@@ -324,6 +324,8 @@ struct Job {
   std::string failed_host = {};
   absl::Time run_at = absl::InfinitePast();  // with a schedule: when the last run was due
   absl::Time next_run = absl::InfiniteFuture();
+  // During a rollout, what `previous` was before. It returns if the rollout fails or only restarts.
+  std::optional<JobVersion> earlier = {};
 
   bool operator==(const Job&) const = default;
 };

@@ -274,6 +274,7 @@ template <typename Visitor>
 void Fields(Visitor& field, Job& job) {
   field("current", job.current);
   field("previous", job.previous);
+  field("earlier", job.earlier);
   field("last_version", job.last_version);
   field("count", job.count);
   field("global", job.global);

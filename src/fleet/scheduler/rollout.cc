@@ -39,8 +39,7 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
   halted.reason = absl::StrCat("version ", job.current.number, " failed on ",
                                example->assignment->host, ": ", example->status->message);
   if (may_return && policy.on_failure == UpdatePolicy::OnFailure::kRollback) {
-    halted = *RollBack(job, halted.reason);
-    halted.previous.reset();  // `rollback` must not bring back what has failed
+    halted = Reverted(job, halted.reason);
   }
   halted.failed_instance = example->assignment->id;
   halted.failed_host = example->assignment->host;
@@ -82,11 +81,8 @@ std::optional<Action> BeginRun(const Job& job, const std::vector<Placed>& instan
 }
 
 Action CompleteRollout(const Job& job) {
-  Job complete = job;
-  complete.rollout = Job::Rollout::kComplete;
-  complete.current.completed = true;
   return {.description = absl::StrCat(job.name, " runs version ", job.current.number),
-          .job = std::move(complete)};
+          .job = Completed(job)};
 }
 
 }  // namespace stele::fleet

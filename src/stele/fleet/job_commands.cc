@@ -106,14 +106,26 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
   };
 }
 
+void WarnOfNewerImage(cli::Session& session, const Job& job) {
+  const std::string& pinned = job.current.spec.container.image_id;
+  if (pinned.empty()) return;
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  JobRequest newest = {job.name, job.current.spec};
+  if (state.ok() && JobImages().Pin(*state, newest).ok() &&
+      newest.spec.container.image_id != pinned) {
+    cli::Warn(absl::StrCat(job.name, " keeps its image; `apply` or `run` gives it the ",
+                           newest.spec.container.image, " that was sent last"));
+  }
+}
+
 std::function<cli::Runner(cli::FlagSet&)> PrepareFleetEdit(
-    absl::StatusOr<Job> (*edit)(const Job&)) {
+    absl::StatusOr<Job> (*edit)(cli::Session&, const Job&)) {
   return [edit](cli::FlagSet& flags) -> cli::Runner {
     auto wait = std::make_shared<WaitFlags>();
     wait->Register(flags);
     return [edit, wait](cli::Session& session, const Words& arguments) {
       if (arguments.size() != 1) return BadArguments("give the name of one job");
-      return EditJob(session, arguments[0], *wait, edit);
+      return EditJob(session, arguments[0], *wait, std::bind_front(edit, std::ref(session)));
     };
   };
 }
@@ -151,12 +163,15 @@ std::vector<cli::Command> JobCommands() {
       {"fleet scale", "<job> <count>", "Changes the number of instances",
        "  stele fleet scale web 8 --for 30m\n", PrepareFleetScale},
       {"fleet restart", "<job>", "Replaces all instances one by one, or retries a failed job", "",
-       PrepareFleetEdit([](const Job& job) -> absl::StatusOr<Job> {
+       PrepareFleetEdit([](cli::Session& session, const Job& job) -> absl::StatusOr<Job> {
+         WarnOfNewerImage(session, job);
          return job.current.spec.schedule.empty() ? Restart(job)
                                                   : RunNow(Restart(job), absl::Now());
        })},
       {"fleet rollback", "<job>", "Returns to the previous version", "",
-       PrepareFleetEdit([](const Job& job) { return RollBack(job, "rolled back by command"); })},
+       PrepareFleetEdit([](cli::Session& /*session*/, const Job& job) {
+         return RollBack(job, "rolled back by command");
+       })},
       {"fleet stop", "<job>...", "Stops the instances and removes the job", "", PrepareFleetStop},
   };
 }

@@ -75,6 +75,13 @@ absl::Status JobImages::Deliver(cli::Session& session, const FleetState& state,
     }
     std::fprintf(stderr, "%s: using the pushed image %s (%s)\n", change.after.name.c_str(),
                  spec.image.c_str(), ShortId(spec.image_id).c_str());
+    if (change.before && change.before->rollout == Job::Rollout::kRolledBack &&
+        change.before->previous &&
+        change.before->previous->spec.container.image_id == spec.image_id) {
+      cli::Warn(absl::StrCat(change.after.name,
+                             " gets the image again that `rollback` left; to "
+                             "stay with the other one, build or push that"));
+    }
   }
   if (renewed.empty() && built_.empty()) return absl::OkStatus();
   absl::StatusOr<ImagePush> push = ImagePush::Begin(session, state);

@@ -210,5 +210,19 @@ TEST(FleetDeployment, ARollbackSkipsVersionsThatNeverWorked) {
   EXPECT_EQ(RollBack(job, "")->current.spec.container.image, "good");
 }
 
+TEST(FleetDeployment, NeitherARestartNorAFailedUpdateChangesWhereARollbackLeads) {
+  const Job good = Completed(Deploy({}, {"web", {{"good"}}}, kNoon));
+  const Job buggy = Completed(Deploy(good, {"web", {{"buggy"}}}, kNoon));
+  for (const Job& job :
+       {Restart(buggy), Completed(Restart(Completed(Restart(buggy)))), Reverted(Restart(buggy), ""),
+        Reverted(Deploy(buggy, {"web", {{"broken"}}}, kNoon), "")}) {
+    EXPECT_EQ(job.current.spec.container.image, "buggy");
+    EXPECT_EQ(RollBack(DecodeJob("web", Encode(job)).value(), "").value().current, good.current);
+  }
+  Job pulled = Restart(buggy);
+  pulled.current.images["x86_64"] = "buggy:2";
+  EXPECT_EQ(RollBack(Completed(pulled), "").value().current, buggy.current);
+}
+
 }  // namespace
 }  // namespace stele::fleet
