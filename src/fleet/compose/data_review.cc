@@ -151,8 +151,8 @@ class DataReview {
       result_.second_database = absl::StrCat(
           "nothing was changed, because ", job.name, " would be a second database server on ",
           data->volume.empty() ? data->source : "volume " + data->volume, ", beside the job ", name,
-          ", and the two would lose data. Give this project its own volume, without `name` or "
-          "`external`; or stop ",
+          ", and the two would lose data. Give this project its own volume, with another `name`; "
+          "or stop ",
           name, " first",
           other.container.project.empty() ? "" : ". If both are one application, use -p ",
           other.container.project);

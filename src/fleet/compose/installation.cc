@@ -126,8 +126,14 @@ class Installer {
   // The name that the volume already has, or else the first that it may take.
   std::string VolumeName(const Mount& mount) {
     const bool has_own_name = mount.volume != ProjectVolumeName(file_.project, mount.source);
+    // A copy that was restored for this project comes before a `name` that production has too.
+    const std::string own = ProjectVolumeName(file_.project, mount.source);
+    const bool is_restored = std::ranges::any_of(state_.volumes, [&own](const auto& each) {
+      const Volume& volume = each.second.volume;
+      return volume.name == own && IsInForce(volume) && !volume.cause.empty();
+    });
     const auto is_kept = [&](const std::string& name) {
-      return name == mount.volume || name.starts_with("stele.");
+      return name == mount.volume || name.starts_with("stele.") || (is_restored && name == own);
     };
     for (const auto& [service, job] : names_) {
       const Job* before = JobNamed(state_, job);

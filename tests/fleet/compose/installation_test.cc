@@ -214,5 +214,17 @@ TEST_F(InstallationTest, BuildsFollowTheImagesThatTheyNameAndThenTheirDependenci
   EXPECT_THAT(order, ElementsAre("p-c", "p-b", "p-a", "p-e", "p-d"));
 }
 
+TEST_F(InstallationTest, ACopyThatWasRestoredForTheProjectComesBeforeAName) {
+  const std::string file = std::string(kShop) + "volumes: {data: {name: rows}}\n";
+  EXPECT_EQ(NamesIn(Apply("shop", file))[1], "stele-.rows");
+  Volume& copy = state_.volumes[{"stele-drill.data", "h2"}].volume;
+  copy = {"h2", "stele-drill.data", "drill", "data"};
+  copy.cause = "a restore";
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(NamesIn(Apply("drill", file))[1], copy.name);
+  }
+  EXPECT_EQ(NamesIn(Apply("shop", file))[1], "stele-.rows");
+}
+
 }  // namespace
 }  // namespace stele::fleet
