@@ -9,7 +9,6 @@
 #include "src/text/text_file.h"
 
 namespace stele::fleet {
-namespace {
 
 bool IsProgramFile(const std::filesystem::path& file) {
   return IsAmong(file.extension(),
@@ -17,6 +16,8 @@ bool IsProgramFile(const std::filesystem::path& file) {
                   ".jar", ".java", ".js",  ".jsx", ".kt",     ".lua", ".mjs", ".php",
                   ".pl",  ".py",   ".rb",  ".rs",  ".svelte", ".ts",  ".tsx", ".vue"});
 }
+
+namespace {
 
 std::set<std::filesystem::path> SourceFilesIn(const std::string& folder) {
   std::set<std::filesystem::path> files;

@@ -2,11 +2,15 @@
 // with each deployment.
 #pragma once
 
+#include <filesystem>
 #include <string>
 
 #include "src/fleet/compose/compose.h"
 
 namespace stele::fleet {
+
+// By its extension.
+bool IsProgramFile(const std::filesystem::path& file);
 
 // Whether the folder has the context of the build, or is in it and has program files.
 bool IsSourceOf(const ImageBuild& build, const std::string& folder);

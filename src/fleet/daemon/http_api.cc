@@ -32,7 +32,7 @@ HttpApi::HttpApi(const TransferContext& context, const Catalog& catalog, ImageHo
       catalog_(catalog),
       docker_(context.docker),
       exec_(client_, docker_),
-      images_(client_, images) {}
+      images_(client_, images, docker_.volumes()) {}
 
 absl::StatusOr<int> HttpApi::Listen(const std::string& address, int port,
                                     const std::string& cert_file, const std::string& key_file,

@@ -10,8 +10,11 @@
 #include "src/base/descriptor.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/daemon/exec_api.h"
+#include "src/fleet/engine/seeding.h"
+#include "src/fleet/images/covered_files.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/log_ticket.h"
+#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {
@@ -52,6 +55,7 @@ bool ImageApi::OnHead(const std::string& secret, const httplib::Request& request
 void ImageApi::OnBody(const std::string& secret, const httplib::Request& request,
                       const std::string& body, httplib::Response& response) const {
   if (request.path == "/v1/images/missing") return ServeMissing(body, response);
+  if (request.path == "/v1/images/covered") return ServeCovered(request, body, response);
   const std::string digest = request.get_param_value("digest");
   int64_t offset = 0;
   if (!IsDigest(digest) || !absl::SimpleAtoi(request.get_param_value("offset"), &offset)) {
@@ -82,6 +86,34 @@ void ImageApi::ServeMissing(const std::string& body, httplib::Response& response
   const absl::Status room = missing.empty() ? absl::OkStatus() : holder_.blobs().CheckRoom(bytes);
   if (!room.ok()) return AnswerImageStatus(response, room);
   Answer(response, 200, JsonText(missing));
+}
+
+void ImageApi::ServeCovered(const httplib::Request& request, const std::string& body,
+                            httplib::Response& response) const {
+  const auto parse = [](const std::string& text) {
+    StringMap map;
+    FromJson(Json::parse(text, nullptr, /*allow_exceptions=*/false), map);
+    return map;
+  };
+  const std::string name = request.get_param_value("volume");
+  if (!IsOwnVolume(name) || IsStandIn(name))
+    return Answer(response, 400, "no image fills this volume");
+  const absl::StatusOr<std::filesystem::path> place = volumes_.PlaceOf(name);
+  const absl::StatusOr<FileTree> tree =
+      place.ok() ? FileTree::Open(place->parent_path()) : place.status();
+  if (!tree.ok()) return AnswerImageStatus(response, tree.status());
+  const std::string list_file = place->string() + kSentSuffix;
+  StringMap list = parse(ContentOf(list_file));
+  std::string& entry = list["/i/" + request.get_param_value("job")];
+  StringMap known = parse(entry);
+  const auto present = [&](const std::string& path) {
+    return FingerprintOf(tree->OpenFile(Below(place->filename(), path)).get());
+  };
+  const VolumeDifference difference = CompareWithBuild(parse(body), present, known);
+  entry = JsonText(ToJson(known));
+  const absl::Status written = WriteDurably(list_file, JsonText(ToJson(list)));
+  if (!written.ok()) return AnswerImageStatus(response, written);
+  Answer(response, 200, JsonText(ToJson(difference)));
 }
 
 void ImageApi::ServeBlob(const std::string& digest, httplib::Response& response) {

@@ -67,22 +67,27 @@ bool FileTree::Has(const std::string& path) const {
          errno != ENOENT;
 }
 
-std::optional<std::string> FileTree::Read(const std::string& path) const {
+Descriptor FileTree::OpenFile(const std::string& path) const {
   const std::filesystem::path whole = path;
   const Descriptor parent = Enter(whole.parent_path(), nullptr);
-  if (!parent) return std::nullopt;
+  if (!parent) return Descriptor();
   // Opening a device could have effects of its own, so its type is checked through a path first.
   const Descriptor handle(
       openat(parent.get(), whole.filename().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
   struct stat about = {};
-  if (!handle || fstat(handle.get(), &about) != 0 || !S_ISREG(about.st_mode) ||
-      about.st_size > kMaxReadBytes) {
-    return std::nullopt;
+  if (!handle || fstat(handle.get(), &about) != 0 || !S_ISREG(about.st_mode)) {
+    return Descriptor();
   }
-  const Descriptor file(
+  return Descriptor(
       open(absl::StrCat("/proc/self/fd/", handle.get()).c_str(), O_RDONLY | O_CLOEXEC));
+}
+
+std::optional<std::string> FileTree::Read(const std::string& path) const {
+  const Descriptor file = OpenFile(path);
+  struct stat about = {};
+  if (!file || fstat(file.get(), &about) != 0 || about.st_size > kMaxReadBytes) return std::nullopt;
   std::string content(static_cast<size_t>(about.st_size), '\0');
-  if (!file || read(file.get(), content.data(), content.size()) != about.st_size) {
+  if (read(file.get(), content.data(), content.size()) != about.st_size) {
     return std::nullopt;
   }
   return content;

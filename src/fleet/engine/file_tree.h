@@ -21,6 +21,8 @@ class FileTree {
   static absl::StatusOr<FileTree> Open(const std::filesystem::path& directory);
 
   bool Has(const std::string& path) const;
+  // Invalid unless it is a regular file.
+  Descriptor OpenFile(const std::string& path) const;
   // None unless it is a regular file of at most 1 MiB.
   std::optional<std::string> Read(const std::string& path) const;
   // These create the parents. `like` gives the mode and the owner.

@@ -12,6 +12,8 @@ namespace stele::fleet {
 
 // Beside the volume. A JSON object with what was last sent: the SHA-256 of each file by its PATH,
 // and the mode and owner of each file by `/f/PATH` and of each directory by `/d/PATH`.
+// For a volume of the engine, it has the known files of each job's builds (covered_files.h) by
+// `/i/JOB`, as JSON text.
 inline constexpr char kSentSuffix[] = "~sent";
 // Beside the volume. It has the files that are no longer sent, which may be their last copies.
 inline constexpr char kRemovedSuffix[] = "~removed";

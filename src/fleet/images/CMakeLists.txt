@@ -1,5 +1,5 @@
 # Images that travel between hosts without a registry.
-stele_library(stele_fleet_copies SOURCES copies.cc LIBS stele_fleet_store)
+stele_library(stele_fleet_copies SOURCES copies.cc covered_files.cc LIBS stele_fleet_store)
 stele_library(stele_fleet_gzip SOURCES gzip_file.cc LIBS stele_system ZLIB::ZLIB)
 # The agent's side.
 stele_library(stele_fleet_images

@@ -237,6 +237,23 @@ absl::Status ImagePush::Preload(const Job& job) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<VolumeDifference> ImagePush::Compare(const std::string& job, const Volume& volume,
+                                                    const StringMap& files) const {
+  const auto agent =
+      AgentClient::For(UrlOfAgent(*state_, volume.host), session_->flags(), ticket_.secret);
+  if (!agent.ok()) return agent.status();
+  (*agent)->DetectDeadHost();
+  (*agent)->http().set_read_timeout(15L * 60);
+  const absl::StatusOr<std::string> answer =
+      PostTo(**agent, absl::StrCat("/v1/images/covered?volume=", volume.name, "&job=", job),
+             JsonText(ToJson(files)));
+  if (!answer.ok()) return answer.status();
+  VolumeDifference difference;
+  const std::string problem = FromJson(Json::parse(*answer, nullptr, false), difference);
+  if (!problem.empty()) return absl::UnknownError("the response" + problem);
+  return difference;
+}
+
 absl::Status ImagePush::Publish(const std::vector<ArchivedImage>& images) const {
   for (const ArchivedImage& image : images) {
     const absl::StatusOr<Outcome> written =

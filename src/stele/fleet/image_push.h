@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "src/command/session.h"
+#include "src/fleet/images/covered_files.h"
 #include "src/fleet/store/fleet_state.h"
 #include "src/fleet/transfer/agent_client.h"
 #include "src/stele/fleet/image_archive.h"
@@ -22,6 +23,9 @@ class ImagePush {
   absl::Status Preload(const Job& job);
   // From now on their names stand for them.
   absl::Status Publish(const std::vector<ArchivedImage>& images) const;
+  // `files` has the fingerprints of those files of the job's image that the volume covers.
+  absl::StatusOr<VolumeDifference> Compare(const std::string& job, const Volume& volume,
+                                           const StringMap& files) const;
 
  private:
   ImagePush(cli::Session* session, const FleetState* state, Ticket ticket);

@@ -4,9 +4,11 @@
 #include <cstdio>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/text.h"
+#include "src/stele/fleet/hidden_code.h"
 #include "src/stele/fleet/image_push.h"
 
 namespace stele::fleet {
@@ -93,6 +95,27 @@ absl::Status JobImages::Deliver(cli::Session& session, const FleetState& state,
     if (status.ok()) status = push->Preload(*job);
   }
   return status.ok() ? push->Publish(built_) : status;
+}
+
+absl::Status JobImages::CheckVolumes(cli::Session& session,
+                                     const std::vector<JobChange>& changes) const {
+  if (built_.empty()) return absl::OkStatus();
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  const absl::StatusOr<ImagePush> hosts =
+      state.ok() ? ImagePush::Begin(session, *state) : state.status();
+  if (!hosts.ok()) return hosts.status();
+  Words failures;
+  for (const JobChange& change : changes) {
+    const auto image = std::ranges::find_if(built_, [&change](const ArchivedImage& each) {
+      return each.record.id == change.after.current.spec.container.image_id;
+    });
+    if (image == built_.end()) continue;
+    for (const std::string& failure : FindHiddenCode(*hosts, *state, change.after, *image)) {
+      failures.push_back(Printable(failure));
+    }
+  }
+  return failures.empty() ? absl::OkStatus()
+                          : cli::Failure(cli::kExitError, absl::StrJoin(failures, "\n"));
 }
 
 }  // namespace stele::fleet

@@ -20,6 +20,8 @@ class JobImages {
   // Before the changes are written: sends what was built, and has the new images loaded.
   absl::Status Deliver(cli::Session& session, const FleetState& state,
                        const std::vector<JobChange>& changes) const;
+  // After the rollouts: fails if a volume hides what was built.
+  absl::Status CheckVolumes(cli::Session& session, const std::vector<JobChange>& changes) const;
 
  private:
   LocalImages local_;

@@ -193,7 +193,12 @@ class ApplyCommand {
                 " is not stopped, because its successor is not ready");
     }
     if (awaited.ok() && !judges.empty()) awaited = Await(session, deploy_.wait, judges);
-    return ConcludeJobs(session, deploy_.wait, awaited, changes_);
+    absl::Status concluded = ConcludeJobs(session, deploy_.wait, awaited, changes_);
+    if (deploy_.wait.detach) return concluded;
+    // Hidden code may also be why a rollout has failed.
+    const absl::Status current = images_.CheckVolumes(session, changes_);
+    if (!concluded.ok() && !current.ok()) cli::Warn(std::string(current.message()));
+    return concluded.ok() ? current : concluded;
   }
 
  private:

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import threading
 import unittest
@@ -117,6 +118,33 @@ class BuildTest(OutcomeCase):
         self.fleet(*advice.split())
         self.deploy("e", services, *self.build)
         self.assertEqual(self.shell("e", "cat /src/main.py"), "second")
+
+    def test_a_volume_does_not_hide_new_code(self) -> None:
+        def build(text: str, code: int = 0, more: str = "VOLUME /own") -> str:
+            self.write("g/www/index.html", text)
+            self.write("g/Dockerfile", f"FROM {fleet_lab.IMAGE}\n" + "".join(
+                f"COPY www /{name}\n" for name in ("named", "unnamed", "own", "copied", "source"))
+                + f"COPY www/index.html /data/seed\n{more}")
+            return self.deploy("g", {"g": {
+                "build": ".", "command": ["sh", "-c", "cp /source/* /copied; sleep 600"], **QUICK,
+                "volumes": ["a:/named", "/unnamed", "b:/copied", "c:/data"]}},
+                *self.build, code=code)
+
+        self.assertNotIn("hides", build("first"))
+        for _ in range(2):
+            said = build("second", code=1)
+            self.assertCountEqual(re.findall(r"new build.* /(\w+)/", said),
+                                  ["named", "unnamed", "own"])
+        self.assertRegex(said, "Warning.*/data/seed")
+        self.fleet("volumes", "move", "g/a", "--to", next(
+            host.name for host in self.hosts if host.name != self.instances("g")[0]["host"]))
+        said = build("second", code=1, more="")
+        self.assertNotIn("/own/", said)
+        for advice in dict.fromkeys(re.findall(r"stele fleet ([^&\n]+)", said)):
+            self.fleet(*advice.split())
+        build("second", more="")
+        self.assertEqual(self.shell("g", "cat /named/* /unnamed/* /own/* /copied/* /data/*"),
+                         "second" * 4 + "first")
 
 
 class UpgradeTest(OutcomeCase):
