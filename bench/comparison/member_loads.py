@@ -1,10 +1,11 @@
 """A light, steady load on each member of a cluster, and what its clients see."""
 
 import contextlib
+import statistics
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .standalone import Record
+from .standalone import Record, rounds_by
 
 RATES = {"put": 51, "range": 46}  # each member adds 1, so that no two loads keep a fixed phase
 FIGURES = ("ok", "errors", "errors_by_kind", "p50_us", "p99_us", "max_us")
@@ -26,12 +27,21 @@ def measure(generator: Any, endpoints: list[str], seconds: int,
     return seen
 
 
+def median_ms(rounds: list[Record], kind: str, figure: str) -> float | None:
+    """None if all requests failed."""
+    seen = [record[kind][figure] / 1000 for record in rounds if record[kind]["ok"]]
+    return statistics.median(seen) if seen else None
+
+
 def table_rows(records: list[Record]) -> Iterator[list[str]]:
-    yield ["case", "server", "clients of", "put p50, ms", "p99", "failed", "read p50, ms", "p99",
-           "failed", "new terms"]
-    for record in records:
-        row = [record["case"], record["server"], record["role"]]
-        for seen in (record[kind] for kind in RATES):
-            row += [f"{seen[q] / 1000:,.1f}" if seen["ok"] else "-" for q in ("p50_us", "p99_us")]
-            row.append(f"{seen['errors']} of {seen['ok'] + seen['errors']}")
-        yield [*row, str(record["new_terms"])]
+    """Latencies are medians of the rounds, and counts are their sums."""
+    yield ["case", "server", "clients of", "rounds", "put p50, ms", "p99", "failed",
+           "read p50, ms", "p99", "failed", "new terms"]
+    for names, rounds in rounds_by(records, "case", "server", "role").items():
+        row = [*names, str(len(rounds))]
+        for kind in RATES:
+            medians = (median_ms(rounds, kind, figure) for figure in ("p50_us", "p99_us"))
+            row += ["-" if each is None else f"{each:,.1f}" for each in medians]
+            ok, errors = (sum(each[kind][count] for each in rounds) for count in ("ok", "errors"))
+            row.append(f"{errors} of {ok + errors}")
+        yield [*row, str(sum(each["new_terms"] for each in rounds))]

@@ -33,6 +33,23 @@ def make_parser(description: str | None) -> argparse.ArgumentParser:
     return parser
 
 
+def add_append_flag(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--append", action="store_true",
+                        help="add this round to those in the report, which shows their medians")
+
+
+def earlier_runs(options: argparse.Namespace, base: pathlib.Path | None) -> list[Record]:
+    path = pathlib.Path(f"{base}.json")
+    return json.loads(path.read_text()) if base and options.append and path.exists() else []
+
+
+def rounds_by(records: Iterable[Record], *fields: str) -> dict[tuple[str, ...], list[Record]]:
+    rounds: dict[tuple[str, ...], list[Record]] = {}
+    for record in records:
+        rounds.setdefault(tuple(record[field] for field in fields), []).append(record)
+    return rounds
+
+
 def version_of(program: pathlib.Path) -> str:
     output = subprocess.check_output([program, "--version"], text=True, timeout=60)
     return output.partition("\n")[0].replace(" Version:", "")
