@@ -18,9 +18,7 @@ check_distribution() {
   case $system in
     'debian bookworm') ;;
     'debian trixie')
-      [[ $* == packages.txt ]] ||
-        fail "on Debian 13, only ./dev up installs its packages. For this command, use Debian 12, or" \
-          "install the equivalents of $* by hand and set STELE_SKIP_BOOTSTRAP=1"
+      [[ $* != packages-long.txt ]] || fail "the long tier needs Debian 12"
       ;;
     *)
       fail "this is '$system'; Stele is built on Debian 12 and 13. On another system, install the" \
@@ -35,6 +33,7 @@ install_listed() {
   check_distribution "$@"
   local packages
   mapfile -t packages < <(listed_packages "$@")
+  mapfile -t packages < <(local_names "${packages[@]}")
   tools/install_packages "${packages[@]}"
 }
 

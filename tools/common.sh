@@ -29,6 +29,16 @@ step() {
   fail "this step failed with exit code $code: $*"
 }
 
+is_debian_13() { grep -qsx VERSION_CODENAME=trixie /etc/os-release; }
+
+# local_names PACKAGE...: what this system calls these packages of Debian 12, one a line.
+local_names() {
+  local names=/dev/null
+  if is_debian_13; then names=tools/debian_13_names.txt; fi
+  printf '%s\n' "$@" | awk 'FILENAME != "-" { old = $1; $1 = ""; new[old] = $0; next }
+    { print $1 in new ? new[$1] : $1 }' "$names" - | xargs printf '%s\n'
+}
+
 # listed_packages FILE...: the package names in the lists, one a line.
 listed_packages() { sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/^$/d' "$@"; }
 
@@ -85,11 +95,16 @@ apt_of_debian_13() { apt_of_suites trixie "$@"; }
 
 # `step` calls this with errexit off, so every command is checked.
 unpack_into() (
-  local staging=$1 finish=$2 package
-  shift 2
+  local staging=$1 finish=$2 package directory
+  # shellcheck disable=SC2046  # names of packages
+  set -- $(local_names "${@:3}")
   mkdir -p "$staging/download" && cd "$staging/download" && download_packages "$@" && cd .. || exit
   for package in download/*.deb; do
     dpkg-deb --extract "$package" root || exit
+  done
+  # The packages of Debian 13 have all their files below /usr.
+  for directory in bin sbin lib; do
+    [[ -e root/$directory ]] || ! is_debian_13 || ln -s "usr/$directory" root/ || exit
   done
   rm -rf download && "$finish"
 )

@@ -17,7 +17,8 @@ from fleet_lab import run, write_image
 
 ROOT = pathlib.Path(__file__).resolve().parents[1] / "build/example/root"
 LIBRARIES = f"usr/lib/{sysconfig.get_config_var('MULTIARCH')}"
-POSTGRESQL = "usr/lib/postgresql/15"
+POSTGRESQL = "usr/lib/postgresql/" + next(
+    (path.name for path in ROOT.glob("usr/lib/postgresql/*")), "")
 CREATED = "2026-01-01T00:00:00Z"  # a builder's cache compares the history
 DATA = "/var/lib/postgresql/data"
 

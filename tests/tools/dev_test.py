@@ -209,7 +209,8 @@ class DevTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if "VERSION_CODENAME=bookworm" not in pathlib.Path("/etc/os-release").read_text():
-        print("skipped: ./dev installs packages on Debian 12 only")
+    if not {"VERSION_CODENAME=bookworm", "VERSION_CODENAME=trixie"}.intersection(
+            pathlib.Path("/etc/os-release").read_text().split()):
+        print("skipped: ./dev installs packages on Debian 12 and 13 only")
         sys.exit(77)
     unittest.main()
