@@ -83,8 +83,20 @@ std::string FileListText(const std::string& target, const Words& paths) {
                       paths.size() > 1 ? absl::StrCat(" and ", paths.size() - 1, " more") : "");
 }
 
-void JudgeDifference(const Job& job, const Volume& volume, const VolumeDifference& difference,
-                     Words& failures) {
+// A job does not start empty while an older copy of its volume is left.
+std::string RemovalCommands(const FleetState& state, const Job& job, const Volume& volume) {
+  std::string commands = "stele fleet down -p " + job.current.spec.container.project;
+  for (const auto& [key, stored] : state.volumes) {
+    if (key.first == volume.name && (key.second == volume.host || stored.volume.released)) {
+      absl::StrAppend(&commands, " && stele fleet volumes rm ", key.first, " --host ", key.second,
+                      " --yes");
+    }
+  }
+  return commands;
+}
+
+void JudgeDifference(const FleetState& state, const Job& job, const Volume& volume,
+                     const VolumeDifference& difference, Words& failures) {
   Words code;
   Words others = difference.unclear;
   for (const std::string& path : difference.outdated) {
@@ -98,10 +110,8 @@ void JudgeDifference(const Job& job, const Volume& volume, const VolumeDifferenc
   if (!code.empty()) {
     failures.push_back(absl::StrCat(
         job.name, " does not get all of the new build: ", hides, FileListText(volume.target, code),
-        ". If it has no data, remove its mount or VOLUME; or run this, and apply again: "
-        "stele fleet down -p ",
-        job.current.spec.container.project, " && stele fleet volumes rm ", volume.name, " --host ",
-        volume.host, " --yes"));
+        ". If it has no data, remove its mount or VOLUME; or run this, and apply again: ",
+        RemovalCommands(state, job, volume)));
   } else if (!others.empty()) {
     cli::Warn(Printable(absl::StrCat(job.name, ": ", hides, FileListText(volume.target, others))));
   }
@@ -124,7 +134,7 @@ Words FindHiddenCode(const ImagePush& hosts, const FleetState& state, const Job&
         files.ok() ? hosts.Compare(job.name, volume, CoveredFiles(*files, volume.target, targets))
                    : files.status();
     if (difference.ok()) {
-      JudgeDifference(job, volume, *difference, failures);
+      JudgeDifference(state, job, volume, *difference, failures);
     } else if (!files.ok() || !files->empty()) {
       cli::Warn(Printable(
           absl::StrCat("cannot check whether volume ", volume.name,
