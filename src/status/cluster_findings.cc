@@ -214,7 +214,8 @@ class Findings {
     }
     if (report.history_conflicts() > 0) {
       Add("history-conflict", name, name + " has refused a member with a different history",
-          "its log names the command; " + read_log);
+          "stop that member, and this ends five minutes after it was removed or has rejoined; " +
+              read_log);
     }
     for (const std::string& error : report.failing_tasks()) {
       Add("task-failing", name, absl::StrCat(name, ": ", text::Printable(error)),

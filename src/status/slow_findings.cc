@@ -21,7 +21,7 @@ constexpr int kCpuWaitPercentMax = 50;
 constexpr int kCpuUsePercentMax = 90;
 constexpr char kHungDiskFix[] =
     "on its host, look for I/O errors with dmesg; if the disk does not recover, replace the member "
-    "(membership.md)";
+    "(recovery.md)";
 
 std::string LatencyText(std::int64_t us) {
   return us < 1'000'000 ? absl::StrCat(us / 1000, " ms")

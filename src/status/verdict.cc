@@ -29,7 +29,7 @@ const char* QuorumFix(const Survey& survey, std::ptrdiff_t missing_voters) {
   });
   if (hung >= missing_voters) return "repair the disks that are named below";
   return "start the other members; only if they are permanently lost, stop one survivor and add a "
-         "flag to its usual ones for one start: steled FLAGS --force-new-cluster (membership.md)";
+         "flag to its usual ones for one start: steled FLAGS --force-new-cluster (recovery.md)";
 }
 
 Verdict JudgeWithoutMembers(const Survey& survey) {
