@@ -226,7 +226,9 @@ class Installer {
         if (entrances.contains(name) && job.spec.placement.constraints.empty()) {
           return absl::FailedPreconditionError(absl::StrCat(
               job.name, ": every host already answers on port ", name, " for ", entrances[name],
-              "; choose another port, route by x-stele.domains, or stop that job"));
+              IsAmong(entrances[name], result_.orphans)
+                  ? ", which the file no longer has; add --prune"
+                  : "; choose another port, route by x-stele.domains, or stop that job"));
         }
         if (!entrances.contains(name) && (publishers[name] == 1 || HadEntrance(job.name, port))) {
           continue;

@@ -102,6 +102,10 @@ JobRequest InProjectOf(const Job& existing, JobRequest request) {
   if (!spec.host_network && spec.networks.empty() && !old.project.empty()) {
     spec.networks = old.networks;
   }
+  if (!old.project.empty()) {
+    if (!spec.networks.empty()) request.spec.domains = existing.current.spec.domains;
+    request.spec.backup = existing.current.spec.backup;
+  }
   for (Mount& mount : spec.mounts) {
     for (const Mount& known : old.mounts) {
       if (known.type != Mount::Type::kVolume || known.type != mount.type ||

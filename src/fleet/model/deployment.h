@@ -15,7 +15,8 @@ namespace stele::fleet {
 // It only retries a rollout that is paused.
 Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::Time now);
 
-// A request by flags for a job of a project keeps the job in it, with its networks and volumes.
+// A request by flags for a job of a project keeps the job in it, with its networks, volumes,
+// domains and backups.
 JobRequest InProjectOf(const Job& existing, JobRequest request);
 
 // For a job with a schedule: starts a run, and ends one that is going on.

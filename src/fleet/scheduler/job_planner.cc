@@ -188,7 +188,11 @@ class JobPlanner {
       return slot.RemoveGone(planning_, /*also_lost=*/false);
     }
     const Wish wish = {number, slot.home, slot.tried};
-    HostLoad* load = slot.MustWait(spec_, StopsFirstIn(number)) ? nullptr : placer_.Choose(wish);
+    const bool stops_first =
+        StopsFirstIn(number) || std::ranges::any_of(slot.stopping, [&](const Placed* old) {
+          return old->load == wish.home && KeepsItsHost(wish, *old->assignment);
+        });
+    HostLoad* load = slot.MustWait(spec_, stops_first) ? nullptr : placer_.Choose(wish);
     if (load == nullptr) {
       slot.RemoveGone(planning_, /*also_lost=*/false);
       if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, wish);
@@ -239,13 +243,26 @@ class JobPlanner {
     }
   }
 
+  // Clients know the host of a fixed port, so the successor waits for that port.
+  bool KeepsItsHost(const Wish& wish, const Assignment& old) {
+    if (wish.home == nullptr || spec_.update.order == UpdatePolicy::Order::kStartFirst)
+      return false;
+    const Words held = FixedPorts(old);
+    if (std::ranges::find_first_of(held, demand_.ports) == held.end()) return false;
+    Occupy(wish.home, old, -1);
+    const bool fits = !Obstacle(*wish.home, demand_);
+    Occupy(wish.home, old, 1);
+    return fits;
+  }
+
   void Replace(Slot& slot, Placed& placed) {
     const Assignment& old = *placed.assignment;
     if (placed.load == nullptr && !old.finished) return;  // its host may be about to return
     const std::string reason = ReasonToMove(placed);
     const Wish wish = {old.slot, reason.empty() ? placed.load : nullptr, slot.tried};
-    const bool stops_first = StopsFirstIn(old.slot) || old.container.exclusive || old.finished;
     SetStaying(placed, false);
+    const bool stops_first = StopsFirstIn(old.slot) || old.container.exclusive || old.finished ||
+                             KeepsItsHost(wish, old);
     HostLoad* load = placer_.Choose(wish);
     if (load != nullptr && !stops_first) {
       planning_.plan.actions.push_back(Start(wish, *load, &placed));

@@ -11,6 +11,7 @@
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/job_images.h"
 #include "src/stele/fleet/job_report.h"
+#include "src/stele/fleet/project_flags.h"
 #include "src/stele/fleet/run_flags.h"
 
 namespace stele::fleet {
@@ -19,6 +20,7 @@ namespace {
 absl::Status ChangeAndAwait(
     cli::Session& session, const std::string& name, const DeployFlags& flags,
     const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& edit) {
+  if (absl::Status meant = CheckJobIsMeant(session, name); !meant.ok()) return meant;
   const absl::StatusOr<JobChange> change = ChangeJob(session, name, flags.dry_run, edit);
   if (!change.ok()) return change.status();
   PrintChange(session, *change, flags.dry_run);
@@ -137,6 +139,7 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
     std::vector<Judge> judges;
     for (const std::string& name : arguments) {
+      if (absl::Status meant = CheckJobIsMeant(session, name); !meant.ok()) return meant;
       const std::string key = JobKey(name);
       // The guard holds if the job does not exist.
       const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});

@@ -1,11 +1,8 @@
 // The commands for Compose projects: apply and down.
-#include <unistd.h>
-
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "src/fleet/compose/installation.h"
 #include "src/fleet/model/deployment.h"
@@ -15,66 +12,19 @@
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 #include "src/fleet/scheduler/data_relations.h"
-#include "src/fleet/scheduler/planning.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/job_images.h"
 #include "src/stele/fleet/job_report.h"
+#include "src/stele/fleet/project_flags.h"
 #include "src/stele/fleet/pushed_images.h"
+#include "src/stele/fleet/visitor_handover.h"
 #include "src/stele/fleet/volume_import.h"
 #include "src/stele/fleet/volume_transfer.h"
 
 namespace stele::fleet {
 namespace {
-
-class ProjectFlags {
- public:
-  void Register(cli::FlagSet& flags) {
-    flags.AddRepeated("file", &files_,
-                      "Compose file, or - for stdin; later ones override (default compose.yaml)");
-    flags.Shorthand('f');
-    flags.Add("project-name", &options_.project,
-              "Name of the project (default: its `name`, or its directory's)");
-    flags.Shorthand('p');
-    flags.Add("env-file", &options_.env_file, "Variables for substitution (default .env)");
-    flags.Add("profile", &options_.profiles, "Also deploy the services of this profile");
-  }
-
-  ComposeOptions Options() const {
-    ComposeOptions options = options_;
-    for (char** variable = environ; *variable != nullptr; ++variable) {
-      options.environment.insert(
-          std::pair<std::string, std::string>(absl::StrSplit(*variable, absl::MaxSplits('=', 1))));
-    }
-    const Words files = files_.empty() ? FilesInEnvironment(options) : files_;
-    options.path = files.empty() ? DefaultFile() : files.front();
-    if (!files.empty()) options.later_paths.assign(files.begin() + 1, files.end());
-    return options;
-  }
-
-  // Such a file usually has settings for development.
-  void WarnOfOverride() const {
-    if (!files_.empty() || !FilesInEnvironment(Options()).empty()) return;
-    for (const char* name : {"compose.override.yaml", "compose.override.yml",
-                             "docker-compose.override.yaml", "docker-compose.override.yml"}) {
-      if (access(name, F_OK) != 0) continue;
-      cli::Warn(
-          absl::StrCat(name, " is not read; to use it, give -f ", DefaultFile(), " -f ", name));
-    }
-  }
-
- private:
-  static std::string DefaultFile() {
-    for (const char* name : {"compose.yml", "docker-compose.yaml", "docker-compose.yml"}) {
-      if (access("compose.yaml", F_OK) != 0 && access(name, F_OK) == 0) return name;
-    }
-    return "compose.yaml";
-  }
-
-  Words files_;
-  ComposeOptions options_;
-};
 
 absl::Status InvalidInput(const absl::Status& status) {
   return cli::Failure(cli::kExitInvalidInput, std::string(status.message()));
@@ -116,38 +66,6 @@ absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& f
   return reading;
 }
 
-bool TakesVisitorsOf(const JobSpec& successor, const JobSpec& former) {
-  return std::ranges::any_of(former.domains,
-                             [&](const Domain& domain) {
-                               return std::ranges::count(successor.domains, domain.name,
-                                                         &Domain::name) > 0;
-                             }) ||
-         std::ranges::any_of(former.container.ports, [&](const Port& port) {
-           return IsEntrance(port) &&
-                  std::ranges::count(successor.container.ports, port.host, &Port::host) > 0;
-         });
-}
-
-// Those that keep serving their visitors until the new jobs are ready.
-Words LingeringOrphans(FleetState state, Words orphans, const std::vector<JobChange>& changes) {
-  std::erase_if(orphans, [&](const std::string& name) {
-    const JobSpec& spec = state.jobs.at(name).job->current.spec;
-    return StopsFirst(spec, /*has_image_volumes=*/false) || KeepsData(spec.container) ||
-           std::ranges::none_of(changes, [&spec](const JobChange& each) {
-             return TakesVisitorsOf(each.after.current.spec, spec);
-           });
-  });
-  if (orphans.empty()) return orphans;
-  Words jobs;
-  for (const JobChange& change : changes) {
-    state.jobs[jobs.emplace_back(change.after.name)].job = change.after;
-  }
-  const Plan plan = TrialPlan(state, jobs);
-  const bool lacks_room = std::ranges::any_of(
-      jobs, [&plan](const std::string& job) { return plan.unplaced.contains(job); });
-  return lacks_room ? Words() : orphans;
-}
-
 class ApplyCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -180,12 +98,13 @@ class ApplyCommand {
     std::vector<Judge> judges;
     for (const JobChange& change : changes_) {
       PrintChange(session, change, deploy_.dry_run);
-      judges.push_back(RolloutJudge(change.after));
+      if (!IsDeferred(change)) judges.push_back(RolloutJudge(change.after));
     }
     if (absl::Status pruned = Prune(session, judges); !pruned.ok() || deploy_.dry_run) {
       return pruned;
     }
     absl::Status awaited = Await(session, deploy_.wait, std::exchange(judges, {}));
+    awaited = WriteDeferred(session, awaited, judges);
     if (awaited.ok()) {
       awaited = StopJobs(session, lingering_, /*dry_run=*/false, /*prints=*/true, judges);
     } else if (!lingering_.empty()) {
@@ -202,6 +121,29 @@ class ApplyCommand {
   }
 
  private:
+  bool IsDeferred(const JobChange& change) const {
+    return !deploy_.wait.detach && OnlyPassesVisitors(change, changes_);
+  }
+
+  absl::Status WriteDeferred(cli::Session& session, absl::Status awaited,
+                             std::vector<Judge>& judges) const {
+    for (const JobChange& change : changes_) {
+      if (!IsDeferred(change)) continue;
+      const std::string& name = change.after.name;
+      if (!awaited.ok()) {
+        cli::Warn(name + " keeps its visitors, because its successor is not ready");
+        continue;
+      }
+      const auto write = [&](const std::optional<Job>& job) -> absl::StatusOr<Job> {
+        if (job && job->current == change.before->current) return change.after;
+        return cli::Failure(cli::kExitError, name + " was changed meanwhile; apply again");
+      };
+      awaited = ChangeJob(session, name, /*dry_run=*/false, write).status();
+      judges.push_back(RolloutJudge(change.after));
+    }
+    return awaited;
+  }
+
   absl::Status ReadKey(const StringMap& environment) {
     const auto variable = environment.find("STELE_SECRET_KEY");
     if (key_file_.empty() && variable != environment.end()) key_file_ = variable->second;
@@ -324,7 +266,7 @@ class ApplyCommand {
       if (!taken) return;
       const JobChange& change = *taken.mapped();
       for (const Dependency& dependency : change.after.current.spec.after) add(dependency.job);
-      if (change.before == change.after) return;
+      if (change.before == change.after || IsDeferred(change)) return;
       const std::string key = JobKey(name);
       Transaction write = {
           {{key, Guard::Field::kModRevision, change.before ? state.jobs.at(name).mod_revision : 0}},

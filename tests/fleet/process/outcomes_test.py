@@ -85,6 +85,21 @@ class DomainTest(OutcomeCase):
             self.deploy("c", {"new": server("new", "80", "c.test", 80)}, "--prune")
         self.assertNotIn("old", self.jobs())
 
+    def test_a_service_keeps_a_domain_until_its_next_holder_serves_it(self) -> None:
+        self.deploy("h", {"rear": server("rear", "80", "h.test", 80)})
+        rear = {"rear": server("rear", "80", "", 0)}
+        with self.visitors_see("h.test", "rear", "front"):
+            self.deploy("h", {**rear, "front": server("bad", "81", "h.test", 80)}, code=1)
+            self.deploy("h", {**rear, "front": server("front", "80", "h.test", 80)})
+
+    def test_a_job_of_another_project_is_not_taken_for_this_directorys(self) -> None:
+        for project in "live", "staging":
+            self.deploy(project, {"i": {"image": fleet_lab.IMAGE, **QUICK}})
+        self.write("staging/compose.yaml", "services: {i: {image: a}}")
+        with contextlib.chdir(self.lab.directory / "staging"):
+            self.assertIn("runs as staging-i", self.stele("fleet", "scale", "i", "1").stderr)
+            self.assertNotIn("runs as", self.stele("fleet", "scale", "staging-i", "1").stderr)
+
 
 class BuildTest(OutcomeCase):
     @classmethod

@@ -229,6 +229,20 @@ TEST_F(FleetScenario, WithAFixedPortOnEveryHostAnUpdateTakesOneAtATime) {
   EXPECT_EQ(world_.Running("web", "v2").size(), 3);
 }
 
+TEST_F(FleetScenario, AFixedPortStaysOnItsHostThroughGoodAndBadUpdates) {
+  JobRequest request = Web(1);
+  request.spec.container.ports = {{80, 8080}};
+  Start(request);
+  const size_t host = HostOf("web");
+  for (const char* image : {"v2", "loopback", "v2"}) {
+    request.spec.container.image = image;
+    world_.Deploy(request);
+    Run(Minutes(5));
+    EXPECT_EQ(world_.Running("web", "v2").size(), 1);
+    EXPECT_EQ(HostOf("web"), host);
+  }
+}
+
 TEST_F(FleetScenario, AnUpdateKeepsAnInstanceWithItsVolume) {
   JobRequest request = Web(1, "v1", "db");
   request.spec.container.mounts = {{Mount::Type::kVolume, "data", "/data"}};

@@ -224,5 +224,12 @@ TEST(FleetDeployment, NeitherARestartNorAFailedUpdateChangesWhereARollbackLeads)
   EXPECT_EQ(RollBack(Completed(pulled), "").value().current, buggy.current);
 }
 
+TEST(FleetDeployment, FlagsKeepWhatOnlyAComposeFileCanGive) {
+  const JobSpec spec = {.container = {.image = "v1", .project = "shop", .networks = {{"n"}}},
+                        .domains = {{"shop.test", 80}},
+                        .backup = BackupPolicy()};
+  EXPECT_EQ(InProjectOf(Deploy({}, {"web", spec}, kNoon), {"web", {{"v1"}}}).spec, spec);
+}
+
 }  // namespace
 }  // namespace stele::fleet

@@ -1,0 +1,70 @@
+#include "src/stele/fleet/project_flags.h"
+
+#include <unistd.h>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "src/fleet/compose/installation.h"
+#include "src/stele/fleet/fleet_access.h"
+
+namespace stele::fleet {
+namespace {
+
+std::string DefaultFile() {
+  for (const char* name : {"compose.yml", "docker-compose.yaml", "docker-compose.yml"}) {
+    if (access("compose.yaml", F_OK) != 0 && access(name, F_OK) == 0) return name;
+  }
+  return "compose.yaml";
+}
+
+}  // namespace
+
+void ProjectFlags::Register(cli::FlagSet& flags) {
+  flags.AddRepeated("file", &files_,
+                    "Compose file, or - for stdin; later ones override (default compose.yaml)");
+  flags.Shorthand('f');
+  flags.Add("project-name", &options_.project,
+            "Name of the project (default: its `name`, or its directory's)");
+  flags.Shorthand('p');
+  flags.Add("env-file", &options_.env_file, "Variables for substitution (default .env)");
+  flags.Add("profile", &options_.profiles, "Also deploy the services of this profile");
+}
+
+ComposeOptions ProjectFlags::Options() const {
+  ComposeOptions options = options_;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    options.environment.insert(
+        std::pair<std::string, std::string>(absl::StrSplit(*variable, absl::MaxSplits('=', 1))));
+  }
+  const Words files = files_.empty() ? FilesInEnvironment(options) : files_;
+  options.path = files.empty() ? DefaultFile() : files.front();
+  if (!files.empty()) options.later_paths.assign(files.begin() + 1, files.end());
+  return options;
+}
+
+void ProjectFlags::WarnOfOverride() const {
+  if (!files_.empty() || !FilesInEnvironment(Options()).empty()) return;
+  for (const char* name : {"compose.override.yaml", "compose.override.yml",
+                           "docker-compose.override.yaml", "docker-compose.override.yml"}) {
+    if (access(name, F_OK) != 0) continue;
+    cli::Warn(absl::StrCat(name, " is not read; to use it, give -f ", DefaultFile(), " -f ", name));
+  }
+}
+
+absl::Status CheckJobIsMeant(cli::Session& session, const std::string& job) {
+  const absl::StatusOr<std::string> project = ReadProjectName(ProjectFlags().Options());
+  const absl::StatusOr<FleetState> state = project.ok() ? LoadFleet(session) : project.status();
+  if (!state.ok() || !state->jobs.contains(job)) return absl::OkStatus();
+  for (const std::string& own : JobsOfProject(*state, *project)) {
+    if (own == job || state->jobs.at(own).job->current.spec.container.service != job) continue;
+    const std::string text = absl::StrCat("the job ", job, " is not of this directory's project ",
+                                          *project, ", whose service ", job, " runs as ", own);
+    if (isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1) {
+      return cli::Failure(cli::kExitError, text + "; give that name, or leave this directory");
+    }
+    cli::Warn(text);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace stele::fleet
