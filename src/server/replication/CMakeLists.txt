@@ -2,4 +2,4 @@
 stele_library(stele_replication
   SOURCES apply_loop.cc entry_effects.cc leader_pace.cc log_retention.cc proposals.cc raft_loop.cc
     blocking_replica.cc bound_proposals.cc command_terms.cc link_choice.cc reads.cc wal_stage.cc
-  LIBS stele_api stele_front stele_log stele_member stele_raft)
+  LIBS stele_api stele_archive_proto stele_front stele_log stele_member stele_raft)
