@@ -161,5 +161,6 @@ class FaultsTest(ArchiveCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[5 if option("--minio") else 3:],
-                  testLoader=ShardLoader())
+    own = {"--server", "--minio"}
+    unittest.main(argv=[word for before, word in zip(["", *sys.argv], sys.argv)
+                        if not own & {before, word}], testLoader=ShardLoader())
