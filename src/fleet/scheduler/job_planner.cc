@@ -245,8 +245,9 @@ class JobPlanner {
 
   // Clients know the host of a fixed port, so the successor waits for that port.
   bool KeepsItsHost(const Wish& wish, const Assignment& old) {
-    if (wish.home == nullptr || spec_.update.order == UpdatePolicy::Order::kStartFirst)
+    if (wish.home == nullptr || spec_.update.order == UpdatePolicy::Order::kStartFirst) {
       return false;
+    }
     const Words held = FixedPorts(old);
     if (std::ranges::find_first_of(held, demand_.ports) == held.end()) return false;
     Occupy(wish.home, old, -1);
