@@ -40,7 +40,7 @@ def add_append_flag(parser: argparse.ArgumentParser) -> None:
 
 def earlier_runs(options: argparse.Namespace, base: pathlib.Path | None) -> list[Record]:
     path = pathlib.Path(f"{base}.json")
-    return json.loads(path.read_text()) if base and options.append and path.exists() else []
+    return list(json.loads(path.read_text())) if base and options.append and path.exists() else []
 
 
 def rounds_by(records: Iterable[Record], *fields: str) -> dict[tuple[str, ...], list[Record]]:
