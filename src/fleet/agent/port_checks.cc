@@ -15,9 +15,11 @@ void PortChecks::Update(const Assignment& assignment, bool has_health_command, b
                         Uptime now, InstanceStatus& status) {
   std::set<int64_t> ports = PortsOfDomains(assignment.domains);
   ports.merge(PortsOfDomains(assignment.routes));
-  const int64_t published =
-      has_health_command ? FirstPublishedPort(assignment.container) : assignment.required_port;
-  tried_once_ = published != 0 && ports.insert(published).second ? published : 0;
+  // Without a command, the health check itself connects to a port that the job names.
+  const int64_t own = ServicePort(assignment.container);
+  const bool is_untested = own == kAnyPort ? ports.empty() : has_health_command;
+  const int64_t service = is_untested ? own : assignment.required_port;
+  tried_once_ = service != 0 && ports.insert(service).second ? service : 0;
   std::erase_if(checks_, [&ports](const auto& each) { return !ports.contains(each.first); });
   const HealthRules rules = {
       .is_explicit = false,
@@ -25,7 +27,10 @@ void PortChecks::Update(const Assignment& assignment, bool has_health_command, b
   for (const int64_t port : ports) {
     const Health::Verdict verdict = checks_.try_emplace(port, rules, now).first->second.verdict();
     if (verdict == Health::Verdict::kReady) status.open_ports.push_back(port);
-    if (verdict == Health::Verdict::kClosed) status.closed_ports.push_back(port);
+    if (verdict == Health::Verdict::kClosed &&
+        (port != kAnyPort || port == assignment.required_port)) {
+      status.closed_ports.push_back(port);
+    }
   }
 }
 
@@ -52,8 +57,9 @@ bool PortChecks::HasUntried() const {
 
 std::string PortChecks::Remark() const {
   const auto check = checks_.find(tried_once_);
-  return check == checks_.end() || check->second.message().empty() ? ""
-                                                                   : ClosedPortText(tried_once_);
+  return tried_once_ == kAnyPort || check == checks_.end() || check->second.message().empty()
+             ? ""
+             : ClosedPortText(tried_once_);
 }
 
 }  // namespace stele::fleet

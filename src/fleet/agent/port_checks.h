@@ -21,7 +21,7 @@ class PortChecks {
   void End(int64_t port, const absl::Status& result, Uptime now);
 
   bool HasUntried() const;
-  // Empty unless the first published port was tried in vain, although nothing waits for it.
+  // Empty unless the service's port was tried in vain, although nothing waits for it.
   std::string Remark() const;
 
  private:

@@ -96,8 +96,9 @@ void ImageApi::ServeCovered(const httplib::Request& request, const std::string& 
     return map;
   };
   const std::string name = request.get_param_value("volume");
-  if (!IsOwnVolume(name) || IsStandIn(name))
+  if (!IsOwnVolume(name) || IsStandIn(name)) {
     return Answer(response, 400, "no image fills this volume");
+  }
   const absl::StatusOr<std::filesystem::path> place = volumes_.PlaceOf(name);
   const absl::StatusOr<FileTree> tree =
       place.ok() ? FileTree::Open(place->parent_path()) : place.status();

@@ -14,6 +14,7 @@
 #include "src/fleet/engine/default_bridge.h"
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/engine/other_writers.h"
+#include "src/fleet/model/visitor_ports.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/system/files.h"
 
@@ -158,7 +159,7 @@ absl::Status DockerEngine::SaveMark(const SavedMark& mark) const {
 }
 
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
-  ForgetOverdueCommand(assignment.id);
+  ForgetChecks(assignment.id);
   if (absl::Status whole = CheckFilledVolumes(assignment); !whole.ok()) return whole;
   if (absl::Status alone = CheckNoOtherWriter(api_, assignment); !alone.ok()) return alone;
   // Also for a container that exists, because a reboot takes its secrets away.
@@ -191,7 +192,7 @@ absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const 
 
 absl::Status DockerEngine::Stop(const std::string& instance, absl::Duration grace) const {
   PinDefaultBridge();  // an earlier agent may have started the containers
-  ForgetOverdueCommand(instance);
+  ForgetChecks(instance);
   const int64_t seconds = absl::ToInt64Seconds(absl::Ceil(grace, absl::Seconds(1)));
   return UnlessAbsent(api_.Call({.method = "POST",
                                  .url = absl::StrCat(PathOf(instance), "/stop?t=", seconds),
@@ -244,13 +245,32 @@ absl::Status DockerEngine::CheckNoOverdueCommand(const std::string& instance) co
   if (state.ok() && MemberAt(*state, "/Running") == true) {
     return absl::DeadlineExceededError("the command has timed out, and is still running");
   }
-  ForgetOverdueCommand(instance);
+  ForgetChecks(instance);
   return absl::OkStatus();
 }
 
-void DockerEngine::ForgetOverdueCommand(const std::string& instance) const {
+void DockerEngine::ForgetChecks(const std::string& instance) const {
   const std::scoped_lock lock(mutex_);
   overdue_commands_.erase(instance);
+  processes_.erase(instance);
+}
+
+absl::Status DockerEngine::CheckListens(const std::string& instance) const {
+  std::unique_lock lock(mutex_);
+  int64_t process = processes_.contains(instance) ? processes_[instance] : 0;
+  lock.unlock();
+  if (process == 0) {
+    const absl::StatusOr<Json> details = api_.Call({.url = PathOf(instance) + "/json"});
+    if (!details.ok()) return details.status();
+    process = NumberAt(*details, "/State/Pid");
+  }
+  const std::string file = absl::StrCat("/proc/", process, "/net/tcp");
+  const std::string table = ContentOf(file) + ContentOf(file + "6");
+  lock.lock();
+  processes_[instance] = process;
+  if (table.empty()) processes_.erase(instance);
+  return ListensBeyondLoopback(table) ? absl::OkStatus()
+                                      : absl::UnknownError("it has no open port");
 }
 
 absl::Status DockerEngine::Exec(const std::string& instance, const Words& command,

@@ -44,6 +44,8 @@ class DockerEngine {
   // fails without starting another while one that has timed out is still running.
   absl::Status Exec(const std::string& instance, const Words& command,
                     absl::Duration timeout) const;
+  // OK if the container listens on a TCP port that is not on loopback.
+  absl::Status CheckListens(const std::string& instance) const;
 
   // NotFound unless the instance is on this host and belongs to the job.
   absl::Status CheckOwner(const std::string& instance, const std::string& job) const;
@@ -57,7 +59,7 @@ class DockerEngine {
 
  private:
   absl::Status CheckNoOverdueCommand(const std::string& instance) const;
-  void ForgetOverdueCommand(const std::string& instance) const;
+  void ForgetChecks(const std::string& instance) const;
   absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
   absl::Status Create(const Assignment& assignment, const StringMap& paths) const;
   absl::Status CheckFilledVolumes(const Assignment& assignment) const;
@@ -74,6 +76,8 @@ class DockerEngine {
   mutable std::mutex mutex_;
   // The API paths of commands that have timed out, by instance. Guarded by mutex_.
   mutable std::map<std::string, std::string> overdue_commands_;
+  // The first process of each container that CheckListens has seen. Guarded by mutex_.
+  mutable std::map<std::string, int64_t> processes_;
 };
 
 }  // namespace stele::fleet

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/checks/url_probe.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/model/visitor_ports.h"
 
 namespace stele::fleet {
 
@@ -12,6 +13,9 @@ absl::Status Probe(const DockerEngine& engine, const std::string& host_address,
                    const ContainerSpec& spec, const Container& container) {
   const HealthCheck& check = spec.health;
   if (!check.command.empty()) return engine.Exec(container.instance, check.command, check.timeout);
+  if (std::ranges::count(spec.ports, kAnyPort, &Port::container) > 0) {
+    return engine.CheckListens(container.instance);
+  }
   const std::vector<Port> ports = PublishedPorts(spec, container);
   const auto port = std::ranges::find(ports, "tcp", &Port::protocol);
   if (port == ports.end()) return absl::OkStatus();

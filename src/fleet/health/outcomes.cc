@@ -38,8 +38,10 @@ Verdict JudgeDeployment(const Job& written, Observation& seen) {
     if (const auto awaited = AwaitedPort(assignment, each.status);
         awaited && each.state == "starting" && each.status.message == awaited->text) {
       return {verdict.kind,
-              absl::StrCat(verdict.text, "; waiting until its host can connect to port ",
-                           awaited->number)};
+              awaited->number == kAnyPort
+                  ? verdict.text + "; waiting until it opens a port"
+                  : absl::StrCat(verdict.text, "; waiting until its host can connect to port ",
+                                 awaited->number)};
     }
     if (verdict.kind != Verdict::Kind::kDone || each.state != "ready" ||
         assignment.container != written.current.spec.container) {

@@ -87,7 +87,7 @@ struct Assignment {
   std::optional<Words> sharers = {};  // see JobVersion
   std::vector<Domain> domains = {};   // those of its job; the agent tests their ports
   std::vector<Domain> routes = {};    // the same, but a change waits until the new ports are open
-  int64_t required_port = 0;          // a published one that its predecessor had open
+  int64_t required_port = 0;          // its ServicePort, if its predecessor had that open
 
   bool operator==(const Assignment&) const = default;
 };

@@ -12,8 +12,14 @@ namespace stele::fleet {
 
 std::set<int64_t> PortsOfDomains(const std::vector<Domain>& domains);
 
-// The container's side of its first published TCP port; 0 if it has none.
-int64_t FirstPublishedPort(const ContainerSpec& spec);
+// Stands for a port that no file names. It is open if the container listens on any TCP port that is
+// not on loopback.
+inline constexpr int64_t kAnyPort = 1 << 16;
+
+// The port that an instance must have open if its predecessor had: the container's side of the
+// first published TCP port, or else the first exposed one, or else kAnyPort on a network. 0 if
+// none.
+int64_t ServicePort(const ContainerSpec& spec);
 
 struct ClosedPort {
   std::string text;  // with what to do
@@ -27,6 +33,9 @@ std::optional<ClosedPort> UnservedDomain(const std::vector<Domain>& domains,
 
 // What keeps an instance that passes its health check from becoming ready.
 std::optional<ClosedPort> AwaitedPort(const Assignment& assignment, const InstanceStatus& status);
+
+// `table` is the content of /proc/PID/net/tcp, of tcp6, or of both.
+bool ListensBeyondLoopback(const std::string& table);
 
 // Says that the port accepts no connections, and what to do.
 std::string ClosedPortText(int64_t port, const std::string& domain = "");

@@ -45,9 +45,10 @@ absl::Time EndOfSlot(const Job& job, int64_t slot) {
 }
 
 void KeepPortOpen(const Placed& predecessor, Assignment& assignment) {
-  const int64_t port = FirstPublishedPort(assignment.container);
-  if (predecessor.status != nullptr &&
-      std::ranges::count(predecessor.status->open_ports, port) > 0) {
+  const int64_t port = ServicePort(assignment.container);
+  // The new version may name the port that the old one only had open.
+  const auto is_it = [port](int64_t open) { return open == port || open == kAnyPort; };
+  if (predecessor.status != nullptr && std::ranges::any_of(predecessor.status->open_ports, is_it)) {
     assignment.required_port = port;
   }
 }

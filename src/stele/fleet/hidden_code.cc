@@ -40,9 +40,10 @@ std::vector<Volume> FilledVolumes(const FleetState& state, const Job& job) {
       const bool is_mounted = mount == spec.mounts.end()
                                   ? each.status && each.status->image_volumes.contains(target)
                                   : IsAnonymous(*mount);
-      if (is_mounted)
+      if (is_mounted) {
         volumes.push_back(
             {.host = key.second, .name = name, .target = WithoutTrailingSlash(target)});
+      }
     }
   }
   std::erase_if(volumes, [&state](const Volume& volume) {

@@ -60,10 +60,14 @@ void WarnOfRunningJob(const FleetState& state, const Job& job) {
       WarnOfInnerVolumes(state, stored.volume, "");
     }
   }
-  const std::string closed = ClosedPortText(FirstPublishedPort(spec));
+  const std::string closed = ClosedPortText(ServicePort(spec));
   for (const auto& [name, each] : state.instances) {
-    if (JobOfInstance(name.first) == job.name && each.status && each.status->message == closed) {
-      return cli::Warn(absl::StrCat(job.name, ": so far, ", closed));
+    if (JobOfInstance(name.first) != job.name || !each.status) continue;
+    if (each.status->message == closed) return cli::Warn(job.name + ": so far, " + closed);
+    if (each.status->failures > 0 && each.status->restarts > 0) {
+      return cli::Warn(Printable(
+          absl::StrCat(name.first, " runs, but has just been restarted: ", each.status->message,
+                       "; see `stele fleet logs ", job.name, "`")));
     }
   }
 }
@@ -115,6 +119,10 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
   if (awaited.ok()) {
     for (const JobChange& change : changes) {
       if (state.ok() && change.before != change.after) WarnOfRunningJob(*state, change.after);
+      const Job& job = change.after;
+      if (!job.global && CountAt(job, absl::Now()) == 0 && !job.current.spec.domains.empty()) {
+        cli::Warn(job.name + " has no instance for its domains; see `stele fleet scale`");
+      }
     }
     if (on_network.empty()) return awaited;
     absl::Status reachable =

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "src/fleet/scheduler/data_relations.h"
 #include "src/fleet/scheduler/planning.h"
-#include "src/fleet/scheduler/succession.h"
+#include "src/stele/fleet/volume_transfer.h"
 
 namespace stele::fleet {
 namespace {

@@ -78,6 +78,28 @@ class DomainTest(OutcomeCase):
         self.deploy("b", version("two", "127.0.0.1:3000"), code=1)
         self.assertEqual(self.page("any", 8080), "one")
 
+    def test_a_backend_stays_with_the_version_that_others_can_reach(self) -> None:
+        def backends(page: str, listen: str) -> dict[str, object]:
+            checked = server(page, listen, "", 0)
+            return {"checked": checked, "exposed": {**checked, "expose": [3000]},
+                    "plain": {key: checked[key] for key in checked if key != "healthcheck"},
+                    "caller": {**checked, "command": ["sh", "-c", f"sleep 600; : {page}"]}}
+
+        def pages() -> list[str]:
+            return self.shell("caller", "for name in checked exposed plain; do "
+                              "wget -qO- http://$name:3000/; done").split()
+
+        self.deploy("j", backends("one", "3000"))
+        wait_until("the agents have seen the ports open", lambda: len(re.findall(
+            r"/(checked|exposed|plain)-.*\n.*open_ports",
+            self.stele("get", "--prefix", "/stele/fleet/status/").stdout)) == 3)
+        self.deploy("j", backends("two", "3000"))
+        self.assertEqual(pages(), ["two"] * 3)
+        self.deploy("j", backends("three", "127.0.0.1:3000"), code=1)
+        wait_until("all three have returned", lambda: self.fleet(
+            "ps", "checked", "exposed", "plain").count("version 3 failed") == 3)
+        self.assertEqual(pages(), ["two"] * 3)
+
     def test_a_renamed_service_serves_until_its_successor_does(self) -> None:
         self.deploy("c", {"old": server("old", "80", "c.test", 80)})
         with self.visitors_see("c.test", "old", "new"):

@@ -4,6 +4,7 @@
 
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/program_versions.h"
+#include "src/fleet/model/visitor_ports.h"
 
 namespace stele::fleet {
 namespace {
@@ -58,6 +59,20 @@ TEST(ProgramVersions, OnlyOneOutsideTheTestedRangeIsNamed) {
   EXPECT_EQ(UntestedVersion("docker", "20.10.24+dfsg1"), "");
   EXPECT_EQ(UntestedVersion("haproxy", "HAProxy version 2.6.12-1+deb12u3 2025/10/03"), "");
   EXPECT_EQ(UntestedVersion("lego", "lego version dev linux/amd64"), "");
+}
+
+TEST(FleetText, OnlyAListenerBeyondLoopbackCounts) {
+  const auto listens = [](const std::string& address, const char* state = "0A") {
+    return ListensBeyondLoopback("  sl  local_address rem_address   st\n   0: " + address +
+                                 ":1F7F 00000000:0000 " + state + " 0:0\n");
+  };
+  EXPECT_TRUE(listens("00000000"));
+  EXPECT_TRUE(listens("7F10500A"));
+  EXPECT_TRUE(listens(std::string(32, '0')));
+  EXPECT_FALSE(listens("0210500A", "01"));
+  EXPECT_FALSE(listens("0B00007F"));
+  EXPECT_FALSE(listens("00000000000000000000000001000000"));
+  EXPECT_FALSE(listens("0000000000000000FFFF00000100007F"));
 }
 
 }  // namespace
