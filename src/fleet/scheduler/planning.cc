@@ -60,6 +60,12 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
   const JobVersion& target = TargetOf(job);
   const UpdatePolicy& update = target.spec.update;
   const bool is_update = job.rollout == Job::Rollout::kInProgress && job.previous;
+  // Nothing else shows that a new job without a port or a check works.
+  const ContainerSpec& spec = target.spec.container;
+  const bool is_unproven = !target.completed && spec.ports.empty() &&
+                           spec.health == HealthCheck() && target.spec.domains.empty();
+  const absl::Duration first_monitor =
+      is_unproven ? update.monitor : std::min(update.monitor, kFirstMonitor);
   // A plan starts at most one instance in a slot, and the next plan has a higher revision.
   Assignment assignment = {
       .host = load.host->name,
@@ -68,8 +74,7 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .slot = slot,
       .version = target.number,
       .container = target.spec.container,
-      .monitor = is_update || replaces != nullptr ? update.monitor + update.delay
-                                                  : std::min(update.monitor, kFirstMonitor),
+      .monitor = is_update || replaces != nullptr ? update.monitor + update.delay : first_monitor,
       .ends_at = EndOfSlot(job, slot),
       .replaces = replaces == nullptr ? "" : replaces->assignment->id,
       .address = demand.needs_address ? planning.cluster.TakeAddress(load) : "",

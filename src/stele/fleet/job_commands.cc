@@ -2,6 +2,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/fleet/model/deployment.h"
 #include "src/fleet/model/keys.h"
@@ -120,6 +121,43 @@ void WarnOfNewerImage(cli::Session& session, const Job& job) {
   }
 }
 
+// The rollback of a migration would release the versions that wait for it onto the old schema.
+absl::Status WithdrawWaitingVersions(cli::Session& session, const Job& migration) {
+  if (migration.current.completed || !migration.previous ||
+      migration.current.spec.container.project.empty()) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<FleetState> state = LoadFleet(session);
+  if (!state.ok()) return state.status();
+  Words names = {migration.name};
+  Transaction transaction;
+  for (size_t next = 0; next < names.size(); ++next) {
+    const auto is_it = [&](const Dependency& each) {
+      return each.job == names[next] &&
+             (next > 0 || each.condition == Dependency::Condition::kCompleted);
+    };
+    for (const auto& [name, stored] : state->jobs) {
+      const std::optional<Job>& job = stored.job;
+      if (!job || job->rollout != Job::Rollout::kInProgress || !job->previous ||
+          !job->previous->completed || IsAmong(name, names) ||
+          std::ranges::none_of(job->current.spec.after, is_it)) {
+        continue;
+      }
+      names.push_back(name);
+      transaction.Append(
+          {{{JobKey(name), Guard::Field::kModRevision, stored.mod_revision}},
+           {{JobKey(name), Encode(Reverted(*job, "rolled back with " + migration.name))}}});
+    }
+  }
+  if (names.size() == 1) return absl::OkStatus();
+  const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
+  if (!outcome.ok()) return outcome.status();
+  if (!outcome->succeeded) return cli::Failure(cli::kExitError, "the jobs have changed; try again");
+  cli::Warn("also rolled back, because their new versions wait for it: " +
+            absl::StrJoin(names.begin() + 1, names.end(), ", "));
+  return absl::OkStatus();
+}
+
 std::function<cli::Runner(cli::FlagSet&)> PrepareFleetEdit(
     absl::StatusOr<Job> (*edit)(cli::Session&, const Job&)) {
   return [edit](cli::FlagSet& flags) -> cli::Runner {
@@ -172,7 +210,10 @@ std::vector<cli::Command> JobCommands() {
                                                   : RunNow(Restart(job), absl::Now());
        })},
       {"fleet rollback", "<job>", "Returns to the previous version", "",
-       PrepareFleetEdit([](cli::Session& /*session*/, const Job& job) {
+       PrepareFleetEdit([](cli::Session& session, const Job& job) -> absl::StatusOr<Job> {
+         const absl::Status withdrawn = WithdrawWaitingVersions(session, job);
+         if (!withdrawn.ok()) return withdrawn;
+
          return RollBack(job, "rolled back by command");
        })},
       {"fleet stop", "<job>...", "Stops the instances and removes the job", "", PrepareFleetStop},

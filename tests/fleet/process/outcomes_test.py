@@ -100,6 +100,22 @@ class DomainTest(OutcomeCase):
             "ps", "checked", "exposed", "plain").count("version 3 failed") == 3)
         self.assertEqual(pages(), ["two"] * 3)
 
+    def test_the_rollback_of_a_failed_migration_does_not_release_the_new_code(self) -> None:
+        def release(page: str, command: str) -> dict[str, object]:
+            order = {"migrate": {"condition": "service_completed_successfully"}}
+            return {"k": server(page, "80", "k.test", 80, depends_on=order),
+                    "migrate": {"image": fleet_lab.IMAGE, "command": [command]}}
+        self.deploy("k", release("one", "true"))
+        with self.visitors_see("k.test", "one"):
+            self.deploy("k", release("two", "false"), code=1)
+            self.fleet("rollback", "migrate")
+            self.fleet("restart", "k")
+
+    def test_a_new_worker_that_exits_after_a_moment_fails(self) -> None:
+        worker = {"image": fleet_lab.IMAGE, "command": ["sh", "-c", "sleep 2; exit 1"]}
+        self.assertIn("exited with code 1", self.deploy("l", {"l": worker}, code=1))
+        self.fleet("stop", "l")
+
     def test_a_renamed_service_serves_until_its_successor_does(self) -> None:
         self.deploy("c", {"old": server("old", "80", "c.test", 80)})
         with self.visitors_see("c.test", "old", "new"):
