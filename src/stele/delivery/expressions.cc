@@ -1,8 +1,12 @@
 #include "src/stele/delivery/expressions.h"
 
+// Not lua.hpp: it forces C linkage, which the C++ library of Debian 13 does not have.
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
+
 #include <cmath>
 #include <cstdlib>
-#include <lua.hpp>
 #include <utility>
 
 #include "absl/strings/escaping.h"
