@@ -222,7 +222,8 @@ class Findings {
           "remove that cause; the member tries again by itself");
     }
     if (report.set_aside_directories() > 0) {
-      Add("set-aside", name, name + " keeps data that a repair or a forced new cluster has set aside",
+      Add("set-aside", name,
+          name + " keeps data that a repair or a forced new cluster has set aside",
           "its log names the directory; save it with: stele snapshot save --data-dir DIR FILE, "
           "then remove it");
     }
