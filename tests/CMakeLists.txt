@@ -39,7 +39,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME stele_layout_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/layout_test.py)
 set_tests_properties(stele_layout_test PROPERTIES TIMEOUT 60)
 
-add_library(stele_tsan_locks OBJECT tsan_locks.cc)
+# It replaces functions of Debian 12's Abseil, and does not compile with that of Debian 13.
+add_library(stele_tsan_locks OBJECT EXCLUDE_FROM_ALL tsan_locks.cc)
 target_link_libraries(stele_tsan_locks PRIVATE stele_options absl::synchronization)
 if(STELE_FLEET AND STELE_SANITIZE STREQUAL "thread")
   target_link_libraries(stele-agent PRIVATE stele_tsan_locks -rdynamic)
