@@ -317,7 +317,17 @@ class RocksEngine : public Engine {
     return std::make_shared<const RocksSnapshot>(db_.get(), handles_, &cache_, damaged_);
   }
 
-  absl::Status Flush() override { return FlushFamilies(/*wait=*/true); }
+  // RocksDB 9.10 can return from an atomic flush while it is still writing the newest memtables,
+  // if an earlier flush was under way. Asking again once a second reports a failure meanwhile.
+  absl::Status Flush() override {
+    constexpr bool kMayReturnEarly = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR > 708;
+    absl::Status status = FlushFamilies(/*wait=*/true);
+    for (int polls = 1; kMayReturnEarly && status.ok() && IsFlushing(); ++polls) {
+      absl::SleepFor(absl::Milliseconds(1));
+      if (polls % 1000 == 0) status = FlushFamilies(/*wait=*/true);
+    }
+    return status;
+  }
 
   absl::Status StartFlush() override { return FlushFamilies(/*wait=*/false); }
 

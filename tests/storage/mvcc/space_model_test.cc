@@ -107,6 +107,8 @@ class SpaceWorkload {
     if (!keeps_count) batch->Put(Family::kMeta, kKeptBytesKey, former_count_);
     former_count_ = count.value_or("");
     ASSERT_TRUE(engine_->Write(batch.get()).ok() && engine_->Flush().ok());
+    ASSERT_EQ(engine_->DurableMeta(kKeptBytesKey),
+              engine_->Snapshot()->Get(Family::kMeta, kKeptBytesKey));
     store_.reset();
     engine_.reset();
     Open();
