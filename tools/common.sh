@@ -98,13 +98,13 @@ unpack_into() (
   local staging=$1 finish=$2 package directory
   # shellcheck disable=SC2046  # names of packages
   set -- $(local_names "${@:3}")
-  mkdir -p "$staging/download" && cd "$staging/download" && download_packages "$@" && cd .. || exit
+  mkdir -p "$staging"/{download,root} && cd "$staging/download" && download_packages "$@" && cd .. || exit
   for package in download/*.deb; do
     dpkg-deb --extract "$package" root || exit
   done
   # The packages of Debian 13 have all their files below /usr.
   for directory in bin sbin lib; do
-    [[ -e root/$directory ]] || ! is_debian_13 || ln -s "usr/$directory" root/ || exit
+    [[ -e root/$directory ]] || ! is_debian_13 || ln -s "usr/$directory" "root/$directory" || exit
   done
   rm -rf download && "$finish"
 )

@@ -36,7 +36,8 @@ def make_certificates(parent: str, mutual: bool = False) -> Certificates:
     directory = pathlib.Path(tempfile.mkdtemp(prefix="tls-", dir=parent)).resolve()
     made = Certificates(directory / "ca.pem", directory / "cert.pem", directory / "key.pem", mutual)
     authority_key = directory / "ca-key.pem"
-    _issue(made.authority, authority_key, "-subj", "/CN=stele-bench authority")
+    _issue(made.authority, authority_key, "-subj", "/CN=stele-bench authority",
+           "-addext", "keyUsage=critical,keyCertSign")
     _issue(made.cert, made.key, "-subj", SUBJECT,
            "-CA", str(made.authority), "-CAkey", str(authority_key),
            "-addext", "basicConstraints=CA:FALSE",

@@ -122,9 +122,14 @@ TEST(HttpServerTest, TheBodyLimitHoldsInEveryEncoding) {
 }
 
 TEST(HttpServerTest, AnEndlessChunkSizeIsRefused) {
+#ifdef CPPHTTPLIB_MAX_LINE_LENGTH  // the library's own limit comes first
+  constexpr char kRefusal[] = "HTTP/1.1 400";
+#else
+  constexpr char kRefusal[] = "HTTP/1.1 413";
+#endif
   EXPECT_THAT(
       Ask("POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n" + std::string(100'000, '0')),
-      StartsWith("HTTP/1.1 413"));
+      StartsWith(kRefusal));
 }
 
 TEST(HttpServerTest, AClientThatSendsAllOfALargeBodyFirstGetsTheRefusal) {
@@ -142,7 +147,7 @@ TEST(HttpServerTest, OnlyPlainPostsHaveABody) {
 
 TEST(HttpServerTest, TheHeadIsLimited) {
   std::string headers;
-  for (int i = 0; i < 5000; ++i) headers += "a: b\r\n";
+  for (int i = 0; i < 30; ++i) headers += "a: " + std::string(995, 'b') + "\r\n";
   EXPECT_THAT(Ask("GET / HTTP/1.1\r\n" + headers + "\r\n"), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask("GET / HTTP/1.1\r\n" + headers + headers), StartsWith("HTTP/1.1 431"));
   EXPECT_THAT(Ask("GET /" + std::string(40'000, 'a')), StartsWith("HTTP/1.1 431"));

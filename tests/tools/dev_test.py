@@ -19,7 +19,8 @@ NOBODY = 65534
 WITH_SERVICES = {"etcd-server", "prometheus", "patroni", "e2fsprogs", "man-db", "debhelper"}
 # What each fake does after it has logged its arguments.
 FAKES = {
-    "apt-get": 'case " $* " in *" --simulate "*) echo "$PLAN";; *" download "*) touch x.deb;; esac',
+    "apt-get": 'case " $* " in *" --simulate "*) echo "$PLAN";; *" download "*) touch x.deb;;\n'
+               '*" indextargets "*) echo trixie file:/mirror;; esac',
     "dpkg-query": '[ "$1 $2" != "-L sshd" ] || echo /lib/systemd/system/ssh.service',
     "dpkg-deb": "",
     "sudo": 'case $1 in -n) exit 1;; -v) exit 0;; esac; exec "$@"',

@@ -207,8 +207,8 @@ class ProxyTest(HttpsCase):
         certificate.write_text(certificate.read_text().replace("\n", "\r\n"), encoding="utf-16")
         files["stale"] = [str(self.lab.directory / "stale.pem")]
         pathlib.Path(files["stale"][0]).write_text(trusted.read_text() + fleet_lab.run(
-            ["openssl", "x509", "-in", files["other"][0], "-key", files["other"][1],
-             "-days", "-1"]))
+            ["faketime", "2 days ago", "openssl", "x509", "-in", files["other"][0],
+             "-key", files["other"][1], "-days", "1"]))
         self.assertIn("with its chain", add("*.own.example.com", "stale", "good", 3).stderr)
         self.assertIn("do not verify it", add("*.own.example.com", "good", "good").stderr)
         self.deploy({"wild": job("site", [attachment("site.default", "wild")], on_host("host1"),

@@ -56,8 +56,7 @@ class OneMemberTest(GatewayUsesTest):
         return etcd3gw.client(host=host, port=int(port), timeout=PATIENCE_S, **more)
 
     def test_etcd3gw_keys(self):
-        client = self.client()
-        self.assertEqual(client.api_path, "/v3alpha/")
+        client = self.client(api_path="/v3alpha/")  # the default of Debian 12's release
         self.assertTrue(client.put("gw/a", "1"))
         self.assertEqual(client.get("gw/a"), [b"1"])
         self.assertEqual(client.get("gw/none"), [])

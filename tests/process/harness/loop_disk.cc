@@ -68,8 +68,9 @@ absl::Status LoopDisk::Available() {
   static const absl::Status entered = EnterNamespace();
   if (!entered.ok()) return entered;
   if (access("/dev/loop-control", R_OK | W_OK) != 0) return Failed("/dev/loop-control");
-  for (const char* program : {"/sbin/mkfs.ext4", "/usr/sbin/mkfs.ext4"}) {
-    if (access(program, X_OK) == 0) return absl::OkStatus();
+  // NOLINTNEXTLINE(concurrency-mt-unsafe)
+  if (std::system("PATH=$PATH:/sbin:/usr/sbin; command -v mkfs.ext4 >/dev/null") == 0) {
+    return absl::OkStatus();
   }
   return absl::UnavailableError("loop disk: there is no mkfs.ext4 (package e2fsprogs)");
 }

@@ -25,6 +25,7 @@ distinguished_name = nothing
 [nothing]
 [authority]
 basicConstraints = critical,CA:TRUE
+keyUsage = critical,keyCertSign,cRLSign
 [member]
 subjectAltName = {1}
 extendedKeyUsage = serverAuth,clientAuth
