@@ -20,7 +20,9 @@ WITH_SERVICES = {"etcd-server", "prometheus", "patroni", "e2fsprogs", "man-db", 
 # What each fake does after it has logged its arguments.
 FAKES = {
     "apt-get": 'case " $* " in *" --simulate "*) echo "$PLAN";; *" download "*) touch x.deb;;\n'
-               '*" indextargets "*) echo trixie file:/mirror;; esac',
+               # On Debian 13, tools/unpack_references needs a mirror for Debian 12's etcd.
+               '*" indextargets "*) case $PWD in */reference.new/*) echo trixie file:/m;; esac;;\n'
+               'esac',
     "dpkg-query": '[ "$1 $2" != "-L sshd" ] || echo /lib/systemd/system/ssh.service',
     "dpkg-deb": "",
     "sudo": 'case $1 in -n) exit 1;; -v) exit 0;; esac; exec "$@"',
