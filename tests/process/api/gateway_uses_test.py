@@ -53,7 +53,7 @@ class OneMemberTest(GatewayUsesTest):
 
     def client(self, **more):
         host, port = self.address.split(":")
-        return etcd3gw.client(host=host, port=int(port), timeout=PATIENCE_S, **more)
+        return etcd3gw.Etcd3Client(host=host, port=int(port), timeout=PATIENCE_S, **more)
 
     def test_etcd3gw_keys(self):
         client = self.client(api_path="/v3alpha/")  # the default of Debian 12's release
