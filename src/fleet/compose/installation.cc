@@ -350,6 +350,32 @@ Words JobsOfProject(const FleetState& state, const std::string& project) {
   return jobs;
 }
 
+Words UpdatesWaitingFor(const FleetState& state, const std::string& migration) {
+  const auto found = state.jobs.find(migration);
+  if (found == state.jobs.end()) return {};
+  const std::optional<Job>& awaited = found->second.job;
+  if (!awaited || awaited->current.completed || !awaited->previous ||
+      ContainerOf(*awaited).project.empty()) {
+    return {};
+  }
+  Words names = {migration};
+  for (size_t next = 0; next < names.size(); ++next) {
+    const auto is_it = [&](const Dependency& each) {
+      return each.job == names[next] &&
+             (next > 0 || each.condition == Dependency::Condition::kCompleted);
+    };
+    for (const auto& [name, stored] : state.jobs) {
+      const std::optional<Job>& job = stored.job;
+      if (job && job->rollout == Job::Rollout::kInProgress && job->previous &&
+          job->previous->completed && !IsAmong(name, names) &&
+          std::ranges::any_of(job->current.spec.after, is_it)) {
+        names.push_back(name);
+      }
+    }
+  }
+  return {names.begin() + 1, names.end()};
+}
+
 absl::Status SealFiles(JobRequest& job, const std::optional<SecretKey>& key) {
   for (FileSet& set : job.spec.container.files) {
     for (File& file : set.files) {

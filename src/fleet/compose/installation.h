@@ -33,6 +33,10 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
 // The jobs of the project.
 Words JobsOfProject(const FleetState& state, const std::string& project);
 
+// The jobs whose update waits, directly or through others, until the unfinished update of the job
+// `migration` has run to its end.
+Words UpdatesWaitingFor(const FleetState& state, const std::string& migration);
+
 // With a key, all files are encrypted. Without one, a job with secrets is refused.
 absl::Status SealFiles(JobRequest& job, const std::optional<SecretKey>& key);
 

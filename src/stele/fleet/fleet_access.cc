@@ -60,10 +60,22 @@ absl::Status MalformedJob(const std::string& name, absl::string_view problem) {
                                              ". Correct it with `stele put`, or stop the job")));
 }
 
+absl::Status MayNotReadFleet() {
+  return cli::Failure(cli::kExitError, "etcdserver: permission denied");
+}
+
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session) {
+  absl::StatusOr<std::optional<FleetState>> state = LoadFleetIfPermitted(session);
+  if (!state.ok()) return state.status();
+  if (!*state) return MayNotReadFleet();
+  return **std::move(state);
+}
+
+absl::StatusOr<std::optional<FleetState>> LoadFleetIfPermitted(cli::Session& session) {
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return client.status();
   const absl::StatusOr<Changes> snapshot = ReadSnapshot(**client, kRoot);
+  if (absl::IsPermissionDenied(snapshot.status())) return std::nullopt;
   if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
   FleetState state;
   for (const std::string& message : state.Apply(*snapshot)) cli::Warn(message);

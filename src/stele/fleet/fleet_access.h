@@ -24,6 +24,10 @@ absl::Status MalformedJob(const std::string& name, absl::string_view problem);
 // Warns of malformed records.
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session);
 
+// None where LoadFleet() fails with MayNotReadFleet().
+absl::StatusOr<std::optional<FleetState>> LoadFleetIfPermitted(cli::Session& session);
+absl::Status MayNotReadFleet();
+
 absl::StatusOr<Outcome> CommitFor(cli::Session& session, const Transaction& transaction);
 
 struct JobChange {

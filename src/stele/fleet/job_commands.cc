@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/fleet/compose/installation.h"
 #include "src/fleet/model/deployment.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
@@ -18,10 +19,18 @@
 namespace stele::fleet {
 namespace {
 
+// None if the user may not read it: a role for one job's key is enough to change that job.
+using VisibleFleet = std::optional<FleetState>;
+
+absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Words& jobs) {
+  absl::StatusOr<VisibleFleet> fleet = LoadFleetIfPermitted(session);
+  if (fleet.ok() && *fleet) WarnOfOtherProjectsJobs(**fleet, jobs);
+  return fleet;
+}
+
 absl::Status ChangeAndAwait(
     cli::Session& session, const std::string& name, const DeployFlags& flags,
     const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& edit) {
-  if (absl::Status meant = CheckJobIsMeant(session, name); !meant.ok()) return meant;
   const absl::StatusOr<JobChange> change = ChangeJob(session, name, flags.dry_run, edit);
   if (!change.ok()) return change.status();
   PrintChange(session, *change, flags.dry_run);
@@ -40,10 +49,8 @@ absl::Status EditJob(cli::Session& session, const std::string& name, const WaitF
 }
 
 // An agent of release 0.2.0 that is the scheduler would never start the job.
-absl::Status CheckAgentsRead(cli::Session& session, const JobRequest& request) {
-  if (FormatOf(request.spec) == 1) return absl::OkStatus();
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return absl::OkStatus();
+absl::Status CheckAgentsRead(const VisibleFleet& state, const JobRequest& request) {
+  if (!state || FormatOf(request.spec) == 1) return absl::OkStatus();
   for (const auto& [name, stored] : state->hosts) {
     if (!stored.host || stored.host->reads_format >= FormatOf(request.spec)) continue;
     return cli::Failure(
@@ -53,7 +60,8 @@ absl::Status CheckAgentsRead(cli::Session& session, const JobRequest& request) {
   return absl::OkStatus();
 }
 
-absl::Status UsePushedImage(cli::Session& session, JobRequest& request, bool dry_run) {
+absl::Status UsePushedImage(cli::Session& session, const VisibleFleet& state, JobRequest& request,
+                            bool dry_run) {
   const absl::StatusOr<client::Client*> client = session.client();
   if (!client.ok()) return client.status();
   const absl::StatusOr<Changes> names =
@@ -62,8 +70,7 @@ absl::Status UsePushedImage(cli::Session& session, JobRequest& request, bool dry
     return absl::OkStatus();
   }
   if (!names.ok()) return cli::CallFailure(session, names.status());
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return state.status();
+  if (!state) return MayNotReadFleet();
   const auto stored = state->jobs.find(request.name);
   const std::optional<Job> before = stored == state->jobs.end() ? std::nullopt : stored->second.job;
   if (before) request = InProjectOf(*before, request);
@@ -84,8 +91,10 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
     }
     absl::StatusOr<JobRequest> request = run->RequestOf(arguments);
     if (!request.ok()) return request.status();
-    absl::Status ready = UsePushedImage(session, *request, deploy->dry_run);
-    if (ready.ok()) ready = CheckAgentsRead(session, *request);
+    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, {request->name});
+    if (!fleet.ok()) return fleet.status();
+    absl::Status ready = UsePushedImage(session, *fleet, *request, deploy->dry_run);
+    if (ready.ok()) ready = CheckAgentsRead(*fleet, *request);
     if (!ready.ok()) return ready;
     return ChangeAndAwait(session, request->name, *deploy, [&](const std::optional<Job>& existing) {
       return Deploy(existing, existing ? InProjectOf(*existing, *request) : *request, absl::Now());
@@ -104,68 +113,71 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
     if (!count.ok()) return count.status();
     const auto span = ParseFor(*duration);
     if (!span.ok()) return span.status();
+    if (const auto fleet = FleetAround(session, {arguments[0]}); !fleet.ok()) return fleet.status();
     return EditJob(session, arguments[0], *wait,
                    [&](const Job& job) { return Scale(job, *count, *span, absl::Now()); });
   };
 }
 
-void WarnOfNewerImage(cli::Session& session, const Job& job) {
+void WarnOfNewerImage(const FleetState& state, const Job& job) {
   const std::string& pinned = job.current.spec.container.image_id;
   if (pinned.empty()) return;
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
   JobRequest newest = {job.name, job.current.spec};
-  if (state.ok() && JobImages().Pin(*state, newest).ok() &&
-      newest.spec.container.image_id != pinned) {
+  if (JobImages().Pin(state, newest).ok() && newest.spec.container.image_id != pinned) {
     cli::Warn(absl::StrCat(job.name, " keeps its image; `apply` or `run` gives it the ",
                            newest.spec.container.image, " that was sent last"));
   }
 }
 
+absl::Status RestartJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
+                        const WaitFlags& wait) {
+  return EditJob(session, name, wait, [&](const Job& job) {
+    if (fleet) WarnOfNewerImage(*fleet, job);
+    return job.current.spec.schedule.empty() ? Restart(job) : RunNow(Restart(job), absl::Now());
+  });
+}
+
 // The rollback of a migration would release the versions that wait for it onto the old schema.
-absl::Status WithdrawWaitingVersions(cli::Session& session, const Job& migration) {
-  if (migration.current.completed || !migration.previous ||
-      migration.current.spec.container.project.empty()) {
-    return absl::OkStatus();
-  }
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return state.status();
-  Words names = {migration.name};
+absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& state,
+                                     const std::string& migration) {
+  const Words names = UpdatesWaitingFor(state, migration);
+  if (names.empty()) return absl::OkStatus();
   Transaction transaction;
-  for (size_t next = 0; next < names.size(); ++next) {
-    const auto is_it = [&](const Dependency& each) {
-      return each.job == names[next] &&
-             (next > 0 || each.condition == Dependency::Condition::kCompleted);
-    };
-    for (const auto& [name, stored] : state->jobs) {
-      const std::optional<Job>& job = stored.job;
-      if (!job || job->rollout != Job::Rollout::kInProgress || !job->previous ||
-          !job->previous->completed || IsAmong(name, names) ||
-          std::ranges::none_of(job->current.spec.after, is_it)) {
-        continue;
-      }
-      names.push_back(name);
-      transaction.Append(
-          {{{JobKey(name), Guard::Field::kModRevision, stored.mod_revision}},
-           {{JobKey(name), Encode(Reverted(*job, "rolled back with " + migration.name))}}});
-    }
+  for (const std::string& name : names) {
+    const StoredJob& stored = state.jobs.at(name);
+    transaction.Append(
+        {{{JobKey(name), Guard::Field::kModRevision, stored.mod_revision}},
+         {{JobKey(name), Encode(Reverted(*stored.job, "rolled back with " + migration))}}});
   }
-  if (names.size() == 1) return absl::OkStatus();
   const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
   if (!outcome.ok()) return outcome.status();
   if (!outcome->succeeded) return cli::Failure(cli::kExitError, "the jobs have changed; try again");
   cli::Warn("also rolled back, because their new versions wait for it: " +
-            absl::StrJoin(names.begin() + 1, names.end(), ", "));
+            absl::StrJoin(names, ", "));
   return absl::OkStatus();
 }
 
-std::function<cli::Runner(cli::FlagSet&)> PrepareFleetEdit(
-    absl::StatusOr<Job> (*edit)(cli::Session&, const Job&)) {
+absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
+                         const WaitFlags& wait) {
+  if (!fleet) {
+    cli::Warn(
+        "you may not read the other jobs, so updates that wait for this one are not withdrawn");
+  } else if (absl::Status withdrawn = WithdrawWaitingVersions(session, *fleet, name);
+             !withdrawn.ok()) {
+    return withdrawn;
+  }
+  return EditJob(session, name, wait,
+                 [](const Job& job) { return RollBack(job, "rolled back by command"); });
+}
+
+std::function<cli::Runner(cli::FlagSet&)> PrepareFleetEdit(decltype(&RestartJob) edit) {
   return [edit](cli::FlagSet& flags) -> cli::Runner {
     auto wait = std::make_shared<WaitFlags>();
     wait->Register(flags);
     return [edit, wait](cli::Session& session, const Words& arguments) {
       if (arguments.size() != 1) return BadArguments("give the name of one job");
-      return EditJob(session, arguments[0], *wait, std::bind_front(edit, std::ref(session)));
+      const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments);
+      return fleet.ok() ? edit(session, *fleet, arguments[0], *wait) : fleet.status();
     };
   };
 }
@@ -175,9 +187,9 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Words& arguments) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
+    if (const auto fleet = FleetAround(session, arguments); !fleet.ok()) return fleet.status();
     std::vector<Judge> judges;
     for (const std::string& name : arguments) {
-      if (absl::Status meant = CheckJobIsMeant(session, name); !meant.ok()) return meant;
       const std::string key = JobKey(name);
       // The guard holds if the job does not exist.
       const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});
@@ -204,18 +216,9 @@ std::vector<cli::Command> JobCommands() {
       {"fleet scale", "<job> <count>", "Changes the number of instances",
        "  stele fleet scale web 8 --for 30m\n", PrepareFleetScale},
       {"fleet restart", "<job>", "Replaces all instances one by one, or retries a failed job", "",
-       PrepareFleetEdit([](cli::Session& session, const Job& job) -> absl::StatusOr<Job> {
-         WarnOfNewerImage(session, job);
-         return job.current.spec.schedule.empty() ? Restart(job)
-                                                  : RunNow(Restart(job), absl::Now());
-       })},
+       PrepareFleetEdit(RestartJob)},
       {"fleet rollback", "<job>", "Returns to the previous version", "",
-       PrepareFleetEdit([](cli::Session& session, const Job& job) -> absl::StatusOr<Job> {
-         const absl::Status withdrawn = WithdrawWaitingVersions(session, job);
-         if (!withdrawn.ok()) return withdrawn;
-
-         return RollBack(job, "rolled back by command");
-       })},
+       PrepareFleetEdit(RollBackJob)},
       {"fleet stop", "<job>...", "Stops the instances and removes the job", "", PrepareFleetStop},
   };
 }

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/fleet/compose/installation.h"
-#include "src/stele/fleet/fleet_access.h"
+#include "src/fleet/model/text.h"
 
 namespace stele::fleet {
 namespace {
@@ -51,20 +51,15 @@ void ProjectFlags::WarnOfOverride() const {
   }
 }
 
-absl::Status CheckJobIsMeant(cli::Session& session, const std::string& job) {
+void WarnOfOtherProjectsJobs(const FleetState& state, const Words& jobs) {
   const absl::StatusOr<std::string> project = ReadProjectName(ProjectFlags().Options());
-  const absl::StatusOr<FleetState> state = project.ok() ? LoadFleet(session) : project.status();
-  if (!state.ok() || !state->jobs.contains(job)) return absl::OkStatus();
-  for (const std::string& own : JobsOfProject(*state, *project)) {
-    if (own == job || state->jobs.at(own).job->current.spec.container.service != job) continue;
-    const std::string text = absl::StrCat("the job ", job, " is not of this directory's project ",
-                                          *project, ", whose service ", job, " runs as ", own);
-    if (isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1) {
-      return cli::Failure(cli::kExitError, text + "; give that name, or leave this directory");
-    }
-    cli::Warn(text);
+  if (!project.ok()) return;
+  for (const std::string& own : JobsOfProject(state, *project)) {
+    const std::string& service = state.jobs.at(own).job->current.spec.container.service;
+    if (own == service || !IsAmong(service, jobs) || !state.jobs.contains(service)) continue;
+    cli::Warn(absl::StrCat("the job ", service, " is not of this directory's project ", *project,
+                           ", whose service ", service, " runs as ", own));
   }
-  return absl::OkStatus();
 }
 
 }  // namespace stele::fleet

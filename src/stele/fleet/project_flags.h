@@ -5,6 +5,7 @@
 
 #include "src/command/session.h"
 #include "src/fleet/compose/compose.h"
+#include "src/fleet/store/fleet_state.h"
 
 namespace stele::fleet {
 
@@ -20,8 +21,8 @@ class ProjectFlags {
   ComposeOptions options_;
 };
 
-// The project of the working directory may have a service of this name, while the job is another
-// project's. That fails on a terminal, and only warns in a script.
-absl::Status CheckJobIsMeant(cli::Session& session, const std::string& job);
+// The project of the working directory may have a service with the name of one of these jobs,
+// while the job is another project's.
+void WarnOfOtherProjectsJobs(const FleetState& state, const Words& jobs);
 
 }  // namespace stele::fleet

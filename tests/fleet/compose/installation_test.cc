@@ -226,5 +226,26 @@ TEST_F(InstallationTest, ACopyThatWasRestoredForTheProjectComesBeforeAName) {
   EXPECT_EQ(NamesIn(Apply("shop", file))[1], "stele-.rows");
 }
 
+TEST(FleetMigration, OnlyUpdatesThatWaitForItsEndAreWithdrawnWithIt) {
+  FleetState state;
+  const auto update = [&](const std::string& name, const std::vector<Dependency>& after) -> Job& {
+    JobRequest request = {name, {.container = {.image = "old", .project = "shop"}, .after = after}};
+    const Job old = Completed(Deploy({}, request, absl::UnixEpoch()));
+    request.spec.container.image = "new";
+    return state.jobs[name].job.emplace(Deploy(old, request, absl::UnixEpoch()));
+  };
+  Job& migration = update("migrate", {});
+  update("web", {{"migrate", Dependency::Condition::kCompleted}});
+  update("front", {{"web"}});
+  update("beside", {{"migrate"}});
+  Job& done = update("done", {{"migrate", Dependency::Condition::kCompleted}});
+  done = Completed(done);
+  EXPECT_EQ(UpdatesWaitingFor(state, "migrate"), (Words{"web", "front"}));
+  EXPECT_EQ(UpdatesWaitingFor(state, "web"), Words());
+  EXPECT_EQ(UpdatesWaitingFor(state, "absent"), Words());
+  migration = Completed(migration);
+  EXPECT_EQ(UpdatesWaitingFor(state, "migrate"), Words());
+}
+
 }  // namespace
 }  // namespace stele::fleet

@@ -1,6 +1,7 @@
 """The fleet's commands and the agent's flags, without an engine. usage: --server STELED"""
 
 import json
+import os
 import pathlib
 import subprocess
 import sys
@@ -52,6 +53,38 @@ class CommandsTest(MembersTest):
         for command in ("stop", "ps", "logs", "rollback"):
             self.assertIn('there is no job "web"', self.fleet(command, "web", code=1))
         self.assertIn('there is no host "h9"', self.fleet("drain", "h9", code=1))
+
+    def apply(self, project, image):
+        """Stores a project with the service `web`, and returns its directory."""
+        directory = self.root / project
+        directory.mkdir(exist_ok=True)
+        (directory / "compose.yaml").write_text(f"services: {{web: {{image: {image}}}}}")
+        self.fleet("apply", "-f", str(directory / "compose.yaml"), "--detach")
+        return directory
+
+    def test_a_role_for_one_job_rolls_it_back(self):
+        self.apply("shop", "a")
+        self.apply("shop", "b")
+        for line in ["user add root:p", "user grant-role root root", "user add ci:p", "role add ci",
+                     "role grant-permission ci readwrite /stele/fleet/jobs/web",
+                     "user grant-role ci ci", "auth enable"]:
+            done = self.stele(f"--endpoints={self.member.address}", *line.split())
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("version 1", self.fleet("rollback", "web", "--detach", "--user=ci:p"))
+
+    def test_a_script_on_a_terminal_changes_another_projects_job(self):
+        self.apply("live", "a")
+        screen, terminal = os.openpty()
+        self.addCleanup(os.close, screen)
+        self.addCleanup(os.close, terminal)
+        subprocess.run([pathlib.Path(self.server).parent / "stele", "fleet", "scale", "web", "2",
+                        "--detach", f"--endpoints={self.member.address}"], check=True, timeout=60,
+                       cwd=self.apply("staging", "a"), stdin=terminal, stderr=terminal)
+        os.write(terminal, b"END")
+        shown = b""
+        while not shown.endswith(b"END"):
+            shown += os.read(screen, 4096)
+        self.assertIn(b"runs as staging-web", shown)
 
     def test_an_operator_chooses_between_copies_of_volumes(self):
         def states():
