@@ -12,8 +12,8 @@ stele_add_test(stele_fleet_network_test.short WEIGHT 2 TIMEOUT 900 LABELS proces
                COMMAND ${run} --short)
 stele_add_test(stele_fleet_network_docker_test LONG SERIAL TIMEOUT 900 LABELS process
                COMMAND ${run} --engine docker)
-stele_add_test(stele_fleet_newest_network_test LONG TIMEOUT 900 LABELS process
-               COMMAND ${run} --newest --short)
+stele_add_test(stele_fleet_newest_network_test LONG SERIAL TIMEOUT 900 LABELS process
+               COMMAND ${run} --newest)
 stele_add_test(stele_fleet_network_throughput_test LONG SERIAL TIMEOUT 600 LABELS process
                COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/throughput_test.py
                        --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
