@@ -133,9 +133,9 @@ class AuthoritySearch {
     std::string text = Explain(StartObstacle::kNoToken, greetings.details, options_);
     if (greetings.answer != PeerAnswer::kOtherCluster) {
       text += fmt::format(
-          ". {} starts a new cluster once all other hosts answer that they have no data and no "
-          "token",
-          is_first_ ? "This host" : others_.front());
+          ". {} starts {} once all other hosts answer that they have no data and no token",
+          is_first_ ? "This host" : others_.front(),
+          is_first_ && has_data ? "with its data" : "a new cluster");
     }
     if (has_data && !is_first_) text += fmt::format(", but {} has data", options_.data_dir);
     if (is_restored_) {

@@ -232,6 +232,7 @@ class RunbookTest(RunbookCase):
                        files=self.root)
         for member in members:
             member.start().wait_for_log("only on the first host")
+        first.wait_for_log("This host starts with its data")
         self.assertFalse(first.is_ready() or second.is_ready())
 
         second.end()
