@@ -168,8 +168,6 @@ Tree MessageTree(const Message& message) {
   for (const FieldDescriptor* field : fields) {
     Tree value =
         field->is_repeated() ? RepeatedValue(message, *field) : FieldValue(message, *field, -1);
-    // Go writes every string, also those that are not set.
-    if (value.kind == Tree::Kind::kString && value.text.empty()) continue;
     if (IsEmbedded(*field)) {
       std::ranges::move(value.children, std::back_inserter(map.children));
     } else {
@@ -177,6 +175,10 @@ Tree MessageTree(const Message& message) {
     }
   }
   AddNumbered(message.GetReflection()->GetUnknownFields(message), 0, &map);
+  // Go writes every string, also those that are not set, and those that later releases removed.
+  std::erase_if(map.children, [](const Tree& field) {
+    return field.kind == Tree::Kind::kString && field.text.empty();
+  });
   return Simplified(*message.GetDescriptor(), std::move(map));
 }
 
