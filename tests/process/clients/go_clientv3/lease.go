@@ -44,6 +44,7 @@ func playLease(s *scene) {
 	s.timeToLive(first)
 	s.timeToLive(second)
 	s.get("with leases", "", clientv3.WithPrefix())
+	s.catchUp() // the list and a renewal's revision come from the store of any one member
 	leases, err := s.client.Leases(s.ctx)
 	if s.check("leases", err) {
 		found := 0

@@ -123,6 +123,16 @@ func (s *scene) stayWithOne() {
 	s.client = s.connect(clientv3.Config{Endpoints: s.endpoints[:1]})
 }
 
+// catchUp returns when every member has applied all acknowledged writes.
+func (s *scene) catchUp() {
+	for _, endpoint := range s.endpoints {
+		client := s.connect(clientv3.Config{Endpoints: []string{endpoint}})
+		_, err := client.Get(s.ctx, s.key("any"))
+		s.check("catch up", err)
+		client.Close()
+	}
+}
+
 func (s *scene) say(format string, arguments ...interface{}) {
 	fmt.Printf("%s: %s\n", s.name, fmt.Sprintf(format, arguments...))
 }

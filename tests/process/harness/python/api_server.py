@@ -49,7 +49,8 @@ class ApiServer:
 
     def call(self, method, path, body=None):
         """The status and the JSON of the response."""
-        context = ssl.create_default_context()
+        # The default context would load the system's CAs, which takes longer than the request.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
         connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S,
