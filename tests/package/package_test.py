@@ -97,7 +97,8 @@ def check_installed(root):
     for name in "man/man8/steled.8.gz", "man/man1/stele.1.gz", "bash-completion/completions/stele":
         assert (root.path / "usr/share" / name).stat().st_size > 1000, name
     manual = root.path / "usr/share/doc/stele-server"
-    for page in "limits.md", "fleet/fleet.md", "internals/store.md", "testing/testing.md":
+    for page in ("limits.md", "fleet/fleet.md", "internals/store.md", "testing/testing.md",
+                 "CHANGELOG.md"):
         assert (manual / page).exists() or (manual / f"{page}.gz").exists(), page
 
 
