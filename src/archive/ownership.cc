@@ -113,6 +113,15 @@ absl::StatusOr<bool> Ownership::Defend() {
   return true;
 }
 
+absl::StatusOr<bool> Ownership::IsUncontested() const {
+  if (!IsOwner() || !refusal_.empty()) return false;
+  const absl::StatusOr<bool> is_refused = IsRefused(progress_.writer().token());
+  if (!is_refused.ok()) return is_refused.status();
+  absl::Status claim = storage_.Get(ClaimName(progress_.writer().token())).status();
+  if (claim.ok() || absl::IsNotFound(claim)) return !claim.ok() && !*is_refused;
+  return claim;
+}
+
 absl::Status Ownership::Publish(const std::string& name, Lineage* lineage) const {
   if (lineage->names.contains(name)) return absl::OkStatus();
   // A deposed leader must not object to the archive that its successor began.

@@ -41,6 +41,8 @@ class Ownership {
   absl::StatusOr<Fork> Claim();
   // Refuses another cluster's claim. Returns whether there was one. REQUIRES: IsOwner
   absl::StatusOr<bool> Defend();
+  // Whether this process owns the archive, and no other has claimed it. Needs no quorum.
+  absl::StatusOr<bool> IsUncontested() const;
   // Publishes the archive's origin, and objects to later archives. REQUIRES: IsOwner
   absl::StatusOr<Fork> Watch();
 

@@ -327,6 +327,32 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   return false;
 }
 
+absl::Status Uploader::UploadWithoutQuorum(const Position& applied) {
+  for (std::uint64_t first = progress_.index() + 1; first <= applied.index;) {
+    auto entries = source_.Entries(first, applied.index, 2 * kSegmentBytes);
+    if (!entries.ok()) return entries.status();
+    const std::uint64_t last = entries->back().id.index.value;
+    if (last == applied.index && std::ranges::all_of(*entries, IsIdle)) break;
+    const absl::StatusOr<bool> is_ours = ownership_.IsUncontested();
+    if (!is_ours.ok()) return is_ours.status();
+    if (!*is_ours || !archive_ || needs_checkpoint_) {
+      return absl::FailedPreconditionError("this member cannot continue it without a quorum");
+    }
+    // Only a leader with a quorum can tell its own upload from that of a copy of the cluster.
+    const absl::StatusOr<Catalog> found = archive_->List(SegmentPrefix(first));
+    if (!found.ok()) return found.status();
+    if (!found->segments.empty()) return absl::AlreadyExistsError("it has an unrecorded segment");
+    const Segment segment{{last, 0, last == applied.index ? applied.revision : 0}, first};
+    absl::Status status = CheckMarker();
+    if (status.ok()) {
+      status = archive_->Put(segment, {*std::move(entries), source_.NowMs(), std::nullopt});
+    }
+    if (!status.ok()) return status;
+    first = last + 1;
+  }
+  return absl::OkStatus();
+}
+
 // The time of a following cluster stands still while its source confirms nothing. After a restart,
 // the archive may know a later confirmation than the store.
 std::int64_t Uploader::MarkTime(std::int64_t now_ms,

@@ -41,6 +41,10 @@ class Uploader {
   // not due.
   absl::StatusOr<bool> Step(bool hurries = false);
 
+  // The last call, for a leader that may have no quorum: uploads the entries up to `applied`, whose
+  // time is ignored, because another leader may have taken writes. The next leader adopts them.
+  absl::Status UploadWithoutQuorum(const Position& applied);
+
   // Every write that was acknowledged before this time can be restored; 0 if there is none yet.
   std::int64_t covered_ms() const { return covered_ms_; }
   // True while the previous owner may still object.

@@ -81,6 +81,16 @@ void FinishArchive(const BackupMember& member, archive::Uploader* uploader,
       more.ok() ? "too many were waiting" : text::Printable(std::string(more.status().message())));
 }
 
+// Without a successor, the writes since the last upload would stay on the members' disks alone.
+void LeaveArchive(const BackupMember& member, archive::Uploader* uploader) {
+  const Reader::View view = member.reader->Serializable();
+  const absl::Status status =
+      uploader->UploadWithoutQuorum({view->applied_index().value, 0, view->current_revision()});
+  if (status.ok()) return;
+  spdlog::warn("backup: the archive lacks the last writes until a leader uploads them: {}",
+               text::Printable(std::string(status.message())));
+}
+
 }  // namespace
 
 void Archiver::OnSettings() {
@@ -167,10 +177,14 @@ void Archiver::Run() {
 }
 
 void Archiver::Lead(const BackupSettings& settings) {
-  LeaderSource source(
-      &member_, [this] { return IsCancelled(); }, settings.progress_version);
+  std::optional<absl::Duration> leave_by;
+  const auto is_cancelled = [&] {
+    return leave_by ? member_.host->Now() > *leave_by : IsCancelled();
+  };
+  LeaderSource source(&member_, is_cancelled, settings.progress_version);
   std::optional<absl::Duration> finish_by;
   const auto is_over = [&] {
+    if (leave_by) return is_cancelled();
     return IsCancelled() || !source.Leads() ||
            (finish_by ? member_.host->Now() > *finish_by
                       : config_version_ != settings.config_version);
@@ -204,7 +218,7 @@ void Archiver::Lead(const BackupSettings& settings) {
   while (!is_over()) {
     const bool is_stopping = give_up_at_ns_ != 0;
     const absl::StatusOr<bool> more = step(is_stopping);
-    if (absl::IsAborted(more.status())) return;
+    if (absl::IsAborted(more.status()) && source.Leads()) return;
     if (is_over()) break;
     works = more.ok();
     Note(more.status(), uploader);
@@ -214,7 +228,8 @@ void Archiver::Lead(const BackupSettings& settings) {
       member_.host->Sleep(absl::Milliseconds(50));
       continue;
     }
-    if (is_stopping && !more.value_or(false)) return;
+    if (is_stopping && !more.ok()) break;
+    if (is_stopping && !*more) return;
     if (more.ok()) {
       retry_pause = absl::Milliseconds(50);
       if (!*more) Pause(std::min(kPollInterval, interval / 10));
@@ -223,7 +238,13 @@ void Archiver::Lead(const BackupSettings& settings) {
       retry_pause = std::min({2 * retry_pause, kRetryPauseMax, interval});
     }
   }
-  if (works && uploader && source.Leads()) FinishArchive(member_, &*uploader, &finish_by);
+  if (!uploader) return;
+  if (config_version_ != settings.config_version) {
+    if (works && source.Leads()) FinishArchive(member_, &*uploader, &finish_by);
+  } else if (source.Leads() || member_.raft->facts().leader == 0) {
+    leave_by = member_.host->Now() + kLastUploadTime;
+    LeaveArchive(member_, &*uploader);
+  }
 }
 
 // An error stands until the archive has caught up, because a retry begins with steps that succeed.

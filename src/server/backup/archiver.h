@@ -34,7 +34,7 @@ class Archiver {
   // Call it before Raft runs, and whenever the settings may have changed.
   void OnSettings();
   // Uploads the newest entries if that takes no more than two seconds, after a claim that is in
-  // progress. REQUIRES: Raft still runs.
+  // progress. Without a quorum it takes up to two more. REQUIRES: Raft still runs.
   void Stop();
 
   // Leaves `report` empty if backup is off.

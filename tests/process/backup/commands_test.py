@@ -108,6 +108,36 @@ class RestoreTest(ArchiveCase):
         member.stop()
         self.assertEqual(len(contents(self.restore("--to", "306"))), 305)
 
+    def write_and_end_the_followers(self):
+        members = self.bootstrap(3)
+        leader = next(member for member in members if member.leads())
+        self.enable(leader, "--interval=1h")
+        put(leader, "last", "1")
+        for member in members:
+            if member is not leader:
+                member.end()
+        return leader, members
+
+    def test_a_leader_that_stops_last_uploads_the_last_writes(self):
+        leader, _ = self.write_and_end_the_followers()
+        leader.stop()
+        self.assertEqual(contents(self.restore()), {"last": "1"})
+
+    def test_a_leader_that_loses_its_quorum_uploads_the_last_writes(self):
+        leader, members = self.write_and_end_the_followers()
+        leader.wait_until("uploaded the put", lambda: self.archived_value("last") == "1")
+        # Another leader could have taken writes by now.
+        between = now()
+        self.assert_restore_fails("after the end of the archive", "--to", between)
+        for member in members:
+            if member is not leader:
+                member.start()
+        leader.wait_until("took a write", lambda: leader.try_call("kv/put", key=b64("later")))
+        self.ask_ok(leader, "backup", "now")
+        self.await_states("production")
+        self.assertIn("intact", self.ask_ok(leader, "backup", "verify", "--all").stdout)
+        self.assertEqual(contents(self.restore("--to", between)), {"last": "1"})
+
 
 class EnableTest(ArchiveCase):
     def test_s3_with_encryption_shows_no_secret_and_uploads_a_table_once(self):
