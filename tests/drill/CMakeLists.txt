@@ -8,8 +8,8 @@ set(arguments --seed 1 --clock-library $<TARGET_FILE:stele_clock_offset>)
 if(NOT STELE_FLEET)
   list(APPEND arguments --skip-fleet)
 endif()
-stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2 ARGS ${arguments}
-  SHORT_ARGS --actions kill,partition,kill_all,restore_after_total_loss)
+stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2
+  SHORT_ARGS --actions kill,partition,kill_all,restore_after_total_loss ARGS ${arguments})
 
 stele_python_test(stele_drill_upgrade_test drill.py TIMEOUT 900 WEIGHT 4 LONG
   ARGS ${arguments} --previous ${CMAKE_SOURCE_DIR}/build/long/release-bc4dd26e/steled

@@ -18,6 +18,9 @@ endfunction()
 # The tests fork only to start programs, and gRPC's fork handler can wait for ever.
 function(stele_python_test name script)
   cmake_parse_arguments(ARG "" "" "ARGS" ${ARGN})
+  if("SHORT_ARGS" IN_LIST ARG_ARGS)
+    message(FATAL_ERROR "${name}: ARGS must come last")
+  endif()
   stele_add_test(${name} ${ARG_UNPARSED_ARGUMENTS} LABELS process
     ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python GRPC_ENABLE_FORK_SUPPORT=0
     COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARG_ARGS}
