@@ -80,6 +80,12 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
   constexpr std::int64_t kRevisionsRead = 1000;
   const std::int64_t known = std::max(
       {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
+  if (known == view.compact_revision()) {
+    // The histories parted in revisions that this cluster has compacted, so nobody can tell why.
+    const absl::StatusOr<Shared> oldest = SharesRevision(member, view, known);
+    if (!oldest.ok()) return oldest.status();
+    if (*oldest == Shared::kNo) return true;
+  }
   if (known >= last) return false;
   ClientWriteFinder finder(&view);
   SourceWatch watch(member, known + 1);

@@ -34,6 +34,9 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
                  COMMAND stele_sim_recovery --features --seeds=25 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.follow_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --follow --seeds=20 TIMEOUT 600)
+  # Clients return to an etcd whose last revision is the one that the cluster has compacted.
+  stele_add_test(stele_sim_recovery.follow_compacted LABELS sim
+                 COMMAND stele_sim_recovery --follow --seed=522 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.power_cut_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --power-cuts --seeds=40 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.early_boot_record_seeds LABELS sim WEIGHT 2
