@@ -98,7 +98,7 @@ def check_installed(root):
         assert (root.path / "usr/share" / name).stat().st_size > 1000, name
     manual = root.path / "usr/share/doc/stele-server"
     for page in ("limits.md", "fleet/fleet.md", "internals/store.md", "testing/testing.md",
-                 "CHANGELOG.md"):
+                 "CHANGELOG.md", "history.md"):
         assert (manual / page).exists() or (manual / f"{page}.gz").exists(), page
 
 
