@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/command/runner.h"
 #include "src/fleet/compose/installation.h"
 #include "src/fleet/model/text.h"
 
