@@ -177,6 +177,7 @@ void Archiver::Run() {
 }
 
 void Archiver::Lead(const BackupSettings& settings) {
+  // The upload without a quorum outlasts a stop and the leadership, and FinishArchive does not.
   std::optional<absl::Duration> leave_by;
   const auto is_cancelled = [&] {
     return leave_by ? member_.host->Now() > *leave_by : IsCancelled();

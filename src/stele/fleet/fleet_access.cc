@@ -11,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
+#include "src/command/grants.h"
 #include "src/fleet/health/network_findings.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
@@ -61,7 +62,7 @@ absl::Status MalformedJob(const std::string& name, absl::string_view problem) {
 }
 
 absl::Status MayNotReadFleet() {
-  return cli::Failure(cli::kExitError, "etcdserver: permission denied");
+  return cli::Failure(cli::kExitError, std::string(cli::DeniedError().message()));
 }
 
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session) {

@@ -28,6 +28,11 @@ absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Words& job
   return fleet;
 }
 
+// For commands that need the fleet only for its warning, which no other directory can get.
+absl::Status WarnInProjectDirectory(cli::Session& session, const Words& jobs) {
+  return ProjectOfWorkingDirectory().ok() ? FleetAround(session, jobs).status() : absl::OkStatus();
+}
+
 absl::Status ChangeAndAwait(
     cli::Session& session, const std::string& name, const DeployFlags& flags,
     const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& edit) {
@@ -113,7 +118,7 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
     if (!count.ok()) return count.status();
     const auto span = ParseFor(*duration);
     if (!span.ok()) return span.status();
-    if (const auto fleet = FleetAround(session, {arguments[0]}); !fleet.ok()) return fleet.status();
+    if (absl::Status s = WarnInProjectDirectory(session, {arguments[0]}); !s.ok()) return s;
     return EditJob(session, arguments[0], *wait,
                    [&](const Job& job) { return Scale(job, *count, *span, absl::Now()); });
   };
@@ -187,7 +192,7 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Words& arguments) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
-    if (const auto fleet = FleetAround(session, arguments); !fleet.ok()) return fleet.status();
+    if (absl::Status s = WarnInProjectDirectory(session, arguments); !s.ok()) return s;
     std::vector<Judge> judges;
     for (const std::string& name : arguments) {
       const std::string key = JobKey(name);

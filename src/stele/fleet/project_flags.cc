@@ -52,8 +52,12 @@ void ProjectFlags::WarnOfOverride() const {
   }
 }
 
+absl::StatusOr<std::string> ProjectOfWorkingDirectory() {
+  return ReadProjectName(ProjectFlags().Options());
+}
+
 void WarnOfOtherProjectsJobs(const FleetState& state, const Words& jobs) {
-  const absl::StatusOr<std::string> project = ReadProjectName(ProjectFlags().Options());
+  const absl::StatusOr<std::string> project = ProjectOfWorkingDirectory();
   if (!project.ok()) return;
   for (const std::string& own : JobsOfProject(state, *project)) {
     const std::string& service = state.jobs.at(own).job->current.spec.container.service;

@@ -21,6 +21,8 @@ class ProjectFlags {
   ComposeOptions options_;
 };
 
+absl::StatusOr<std::string> ProjectOfWorkingDirectory();
+
 // The project of the working directory may have a service with the name of one of these jobs,
 // while the job is another project's.
 void WarnOfOtherProjectsJobs(const FleetState& state, const Words& jobs);
