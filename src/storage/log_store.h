@@ -55,8 +55,9 @@ struct LogStoreOptions {
   std::uint64_t segment_bytes = 64ull << 20;
 
   // A fresh segment is filled with zeros this far ahead of its end, because syncing blocks that
-  // were written before is about twice as fast.
-  std::uint64_t zero_ahead_bytes = 1ull << 20;
+  // were written before is about twice as fast. One batch waits for all of them: 1 MiB takes
+  // about 5 ms, which a stream of small batches would meet several times a second.
+  std::uint64_t zero_ahead_bytes = 128ull << 10;
 
   // A random number, so that no client can foresee what a record of this log looks like and store
   // a look-alike as a value. Need not be the same at each start. The simulator may leave it 0.

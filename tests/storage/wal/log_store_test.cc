@@ -2,6 +2,7 @@
 
 #include "src/storage/log_store.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -98,6 +99,20 @@ TEST_F(LogStoreTest, OneBatchIsOneWriteAndOneSync) {
   EXPECT_EQ(fs_.operation_count(), operations + 2);
   Sync();
   EXPECT_EQ(fs_.operation_count(), operations + 2) << "nothing was pending";
+}
+
+TEST_F(LogStoreTest, NoSmallBatchWaitsForManyPagesOfZeros) {
+  options_ = {};
+  options_.segment_bytes = 4 << 20;
+  Create();
+  std::uint64_t most_writes = 0;
+  for (int i = 0; i < 300; ++i) {
+    const std::uint64_t before = fs_.operation_count();
+    WriteSynced(std::string(4000, 'x'));
+    most_writes = std::max(most_writes, fs_.operation_count() - before);
+  }
+  EXPECT_GT(most_writes, 10U) << "no zeros were written";
+  EXPECT_LT(most_writes, 40U);
 }
 
 TEST_F(LogStoreTest, RollsToTheNextSegment) {
