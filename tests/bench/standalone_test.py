@@ -69,6 +69,12 @@ class Comparisons(unittest.TestCase):
         self.assertEqual(row[2:4], ["1", "200"])
         self.assertGreaterEqual(int(row[4]), 5)
 
+    def test_large_store_times_every_task_on_both_servers(self):
+        rows = [row for row in self.rows_of("large_store", "--gib=0.01") if "GiB" in row]
+        self.assertEqual([row[4] for row in rows], ["fill", "restart", "count", "hash", "save",
+                                                    "add", "delete", "compact", "defragment"])
+        self.assertEqual({row[-1] for row in rows}, {"2"})
+
     def test_two_builds_has_two_figures_for_each_load(self):
         self.assertEqual(len(self.rows_of("two_builds", "--rounds=1", "--members=1")), 4)
 
