@@ -48,7 +48,7 @@ bool WriteDraft(std::string* draft, std::string_view content, const FileOptions&
 }
 
 bool FillDraft(int fd, std::string_view content, const FileOptions& options) {
-  if (options.owner && fchown(fd, options.owner->user, options.owner->group) != 0) return false;
+  if (options.owner && !EnsureOwner(fd, *options.owner)) return false;
   while (!content.empty()) {
     const ssize_t written = write(fd, content.data(), content.size());
     if (written < 0) return false;
@@ -68,6 +68,13 @@ bool SyncParent(const std::string& path) {
   const std::filesystem::path parent = std::filesystem::path(path).parent_path() / ".";
   const Descriptor directory(open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   return directory ? fsync(directory.get()) == 0 || errno == EINVAL : errno == EACCES;
+}
+
+bool EnsureOwner(int fd, FileOptions::Owner owner) {
+  struct stat facts {};
+  if (fstat(fd, &facts) != 0) return false;
+  return (facts.st_uid == owner.user && facts.st_gid == owner.group) ||
+         fchown(fd, owner.user, owner.group) == 0;
 }
 
 }  // namespace stele

@@ -32,4 +32,7 @@ bool WriteDraft(std::string* draft, std::string_view content, const FileOptions&
 bool FillDraft(int fd, std::string_view content, const FileOptions& options);
 bool SyncParent(const std::string& path);
 
+// Succeeds without fchown if the file has this owner, because a service's sandbox may forbid it.
+bool EnsureOwner(int fd, FileOptions::Owner owner);
+
 }  // namespace stele

@@ -22,6 +22,7 @@ sys.path.insert(0, str(SOURCE / "tests/process/harness/python"))
 
 from debian_root import BootedRoot, DebianRoot, make_base  # noqa: E402
 from round_trip import check_round_trip  # noqa: E402
+from secure_service import check_secure_cluster  # noqa: E402
 
 NAMES = ["stele-server", "stele-client"]
 UNIT = "stele.service"
@@ -215,6 +216,11 @@ def run_inside(arguments):
     root.download([*for_library, f"/srv/packages/{agent.name}"])
     root.boot()
     check_life(root, old, new)
+    if arguments.boot:
+        step("a secure cluster under the unit's restrictions")
+        root.apt("install", *new)
+        check_secure_cluster(root)
+        root.apt("purge", "--autoremove", *NAMES)
     check_beside_etcd(root, new)
     check_agent(root, f"/srv/packages/{agent.name}")
     check_library(root, for_library)

@@ -11,6 +11,7 @@
 
 #include "absl/time/clock.h"
 #include "fmt/format.h"
+#include "src/base/file_replacement.h"
 
 namespace stele::server {
 namespace {
@@ -66,7 +67,7 @@ void LogFile::RotateIfFull(const LogRotation& rotation, std::int64_t more_bytes)
     return;
   }
   // A log collector must be able to read the new file too.
-  [[maybe_unused]] const int owned = ::fchown(*fd, file.st_uid, file.st_gid);
+  EnsureOwner(*fd, {file.st_uid, file.st_gid});
   ::fchmod(*fd, file.st_mode & ACCESSPERMS);
   ::close(std::exchange(fd_, *fd));
   TidyRotatedLogs(path_, rotation, now);

@@ -16,6 +16,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/strip.h"
 #include "src/base/descriptor.h"
+#include "src/base/file_replacement.h"
 
 namespace stele::server {
 namespace {
@@ -29,8 +30,8 @@ void ReplaceWithGzip(const std::string& path) {
   const std::string target = path + kGzipSuffix;
   const Descriptor packed(open(
       target.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  if (struct stat former = {};
-      fstat(plain.get(), &former) == 0 && fchown(packed.get(), former.st_uid, former.st_gid) == 0) {
+  if (struct stat former = {}; fstat(plain.get(), &former) == 0 &&
+                               EnsureOwner(packed.get(), {former.st_uid, former.st_gid})) {
     fchmod(packed.get(), former.st_mode & ACCESSPERMS);
   }
   // The fastest level, because new lines wait meanwhile.

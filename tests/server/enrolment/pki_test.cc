@@ -1,7 +1,14 @@
 #include <gtest/gtest.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 
+#include <array>
+#include <cerrno>
 #include <filesystem>
 #include <string>
+#include <thread>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -152,6 +159,28 @@ TEST(EnrolmentTest, ReadsFormat1AndRefusesANewerOne) {
   bytes[1] = 2;
   ASSERT_TRUE(WritePrivateFile(directory + "/state", bytes).ok());
   EXPECT_TRUE(absl::StrContains(server::ReadEnrolment(directory).status().message(), "newer"));
+  std::filesystem::remove_all(directory);
+}
+
+// As `SystemCallFilter=~@privileged` does in a systemd unit, but only for the calling thread.
+bool ForbidFchown() {
+  std::array<sock_filter, 4> rules = {{{BPF_LD | BPF_W | BPF_ABS, 0, 0, 0},
+                                       {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, SYS_fchown},
+                                       {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ERRNO | EPERM},
+                                       {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ALLOW}}};
+  const sock_fprog program = {rules.size(), rules.data()};
+  return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+         prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
+}
+
+TEST(PrivateFileTest, IsRenewedByAServiceThatMayNotChangeOwners) {
+  const std::string directory = ::testing::TempDir() + "/stele-pki-" + RandomHex();
+  std::thread([path = directory + "/peer.key"] {
+    ASSERT_TRUE(ForbidFchown());
+    EXPECT_EQ(WritePrivateFile(path, "old"), absl::OkStatus());
+    EXPECT_EQ(WritePrivateFile(path, "new"), absl::OkStatus());
+    EXPECT_EQ(ReadPrivateFile(path).value_or(""), "new");
+  }).join();
   std::filesystem::remove_all(directory);
 }
 
