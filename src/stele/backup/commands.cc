@@ -124,6 +124,12 @@ struct BackupStatusCommand {
     if (survey.members.empty()) return absl::UnavailableError(survey.error);
     const std::optional<stelepb::BackupReport> report = status::BackupOf(survey);
     if (!report) return BackupIsOff();
+    for (const status::MemberState& member : survey.members) {
+      if (member.report) continue;
+      cli::Warn(absl::StrCat(status::NameOf(member),
+                             " was not checked, and may lack the key or the access to the storage;"
+                             " `stele status` says why it does not answer"));
+    }
     // The URL needs the root role and a quorum; the rest needs neither.
     const std::optional<stelepb::BackupConfig> config =
         survey.has_quorum ? ReadStoredConfig(caller).value_or(StoredConfig()).config : std::nullopt;

@@ -14,7 +14,8 @@ import unittest.mock
 import urllib.parse
 
 from archive_case import ArchiveCase, flip_a_bit, put
-from storages import ACCESS_KEY, SECRET_KEY, MockS3, S3SigV4Auth
+from etcdctl_cluster import free_ports
+from storages import ACCESS_KEY, SECRET_KEY, Directory, MockS3, S3SigV4Auth
 from tls_certificates import Authority
 
 
@@ -52,6 +53,18 @@ class ProofTest(ArchiveCase):
         self.assertEqual(self.ask(leader, "backup", "status").returncode, 1)
         self.assertIn("does not hold the key", self.ask(leader, "status").stdout)
         self.assertEqual(follower.metric("stele_backup_problems"), 1)
+
+    def test_the_status_names_a_member_that_it_could_not_ask(self):
+        members = self.prepare(2)
+        members[0].start()
+        members[1].start(f"--advertise-client-urls=http://127.0.0.1:{free_ports(1)[0]}")
+        for member in members:
+            member.count("nothing")
+        self.run_ok(f"--endpoints={members[0].address},{members[1].address}", "backup", "enable",
+                    self.use(Directory(self.root)).url)
+        unchecked = f"{members[1].name} was not checked"
+        self.assertIn(unchecked, self.ask(members[0], "backup", "status").stderr)
+        self.assertNotIn("not checked", self.ask(members[1], "backup", "status").stderr)
 
 
 class BucketTest(ArchiveCase):
