@@ -23,6 +23,13 @@ class SystemCallsTest(unittest.TestCase):
         filters = re.findall(r"^SystemCallFilter=([^~].*)", unit.rsplit("@resources", 1)[1], re.M)
         self.assertEqual(used - set(" ".join(filters).split()), set())
 
+    def test_owners_are_changed_only_through_the_function_that_avoids_it(self):
+        """The unit denies the group @chown, as a part of @privileged."""
+        callers = [file.name for part in ("archive", "base", "member", "pki", "server", "storage")
+                   for file in (SOURCE / "src" / part).rglob("*.cc")
+                   if re.search(r"\b[fl]?chown(at)?\(", file.read_text())]
+        self.assertEqual(callers, ["file_replacement.cc"])
+
 
 if __name__ == "__main__":
     unittest.main()
