@@ -21,6 +21,7 @@
 #include "spdlog/spdlog.h"
 #include "src/member/data_dir.h"
 #include "src/member/listed_urls.h"
+#include "src/server/enrolment/first_start.h"
 #include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/srv_discovery.h"
@@ -195,6 +196,7 @@ struct Configuration {
 // DNS. None of this tells the member whether to found or to join.
 absl::StatusOr<Configuration> Configure(stele::server::Options options, stele::server::Host* host) {
   absl::Status status = TakeOverFromEtcd(&options);
+  if (status.ok()) status = stele::server::CheckIsNotLeftFromFirstStart(options);
   if (status.ok()) status = stele::server::DiscoverMembers(&options, kDiscoveryTimeout, StopAsked);
   if (!status.ok()) return status;
   ResolveOwnPeerUrls(&options);

@@ -112,6 +112,34 @@ class OutcomesTest(StartCase):
 
 
 class RefusalsTest(StartCase):
+    def start_as_the_package_does(self, member):
+        """Alone, and at the default peer URL, on which it does not listen."""
+        member.start("--initial-advertise-peer-urls=http://localhost:2380",
+                     f"--initial-cluster={member.name}=http://localhost:2380",
+                     "--initial-cluster-state=new").ready()
+
+    def test_the_empty_store_of_a_first_start_does_not_pass_for_the_cluster(self):
+        members = self.prepare(3)
+        for member, state in zip(members, ["new", "new", "existing"]):
+            self.start_as_the_package_does(member)
+            member.stop()
+            self.assertEqual(member.start(f"--initial-cluster-state={state}").wait_for_exit(), 1)
+            self.assertIn(f"move {member.data_dir} away", member.log())
+            member.data_dir.rename(self.root / f"{member.name}.first")
+        start_all(members)
+        members[0].fill("k", 1)
+        self.assertEqual(members[2].count("k"), 1)
+
+    def test_a_first_start_that_has_a_key_or_stays_alone_resumes(self):
+        used, alone = self.prepare(3)[0], self.prepare(1)[0]
+        for member, keys in (used, 1), (alone, 0):
+            self.start_as_the_package_does(member)
+            if keys:
+                member.fill("k", keys)
+            member.end()
+            start_all([member])
+            self.assertEqual(member.count("k"), keys)
+
     def remove_record(self, member):
         os.remove(re.findall(r"remove (/\S+)$", member.log(), re.MULTILINE)[-1])
 
