@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 
 #include <cerrno>
 #include <cstring>
@@ -11,6 +12,34 @@
 #include "fmt/format.h"
 
 namespace stele::load {
+namespace {
+
+constexpr int kProbeMilliseconds = 1000;
+
+void SetAddress(const addrinfo& address, Endpoint& endpoint) {
+  std::memcpy(&endpoint.address, address.ai_addr, address.ai_addrlen);
+  endpoint.address_bytes = address.ai_addrlen;
+}
+
+bool AcceptsConnections(const Endpoint& endpoint) {
+  const absl::StatusOr<UniqueFd> fd = BeginConnect(endpoint);
+  if (!fd.ok()) return false;
+  pollfd connected = {.fd = fd->get(), .events = POLLOUT, .revents = 0};
+  return ::poll(&connected, 1, kProbeMilliseconds) == 1 && ConnectResult(fd->get()).ok();
+}
+
+// A server often listens on only one address of a name, such as the IPv4 address of localhost.
+void ChooseAddress(const addrinfo& first, Endpoint& endpoint) {
+  if (first.ai_next != nullptr) {
+    for (const addrinfo* each = &first; each != nullptr; each = each->ai_next) {
+      SetAddress(*each, endpoint);
+      if (AcceptsConnections(endpoint)) return;
+    }
+  }
+  SetAddress(first, endpoint);
+}
+
+}  // namespace
 
 absl::StatusOr<Endpoint> ResolveEndpoint(std::string_view text, const TlsFiles& files) {
   Endpoint endpoint;
@@ -42,8 +71,7 @@ absl::StatusOr<Endpoint> ResolveEndpoint(std::string_view text, const TlsFiles& 
     return absl::InvalidArgumentError(fmt::format("{}: {}", text, ::gai_strerror(error)));
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, ::freeaddrinfo);
-  std::memcpy(&endpoint.address, found->ai_addr, found->ai_addrlen);
-  endpoint.address_bytes = found->ai_addrlen;
+  ChooseAddress(*found, endpoint);
   return endpoint;
 }
 

@@ -22,7 +22,8 @@ struct Endpoint {
 };
 
 // Accepts host:port, http://host:port and https://host:port; looks the host up (blocking). Without
-// a scheme, the endpoint uses TLS if any of `files` is given.
+// a scheme, the endpoint uses TLS if any of `files` is given. Of several addresses, it takes the
+// first that accepts a connection.
 absl::StatusOr<Endpoint> ResolveEndpoint(std::string_view text, const TlsFiles& files = {});
 
 // A non-blocking socket whose connection is established or under way; the latter is decided once
