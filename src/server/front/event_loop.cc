@@ -20,6 +20,8 @@ namespace {
 constexpr std::size_t kEventsPerWait = 256;
 constexpr std::size_t kFewEvents = 4;
 constexpr std::int64_t kLeisureNs = 100'000;  // in a pass
+// Without a share of long passes, a saturated loop would admit one connection in each of them.
+constexpr std::int64_t kLeisureDivisor = 8;
 constexpr std::int64_t kStandstillNs = 1'000'000'000;
 
 }  // namespace
@@ -213,7 +215,9 @@ void EventLoop::RunPassEnds() {
 
 void EventLoop::RunLeisure() {
   if (!HasLeisure()) return;
-  const std::int64_t until_ns = SteadyNow() + kLeisureNs;
+  const std::int64_t from_ns = SteadyNow();
+  const std::int64_t until_ns =
+      from_ns + std::max(kLeisureNs, (from_ns - now_ns_) / kLeisureDivisor);
   for (std::deque<PassEnd*>& list : leisure_) {
     // Who asks again meanwhile has its turn in the next pass.
     for (std::size_t left = list.size(); left > 0; --left) {

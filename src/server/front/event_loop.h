@@ -89,7 +89,8 @@ class EventLoop final : public TaskLoop, public LoopMailbox::Host {
   void AtPassEnd(PassEnd* target) { pass_end_.push_back(target); }
   // The same for work that others should not wait for: at the end of this pass or a later one, in
   // the order of asking. A pass does about a tenth of a millisecond of it, kind after kind, and one
-  // of each at least: however many newcomers wait, those who have begun go on.
+  // of each at least: however many newcomers wait, those who have begun go on. A long pass adds an
+  // eighth of its length instead.
   enum class Leisure { kWork, kNewcomer, kCleanUp };
   void AtLeisure(PassEnd* target, Leisure kind) {
     leisure_[static_cast<std::size_t>(kind)].push_back(target);

@@ -4,8 +4,11 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <latch>
 #include <memory>
@@ -122,6 +125,55 @@ TEST(EventLoopTest, AStoppedLoopRunsNothing) {
   loop.Stop();
   const RunSleepingLoops here;
   EXPECT_FALSE(loop.Post([] { ADD_FAILURE(); }));
+}
+
+// Takes longer than the deferred work of a short pass may take in all.
+class SlowNewcomer final : public EventLoop::PassEnd {
+ public:
+  void OnPassEnd() override {
+    const std::int64_t until_ns = EventLoop::SteadyNow() + 200'000;
+    while (EventLoop::SteadyNow() < until_ns) {
+    }
+    is_served = true;
+  }
+
+  bool is_served = false;
+};
+
+// How many of 20 waiting newcomers a pass of that length serves.
+std::ptrdiff_t NewcomersServedInOnePass(std::chrono::milliseconds length) {
+  std::vector<SlowNewcomer> newcomers(20);
+  std::ptrdiff_t served = 0;
+  std::latch counted(1);
+  EventLoop loop("test");
+  loop.Post([&] {
+    std::this_thread::sleep_for(length);
+    for (SlowNewcomer& each : newcomers) loop.AtLeisure(&each, EventLoop::Leisure::kNewcomer);
+    loop.Post([&] {
+      served = std::ranges::count(newcomers, true, &SlowNewcomer::is_served);
+      counted.count_down();
+    });
+  });
+  loop.Start();
+  counted.wait();
+  loop.Stop();
+  return served;
+}
+
+// A stall of the thread changes the count, so one of ten passes must show it.
+bool SomePassServes(std::ptrdiff_t count, std::chrono::milliseconds length) {
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    if (NewcomersServedInOnePass(length) == count) return true;
+  }
+  return false;
+}
+
+TEST(EventLoopTest, NewConnectionsGetAShareOfALongPass) {
+  EXPECT_TRUE(SomePassServes(20, std::chrono::milliseconds(200)));
+}
+
+TEST(EventLoopTest, NewConnectionsDoNotProlongAShortPass) {
+  EXPECT_TRUE(SomePassServes(1, std::chrono::milliseconds(0)));
 }
 
 }  // namespace
