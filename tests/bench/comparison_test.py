@@ -139,10 +139,16 @@ class Results(unittest.TestCase):
             "kube.json", "kube.md", "kube-new.svg",
             "kube-incomplete.json", "kube-incomplete.md", "kube-incomplete-a.svg"})
 
+    def test_scale_shows_the_median_of_the_rounds_that_have_a_figure(self):
+        medians = runpy.run_path(str(BENCH / "comparison" / "scale"))["medians"]
+        rounds = [{"10": {"a": 9}}, {"10": {"a": 1}, "20": {"a": 4}},
+                  {"10": {"a": 2, "b": 7}, "20": {"a": 6}}]
+        self.assertEqual(medians(rounds), {10: {"a": 2, "b": 7}, 20: {"a": 5}})
+
     def test_the_published_reports_follow_from_their_records(self):
         published = self.files(BENCH / "results")
         side_by_side = runpy.run_path(str(BENCH / "comparison" / "side_by_side"))
-        for name in ("side-by-side", "kube", "growth"):
+        for name in ("side-by-side", "kube", "growth", "failover"):
             about = json.loads(published[f"{name}.json"])
             records = about.pop("runs")
             side_by_side["save"](self.out / name, about, records)
@@ -152,6 +158,12 @@ class Results(unittest.TestCase):
         scale["save"](self.out, about, scale["table"](stores), scale["draw"](stores))
         for name, text in self.files(self.out).items():
             self.assertEqual(published.get(name), text, name)
+
+    def test_the_published_chart_of_faults_follows_from_the_records(self):
+        published = self.files(BENCH / "results")
+        chart = runpy.run_path(str(BENCH / "comparison" / "fault_chart"))["chart"]
+        records = json.loads(published["slow-disk.json"]) + json.loads(published["bad-links.json"])
+        self.assertEqual("\n".join(chart(records)), published["faults.svg"])
 
 
 class KubeReport(unittest.TestCase):
