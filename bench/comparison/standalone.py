@@ -55,12 +55,16 @@ def version_of(program: pathlib.Path) -> str:
     return output.partition("\n")[0].replace(" Version:", "")
 
 
+def check_programs(*programs: pathlib.Path) -> None:
+    for program in programs:
+        if not os.access(program, os.X_OK):
+            raise SystemExit(f"cannot run {program}; --help lists the flags that select programs")
+
+
 @contextlib.contextmanager
 def work_directory(options: argparse.Namespace, servers: Iterable[pathlib.Path]) -> Iterator[str]:
     """Checks the programs first, and turns a failed or interrupted run into a message."""
-    for program in (options.load, *servers):
-        if not os.access(program, os.X_OK):
-            raise SystemExit(f"cannot run {program}; --help lists the flags that select programs")
+    check_programs(options.load, *servers)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with tempfile.TemporaryDirectory(prefix="bench-", dir=options.work_dir) as directory:

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import runpy
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -144,6 +145,19 @@ class Results(unittest.TestCase):
         rounds = [{"10": {"a": 9}}, {"10": {"a": 1}, "20": {"a": 4}},
                   {"10": {"a": 2, "b": 7}, "20": {"a": 6}}]
         self.assertEqual(medians(rounds), {10: {"a": 2, "b": 7}, 20: {"a": 5}})
+
+    def test_scale_names_the_cause_when_it_cannot_begin(self):
+        (self.out / "scale.json").write_text('{"stores": {}}')
+        for words, cause in ((["--steled", self.out / "missing"], "cannot run"),
+                             (["--steled", "/bin/true", "--append"], "without --append")):
+            run = subprocess.run(
+                [sys.executable, "-B", BENCH / "comparison" / "scale", "--load", "/bin/true",
+                 "--memory=0", "--work-dir", self.out, "--out", self.out, *words],
+                capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(run.returncode, 1)
+            self.assertIn(cause, run.stderr)
+            self.assertNotIn("Traceback", run.stderr)
+            self.assertEqual(set(self.files(self.out)), {"scale.json"})
 
     def test_the_published_reports_follow_from_their_records(self):
         published = self.files(BENCH / "results")
