@@ -164,6 +164,18 @@ def check_life(root, old, new):
     root.run("getent", "passwd", "stele", code=2)
 
 
+def check_stop_erases_nothing(root):
+    """systemd can give a service temporary directories that it empties when the service stops."""
+    for number, parent in enumerate(("/tmp", "/var/tmp", "/dev/shm")):
+        url, restored = f"file://{parent}/archive", f"/tmp/restored-{number}"
+        root.start(UNIT)
+        root.run("stele", "put", "kept", parent)
+        root.run("stele", "backup", "enable", url)
+        root.run("stele", "backup", "now")
+        root.stop(UNIT)
+        root.run("stele", "snapshot", "restore", url, "--drill", f"--data-dir={restored}")
+
+
 def check_beside_etcd(root, new):
     """Where an etcd serves, the ports are its own."""
     step("installing beside an etcd")
@@ -217,6 +229,10 @@ def run_inside(arguments):
     root.boot()
     check_life(root, old, new)
     if arguments.boot:
+        step("a backup in a temporary directory")
+        root.apt("install", *new)
+        check_stop_erases_nothing(root)
+        root.apt("purge", "--autoremove", *NAMES)
         step("a secure cluster under the unit's restrictions")
         root.apt("install", *new)
         check_secure_cluster(root)
