@@ -80,9 +80,17 @@ class Runbooks:
         self.follow("a lost member", steps=(1, 3, 4))
         self.expect_data_after_a_reboot(1, 4)
 
+    def test_a_second_lost_quorum_with_the_same_survivor(self):
+        self.follow("a lost quorum")
+        self.follow("a lost member", steps=(1, 3, 4))
+        self.expect_data_on(1, 4)
+        self.hosts[3].run("systemctl stop stele")
+        self.follow("a lost quorum")
+        self.expect_data_after_a_reboot(1)
+
     def test_a_snapshot(self):
         self.first.run("STELE_ENDPOINTS=10.0.0.1:2379 stele snapshot save backup.snapshot",
-                       "chown stele backup.snapshot", "stele del kept")
+                       "stele del kept")
         self.follow(self.restore, "From a snapshot")
         self.expect_data_after_a_reboot(1, 2, 3)
 
