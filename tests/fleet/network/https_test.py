@@ -313,8 +313,9 @@ class RenewalTest(HttpsCase):
         # Only the first two can order, and the job is on the third, whose proxy the CA asks.
         *ordering, serving = self.hosts
         serving.agent.end()
-        serving.environment["PATH"] = (
-            f"{fleet_lab.ENGINE_ROOT}/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin")
+        for directory in serving.environment["PATH"].split(":"):
+            if os.path.exists(lego := f"{directory}/lego"):
+                fleet_lab.run([*serving.namespaces.enter, "mount", "--bind", "/dev/null", lego])
         serving.start_agent()
         self.deploy({"web": job("site", [attachment("site.default", "web")], on_host(serving.name),
                                 domains=[{"name": SITE, "port": 8000}])})
