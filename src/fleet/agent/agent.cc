@@ -12,6 +12,10 @@ namespace {
 // that the kernel takes to end a container, and clocks that run at different rates.
 constexpr absl::Duration kFenceMargin = absl::Seconds(1);
 
+bool HasVolume(const Assignment& assignment, const std::string& volume) {
+  return std::ranges::count(LabelsFor(assignment), volume, &Volume::name) > 0;
+}
+
 bool WritesTo(const Assignment& assignment, const std::string& volume) {
   return IsAmong(volume, WrittenVolumes(assignment.job, assignment.container)) ||
          std::ranges::any_of(assignment.image_volumes.value_or(StringMap()),
@@ -66,7 +70,9 @@ Uptime Agent::Step() {
                    lease != 0 && !is_disputed ? presence_.certain_until() - kFenceMargin : -kNever,
                    [this](const Assignment& assignment) { return BarrierOf(assignment); });
   reporter_.Step(tick, lease);
-  volumes_.Step(tick, lease);
+  volumes_.Step(tick, lease, [this](const std::string& volume) {
+    return supervisor_.Runs([&volume](const Assignment& each) { return HasVolume(each, volume); });
+  });
   continuity_.Step(tick, lease, volumes_.Held(),
                    continuity_.IsContinuous() || volumes_.HasReported());
   scheduler_.Step(tick, lease, presence_.settled_at());

@@ -38,7 +38,8 @@ void VolumeKeeper::Observe(const Changes& changes) {
   }
 }
 
-void VolumeKeeper::Step(Tick& tick, int64_t lease) {
+void VolumeKeeper::Step(Tick& tick, int64_t lease,
+                        const std::function<bool(const std::string&)>& is_mounted) {
   if (is_busy_) return;
   if (tick.Reached(list_at_)) return List();
   if (lease == 0 || !is_listed_ || !tick.Reached(commit_at_)) return;
@@ -51,6 +52,8 @@ void VolumeKeeper::Step(Tick& tick, int64_t lease) {
                               ? continuity_.problem().empty()
                               : continuity_.IsMarked() && NeedsLabel(stored.volume);
     if (!has_work || !tick.Reached(retry_at_[name.first])) continue;
+    // The engine lists a container as stopped for some time after it has mounted the former data.
+    if (stored.volume.pending && !stored.volume.remove && is_mounted(name.first)) continue;
     retry_at_.erase(name.first);
     return stored.volume.remove ? Remove(stored) : Label(stored.volume);
   }

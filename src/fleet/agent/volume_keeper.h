@@ -2,6 +2,7 @@
 // command has marked, and says when a container must not use one.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,8 +20,9 @@ class VolumeKeeper {
 
   // Call it after each change of the view.
   void Observe(const Changes& changes);
-  // `lease` is 0 while the host is not registered.
-  void Step(Tick& tick, int64_t lease);
+  // `lease` is 0 while the host is not registered. `is_mounted` tells whether a container that runs
+  // or is being started has the volume.
+  void Step(Tick& tick, int64_t lease, const std::function<bool(const std::string&)>& is_mounted);
 
   // Whether the records have all that the labels say.
   bool HasReported() const { return is_listed_ && Corrections().writes.empty(); }

@@ -29,14 +29,15 @@ class DataHistory {
 
   HistoryResult Run() {
     for (int step = 0; step < 40 && time_.violation().empty(); ++step) {
-      const int64_t kind = step < 2 ? 0 : time_.Below(20);
+      const int64_t kind = step < 2 ? 0 : time_.Below(22);
       time_.Trace("user", absl::StrCat("step ", kind));
       if (kind < 7) Apply(time_.Chance(50) ? "shop" : "blog");
       if (kind >= 7 && kind < 10) Move();
       if (kind == 10 || kind == 11) snapshots_.push_back(world_.store.Snapshot(""));
       if (kind == 12 || kind == 13) ReplaceStore();
       if (kind >= 14 && kind < 17) Accept();
-      if (kind >= 17) Fault();
+      if (kind >= 17 && kind < 20) Fault();
+      if (kind >= 20) Import();
       time_.RunFor(time_.Millis(0, time_.Chance(30) ? 300 : 12'000));
     }
     if (time_.violation().empty() && bug_ == PlantedBug::kNone) Converge();
@@ -91,16 +92,15 @@ class DataHistory {
     const auto found = std::ranges::find_if(state().volumes, [&](const auto& each) {
       return each.first.second == source.host.name && IsInForce(each.second.volume);
     });
-    if (found == state().volumes.end() || world_.agents[from] == nullptr) return;
+    if (found == state().volumes.end() || !IsCurrent(found->second.volume)) return;
     Volume copy = found->second.volume;
     copy.host = target.host.name;
     copy.content = absl::StrCat(++last_id_);
     const auto is_available = [this](const auto& host) {
       return state().hosts.contains(host.name) && state().hosts.at(host.name).host->problem.empty();
     };
-    if (!is_available(source.host) || !is_available(target.host) || copy.origin.empty() ||
-        !source.data.contains(copy.name) || RivalsOf(state(), copy).size() != 1 ||
-        !world_.agents[from]->agent().DoubtAbout(copy.name).empty()) {
+    if (!is_available(source.host) || !is_available(target.host) ||
+        !source.data.contains(copy.name) || RivalsOf(state(), copy).size() != 1) {
       return;
     }
     const std::string ticket = TransferKey(source.host.name, copy.content);
@@ -117,6 +117,33 @@ class DataHistory {
       change.Append(Succession(state(), copy));
     }
     world_.store.Commit(change).IgnoreError();
+  }
+
+  // `stele fleet volumes import` of the present data, just after the containers have crashed.
+  void Import() {
+    if (state().volumes.empty()) return;
+    const auto chosen = static_cast<int64_t>(Any(state().volumes.size()));
+    const auto key = std::next(state().volumes.begin(), chosen)->first;
+    SimHost& host = *std::ranges::find(world_.hosts, key.second,
+                                       [](const SimHost& each) { return each.host.name; });
+    for (const auto& [id, container] : host.containers) host.Exit(id, 1);
+    time_.RunFor(time_.Millis(0, 600));
+    if (!state().volumes.contains(key) || !host.data.contains(key.first)) return;
+    Volume copy = state().volumes.at(key).volume;
+    if (!IsCurrent(copy)) return;
+    copy.content = absl::StrCat(++last_id_);
+    host.data[copy.content] = host.data.at(copy.name);
+    time_.Trace("user", absl::StrCat("importing ", copy.name, " on ", copy.host));
+    world_.store.Commit(Succession(state(), copy)).IgnoreError();
+  }
+
+  // Whether the records and the host's agent agree that this is the copy to use. A real agent is
+  // asked only after it has seen the command's ticket, so it knows of a pending copy.
+  bool IsCurrent(const Volume& copy) const {
+    const auto& agent = world_.agents[static_cast<size_t>(copy.host.back() - '0')];
+    return IsInForce(copy) && !copy.pending && !copy.origin.empty() &&
+           RivalsOf(state(), copy).size() == 1 && agent != nullptr &&
+           agent->agent().DoubtAbout(copy.name).empty();
   }
 
   void ReplaceStore() {

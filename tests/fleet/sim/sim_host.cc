@@ -45,7 +45,7 @@ void SimHost::Create(const Assignment& assignment) {
   containers.try_emplace(assignment.id, SimContainer{assignment, seen});
 }
 
-absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
+absl::StatusOr<Container> SimHost::Start(const std::string& instance, absl::Duration began_at) {
   if (!containers.contains(instance)) return absl::UnknownError("no such container");
   SimContainer& container = containers.at(instance);
   if (container.IsRunning()) return container.seen;
@@ -53,6 +53,11 @@ absl::StatusOr<Container> SimHost::Start(const std::string& instance) {
     if (!volumes.contains(name)) return absl::DataLossError(name + " is gone");
   }
   if (is_full) return absl::UnknownError("no space left on device");
+  for (const std::string& name : VolumesOf(container.assignment)) {
+    if (replaced_at.contains(name) && replaced_at.at(name) > began_at) {
+      time.Violate(absl::StrCat(instance, " runs with the replaced data of ", name));
+    }
+  }
   const ContainerSpec& spec = container.assignment.container;
   container.seen.state = Container::State::kRunning;
   container.run = ++starts;
@@ -98,6 +103,7 @@ absl::Status SimHost::Label(const Volume& record) {
       }
     }
     data[record.name] = data.at(record.content);
+    replaced_at[record.name] = time.now();
     volumes.insert(record.name);
   }
   Volume& label = labels[record.name] = LabelFrom(record);

@@ -50,6 +50,7 @@ struct SimHost {
   std::set<std::string> volumes = {};
   std::map<std::string, Volume> labels = {};
   std::map<std::string, SimData> data = {};  // by volume, or by the content of a transfer
+  std::map<std::string, absl::Duration> replaced_at = {};  // by volume
 
   SavedMark mark = {};
   std::set<std::string> interrupted = {};
@@ -64,7 +65,8 @@ struct SimHost {
 
   absl::StatusOr<Image> Pull(const Assignment& assignment) const;
   void Create(const Assignment& assignment);
-  absl::StatusOr<Container> Start(const std::string& instance);
+  // The engine mounts the volumes at `began_at`, but lists the container as running only from now.
+  absl::StatusOr<Container> Start(const std::string& instance, absl::Duration began_at);
   absl::Status Label(const Volume& record);
   void Exit(const std::string& instance, int64_t code);
   bool Serves(const std::string& instance) const;

@@ -201,7 +201,8 @@ void SimProcess::Run(const Assignment& assignment,
       host_.Delay(50, 300), create, [this, id = assignment.id, done](const absl::Status& created) {
         if (!created.ok()) return done(created);
         CallEngine<absl::StatusOr<Container>>(
-            host_.Delay(50, 400), [&host = host_, id] { return host.Start(id); }, done);
+            host_.Delay(50, 400),
+            [&host = host_, id, now = time_.now()] { return host.Start(id, now); }, done);
       });
 }
 
