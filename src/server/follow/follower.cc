@@ -266,8 +266,10 @@ absl::Status Follower::KeepLeases() {
   } else if (member_.Leads() && storage::TakesCopies(state.plan()) &&
              storage::HasReadableKeys(state) && !HoldsRequests(state.plan())) {
     status = CopySourceLeases(member_, /*rereads_ttls=*/false, kSourceTimeout);
-    // Long lists take a twentieth of the time at most.
-    if (status.ok()) leases_due_ = began + std::max(absl::Seconds(1), 20 * (member_.Now() - began));
+    // Long lists take a twentieth of the time at most. A short one was slow because of a stall.
+    const absl::Duration pause = std::min(20 * (member_.Now() - began),
+                                          absl::Milliseconds(std::ssize(member_.View()->Leases())));
+    if (status.ok()) leases_due_ = began + std::max(absl::Seconds(1), pause);
   }
   return status;
 }

@@ -139,7 +139,8 @@ class FollowTest(MovingTest):
         """The follower must find the hashes equal, and the test then compares by itself."""
         revision = members[0].revision()
         self.await_status(members, "equal", lambda now: now.get("equal_revision", 0) >= revision)
-        members[0].wait_until("had the leases", lambda: members[0].leases() == source[0].leases())
+        eventually(lambda: members[0].leases() == source[0].leases(), lambda: members[0].never(
+            f"had the leases {source[0].leases()}, but {members[0].leases()}"))
         self.assertEqual(members[0].keys(), source[0].keys())
         self.assertEqual(members[-1].hash_kv()[0], source[-1].hash_kv()[0])
 

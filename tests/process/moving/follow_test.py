@@ -14,6 +14,7 @@ from gateway_client import GatewayClient
 from moving_case import EVERYTHING, PATIENCE_S, Member, enable_auth, end_all, main, write_history
 from secure_members import Repeater
 from tls_certificates import Authority
+from waiting import eventually
 from wire_client import WireClient, failure_of
 
 REFUSED = ("UNAVAILABLE", "there is no connection available")
@@ -79,6 +80,16 @@ class CopyTest(RestoreCase):
         self.assertIn("Follow: following cluster", self.at(members, "status"))
         self.assertEqual(leader_of(members).metric("stele_follow_problems"), 0)
         self.assertNotEqual(members[0].identity()[0], source[0].identity()[0])
+
+    def test_a_stall_of_the_source_does_not_delay_later_leases(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        (member,) = self.follow(source)
+        etcd.process.send_signal(signal.SIGSTOP)
+        time.sleep(4)  # less than the follower's timeout, so that a listing is slow but succeeds
+        etcd.process.send_signal(signal.SIGCONT)
+        for _ in range(2):  # the slow listing may still see the first
+            lease = etcd.call("Lease", "LeaseGrant", TTL=3600).ID
+            eventually(lambda: lease in member.leases(), "the lease was not copied", 30)
 
     def test_a_large_etcd_is_compared_without_a_call_that_blocks_its_writes(self):
         source = self.etcd_cluster(2)
