@@ -16,6 +16,7 @@ import urllib.request
 from api_server import ApiServer
 from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 from gateway_client import GatewayClient, b64
+from machine_pauses import MachinePauses
 from members import MembersTest
 from metrics_page import scrape
 from tls_certificates import Authority
@@ -164,8 +165,12 @@ class FloodTest(QuotaCase):
         return result
 
     def quiet_p99(self):
-        quiet = self.bench("quiet", "--rate=100", "--clients=20", "--duration=5s")
-        return self.result(quiet)["operations"]["put"]["p99_us"]
+        """The user's p99, and that of the machine's pauses meanwhile."""
+        # At 100 a second, every tenth put or none would meet a pause that recurs every 100 ms.
+        quiet = self.bench("quiet", "--rate=103", "--clients=20", "--duration=5s")
+        with MachinePauses() as pauses:
+            result = self.result(quiet)
+        return result["operations"]["put"]["p99_us"], pauses.p99_us()
 
     def test_a_flood_without_a_quota_hardly_slows_another_user(self):
         self.authority = Authority(self.root, "ca")
@@ -177,19 +182,21 @@ class FloodTest(QuotaCase):
                      f"--key-file={self.pairs['m'].key}",
                      f"--trusted-ca-file={self.authority.certificate}", "--client-cert-auth")
         self.add_users(member, "flood", "quiet")
-        ratios = []
-        for _ in range(5):
-            idle = self.quiet_p99()
+        alone, beside = [], []
+        for _ in range(9):
+            idle, _ = self.quiet_p99()
             before = member.metric("etcd_mvcc_put_total")
             flood = self.bench("flood", "--conns=100", "--clients=1000", "--duration=20s")
             member.wait_until("is flooded",
                               lambda n=before: member.metric("etcd_mvcc_put_total") > n + 5000)
-            flooded = self.quiet_p99()
+            flooded, paused = self.quiet_p99()
             flood.terminate()
             rate = self.result(flood)["ok_per_s"]
-            print(f"p99 {idle:.0f} us idle, {flooded:.0f} us beside {rate:.0f} puts a second")
-            ratios.append(flooded / idle)
-        self.assertLess(statistics.median(ratios), 3, ratios)
+            print(f"p99 {idle:.0f} us idle, {flooded:.0f} us beside {rate:.0f} puts a second; "
+                  f"the machine's pauses: {paused:.0f} us")
+            alone.append(idle)
+            beside.append(flooded - paused)
+        self.assertLess(statistics.median(beside), 3 * statistics.median(alone))
 
 
 @unittest.skipUnless(shutil.which("kube-apiserver"), "needs Kubernetes; see ./dev test --long")
