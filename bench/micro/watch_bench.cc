@@ -76,11 +76,12 @@ class Setup {
  public:
   template <class RequestOf>
   Setup(int watchers, const RequestOf& request_of)
-      : hub_(WatchOptions{}, WatchSurroundings{.view = [] { return nullptr; },
-                                               .raft_term = [] { return std::uint64_t{3}; },
-                                               .now = [] { return absl::UnixEpoch(); },
-                                               .random = [] { return 0.0; },
-                                               .wake = [] {}}) {
+      : hub_(WatchOptions{},
+             WatchSurroundings{.view = [this] { return std::make_shared<RevisionView>(revision_); },
+                               .raft_term = [] { return std::uint64_t{3}; },
+                               .now = [] { return absl::UnixEpoch(); },
+                               .random = [] { return 0.0; },
+                               .wake = [] {}}) {
     for (int i = 0; i < kStreams; ++i) {
       calls_.push_back(std::make_shared<CountingCall>());
       streams_.push_back(hub_.OpenStream(calls_.back(), false));
