@@ -6,6 +6,7 @@
 #include "absl/strings/str_format.h"
 #include "src/archive/key_chain.h"
 #include "src/archive/retention.h"
+#include "src/archive/succession.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
@@ -50,6 +51,20 @@ absl::Status CheckIsWhole(const archive::ChosenArchive& from,
         absl::StrCat("the archive lacks entries that were uploaded; the last good point is ",
                      archive::Describe(intervals.back().last)));
   }
+  return absl::OkStatus();
+}
+
+absl::Status CheckCas(const archive::Lineage& lineage, const archive::ChosenArchive& from,
+                      bool were_uploaded) {
+  if (!from.catalog.authorities.empty()) {
+    return from.archive.Read(archive::AuthoritiesName(*from.catalog.authorities.rbegin())).status();
+  }
+  const std::string problem =
+      "the archive lacks the CAs despite --include-cas, so clients need new certificates after a "
+      "restore";
+  if (were_uploaded) return absl::DataLossError(problem);
+  // A cluster that was restored without managed TLS keeps the setting, and has no CAs to upload.
+  if (archive::NewestSettings(lineage, from.archive.id()).includes_cas) cli::Warn(problem);
   return absl::OkStatus();
 }
 
@@ -159,12 +174,9 @@ class VerifyCommand {
         cli::ChooseLine(*inventory, progress.archive_id());
     if (!line.ok()) return line.status();
     const archive::ChosenArchive* const from = &line->newest();
-    if (!from->catalog.authorities.empty()) {
-      const auto cas =
-          from->archive.Read(archive::AuthoritiesName(*from->catalog.authorities.rbegin()));
-      if (!cas.ok()) return cas.status();
-    }
-    absl::Status status = VerifyArchive(*from, progress, reads_all_);
+    absl::Status status =
+        CheckCas(inventory->lineage, *from, config.includes_cas() && progress.holds_cas());
+    if (status.ok()) status = VerifyArchive(*from, progress, reads_all_);
     if (status.ok()) status = CheckKeyOpensAncestors(*inventory, from->archive.id());
     if (!status.ok() || !reads_all_) return status;
     for (const archive::Origin& child : inventory->lineage.Ancestry(from->archive.id())) {

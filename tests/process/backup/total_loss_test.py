@@ -63,6 +63,22 @@ class AuthoritiesTest(TotalLossCase):
         self.assertRegex(said, r"renewed from \w+ at revision 3.*\nRestored revision 2 ")
         self.assertIn(b"PRIVATE KEY", (self.root / "default.stele/pki/state").read_bytes())
 
+    def test_verify_notices_deleted_cas(self):
+        archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
+        self.init()
+        self.stele("backup", "enable", *archive, "--interval=1h")
+        self.assertIn("holds the CAs", self.stele("backup", "now"))
+        [folder] = self.root.glob("archive/*/authorities")
+        folder.rename(self.root / "deleted")
+        folder.touch()  # so that the leader cannot upload them again yet
+        self.assertIn("lacks the CAs", self.stele("backup", "verify", code=1))
+        self.assertIn("lacks the CAs", self.stele("backup", "verify", *archive))
+        folder.unlink()
+        for remedy in ["now"], ["enable", *archive, "--include-cas=false"]:
+            self.stele("backup", *remedy)
+            for arguments in [], archive:
+                self.assertNotIn("CAs", self.stele("backup", "verify", *arguments))
+
     def test_withdrawn_consent_stays_withdrawn(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
