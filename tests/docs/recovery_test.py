@@ -46,15 +46,23 @@ class Runbooks:
         self.expect_data_on(1, 2, 3)
 
     def follow(self, title, *labels, steps=range(10)):
-        flags = "FLAGS"
+        """Returns the output of the commands that are not checks."""
+        flags, output = "FLAGS", ""
         for step, prompt, command in printed_commands(title, (self.kind, *labels)):
             hosts = self.hosts[:3] if prompt == "all" else [self.hosts[int(prompt[-1]) - 1]]
             for host in hosts if step in steps else []:
                 if command.startswith(CHECKS):
                     eventually(lambda: host.attempt(command)[0] == 0, lambda: host.attempt(command))
-                elif found := re.search("other members with: (.*)",
-                                        host.run(command.replace("FLAGS", flags))):
+                    continue
+                output += host.run(command.replace("FLAGS", flags))
+                if found := re.search("other members with: (.*)", output):
                     flags = found[1]
+        return output
+
+    def enable_backup(self):
+        for host in self.hosts:
+            host.run("echo test | sha256sum | cut -c-64 >/etc/stele/backup.key")
+        self.first.run("stele backup enable file:///mnt/backup --key-file /etc/stele/backup.key")
 
     def expect_data_on(self, *numbers):
         for number in numbers:
@@ -87,6 +95,19 @@ class Runbooks:
         self.hosts[3].run("systemctl stop stele")
         self.follow("a lost quorum")
         self.expect_data_after_a_reboot(1)
+
+    def test_the_archive_shows_that_a_survivor_is_behind(self):
+        self.enable_backup()
+        self.first.run("systemctl stop stele", "export STELE_ENDPOINTS=10.0.0.2:2379")
+        eventually(lambda: self.first.attempt("stele put missed yes && stele backup now")[0] == 0)
+        for host in self.hosts[1:3]:
+            host.run("systemctl stop stele")
+        self.first.run("systemctl start --no-block stele")
+        last_index = r"grep -oP 'starts: term \d+, log \d+ to \K\d+' /run/stele.log"
+        eventually(lambda: self.first.attempt(last_index)[0] == 0)
+        said = self.follow("a lost quorum", "With a continuous backup", steps=(2,))
+        self.assertGreater(int(re.search(r"Restored revision .*index:(\d+)", said)[1]),
+                           int(self.first.run(last_index)))
 
     def test_a_snapshot(self):
         self.first.run("STELE_ENDPOINTS=10.0.0.1:2379 stele snapshot save backup.snapshot",
@@ -122,9 +143,7 @@ class OtherClusterTest(Runbooks, unittest.TestCase):
         self.follow("a lost member", steps=(1,))
 
     def test_an_archive(self):
-        for host in self.hosts:
-            host.run("echo test | sha256sum | cut -c-64 >/etc/stele/backup.key")
-        self.first.run("stele backup enable file:///mnt/backup --key-file /etc/stele/backup.key")
+        self.enable_backup()
         self.follow(self.restore, "From an archive")
         self.expect_data_after_a_reboot(1, 2, 3)
         self.first.run("stele backup now")
