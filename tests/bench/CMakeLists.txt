@@ -22,6 +22,8 @@ add_test(NAME bench_comparison COMMAND ${python} ${here}/comparison_test.py)
 set(standalone ${python} ${here}/standalone_test.py $<TARGET_FILE:stele-bench> $<TARGET_FILE:steled>)
 stele_add_test(bench_load_generator TIMEOUT 300 COMMAND ${standalone} LoadGenerator)
 stele_add_test(bench_standalone TIMEOUT 300 LONG WEIGHT 2 COMMAND ${standalone} Comparisons)
+stele_add_test(bench_micro TIMEOUT 900 LONG WEIGHT 2
+  COMMAND ${python} ${here}/micro_test.py $<TARGET_FILE_DIR:steled>)
 
 # Every part of the comparison once, a moment each: the daemons, their misfortunes and the report.
 if(NOT STELE_SANITIZE)
