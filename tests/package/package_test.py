@@ -174,6 +174,10 @@ def check_stop_erases_nothing(root):
         root.run("stele", "backup", "now")
         root.stop(UNIT)
         root.run("stele", "snapshot", "restore", url, "--drill", f"--data-dir={restored}")
+        root.run("systemd-run", f"--unit=restored-{number}", "--service-type=notify",
+                 "steled", f"--data-dir={restored}")
+        assert root.run("stele", "get", "kept") == f"kept\n{parent}\n"
+        root.stop(f"restored-{number}")
 
 
 def check_beside_etcd(root, new):
