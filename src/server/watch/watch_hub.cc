@@ -270,11 +270,13 @@ void WatchHub::Handle(CreateAsked& asked) {
                                                                 : Watcher::State::kUnsynced;
   watcher->id_field = EncodeWatchId(watcher->id);
 
-  WriteControl(stream, published_revision_, {.watch_id = watcher->id, .created = true});
   if (watcher->progress_notify && stream->progress_at == absl::InfiniteFuture()) {
     ArmProgress(stream, surroundings_.now());
   }
+  // As in etcd, the metrics count the watcher before its client learns that it was created.
+  const WatchId id = watcher->id;
   table_.AddWatcher(std::move(watcher));
+  WriteControl(stream, published_revision_, {.watch_id = id, .created = true});
 }
 
 void WatchHub::Handle(CancelAsked& asked) {

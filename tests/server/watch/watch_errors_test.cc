@@ -124,6 +124,24 @@ TEST_F(WatchErrorsTest, NothingFollowsACancellation) {
   EXPECT_EQ(hub_->counters().watchers, 0);
 }
 
+// Another thread serves /metrics, and a client can ask it as soon as it has a response.
+TEST_F(WatchErrorsTest, TheWatcherCountChangesBeforeTheResponseIsSent) {
+  struct CountingCall : FakeCall {
+    void Write(std::span<const Bytes> /*parts*/) override { seen.push_back(counters->watchers); }
+
+    const WatchCounters* counters = nullptr;
+    std::vector<std::int64_t> seen;
+  };
+  const auto call = std::make_shared<CountingCall>();
+  call->counters = &hub_->counters();
+  const WatchStreamId stream = Open(call);
+  hub_->Create(stream, Request("a"));
+  hub_->Create(stream, Request("b"));
+  hub_->Cancel(stream, 0);
+  Run();
+  EXPECT_THAT(call->seen, ElementsAre(1, 2, 1));
+}
+
 TEST_F(WatchErrorsTest, AStoreThatCannotBeReadCancelsTheWatchWithItsText) {
   store_.FailReads(absl::DataLossError("etcdserver: corrupt cluster"));
   hub_->Create(stream_, Request("a", "", 2));
