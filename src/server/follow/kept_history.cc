@@ -89,7 +89,7 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
   if (known >= last) return false;
   ClientWriteFinder finder(&view);
   SourceWatch watch(member, known + 1);
-  for (const absl::Duration end = member.Now() + kSourceTimeout;
+  for (const absl::Duration end = member.Now() + kFirstResponseMax;
        member.Now() < end && !*member.is_stopping;) {
     const auto response = watch.Next(absl::Milliseconds(100));
     // Someone else has compacted it, and may have written too.

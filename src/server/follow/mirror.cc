@@ -22,10 +22,8 @@ namespace {
 
 constexpr std::size_t kRevisionsAtOnce = 1000;
 constexpr absl::Duration kWatchWait = absl::Milliseconds(100);
-// A watch that stays silent while the source has more is opened again, at another member. Its
-// first response may take long, because the source reads its history for it.
+// A watch that stays silent while the source has more is opened again, at another member.
 constexpr absl::Duration kWatchSilenceMax = absl::Seconds(3);
-constexpr absl::Duration kFirstResponseMax = absl::Seconds(30);
 
 class Mirror {
  public:

@@ -9,6 +9,9 @@
 
 namespace stele::server {
 
+// A watch's first response may take long, because it has up to 1,000 revisions of the history.
+inline constexpr absl::Duration kFirstResponseMax = absl::Seconds(30);
+
 class SourceWatch {
  public:
   SourceWatch(const FollowMember& member, std::int64_t from);
