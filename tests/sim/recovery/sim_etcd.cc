@@ -104,7 +104,13 @@ class SimEtcd::Link final : public server::Source {
                              : etcd_.Latency();
     etcd_.queue_.After(delay, [this, etcd = &etcd_, scheduler = scheduler_, id, timer,
                                start = etcd_.starts_, call = std::move(call)] {
-      if (!etcd->is_up_ || start != etcd->starts_) return;
+      if (!etcd->is_up_ || start != etcd->starts_) {
+        // GrpcClientConnection's keepalive ends the calls that a dead server has left open.
+        scheduler->After(15 * kSecond, [this, id] {
+          Finish(id, absl::UnavailableError("no response to a keepalive ping"));
+        });
+        return;
+      }
       absl::StatusOr<std::string> response = etcd->Serve(call);
       if (etcd->random_.Chance(etcd->loss_rate_)) response = server::TimeoutError();
       scheduler->After(etcd->Latency(), [this, id, timer, response = std::move(response)] {
