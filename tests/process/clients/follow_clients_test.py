@@ -132,8 +132,9 @@ class FollowClientsTest(FollowTest):
         with Repeater(lambda number: one.query(f"INSERT INTO t VALUES ({number})"), 0.2) as rows, \
                 Repeater(self.create_map, 0.05) as maps:
             began = time.monotonic()
+            # The comparison pauses between pages for up to half of its interval.
             members = self.follow(source, 3, [*DEFAULT_TIMES, "--follow-check-interval=10m",
-                                              f"--stele-cache-bytes={64 << 20}"], seconds=400)
+                                              f"--stele-cache-bytes={64 << 20}"], seconds=300 + 300)
             print(f"copied and compared in {time.monotonic() - began:.0f} s; peak MB "
                   f"{[peak_megabytes(each) for each in members]}", flush=True)
             self.start_api_server(members)
