@@ -31,7 +31,8 @@ services:
     image: localhost/postgres:1
     environment: {POSTGRES_PASSWORD: example}
     volumes: ["data:/var/lib/postgresql/data"]
-    healthcheck: {test: pg_isready -h 127.0.0.1, interval: 10s}
+    # The first start creates the database, which can take minutes on a slow host.
+    healthcheck: {test: pg_isready -h 127.0.0.1, interval: 10s, start_period: 5m}
 
   cache:
     image: localhost/redis:1
