@@ -8,6 +8,7 @@
 #include "src/server/follow/kept_history.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
+#include "src/server/follow/source_watch.h"
 
 namespace stele::server {
 namespace {
@@ -81,6 +82,7 @@ void Fallback::OnRead(absl::Duration asked_at, const storage::ReadView& view) {
     away_revision_ = -1;
   } else if (now - served_at_ > kAwayAfter) {
     in_doubt_since_ = now;
+    gives_up_at_ = now + kDoubtMax;
     away_revision_ = view.current_revision();
   } else if (now >= apart_at_) {
     apart_at_ = absl::InfiniteDuration();
@@ -96,8 +98,11 @@ absl::Status Fallback::Run() {
   if (!since && !(member_.Leads() && WasAway())) return absl::OkStatus();
   absl::Status status = Settle().status();
   lock.lock();
-  if (since && since == in_doubt_since_ && !absl::IsCancelled(status) &&
-      (status.ok() || member_.Now() - *since > kDoubtMax)) {
+  if (!since || since != in_doubt_since_) return status;
+  if (absl::IsCancelled(status)) {
+    // The leader may need this long to come to the same verdict.
+    gives_up_at_ = member_.Now() + kFirstResponseMax + kDoubtMax;
+  } else if (status.ok() || member_.Now() > gives_up_at_) {
     in_doubt_since_.reset();
   }
   return status;
@@ -123,7 +128,7 @@ absl::StatusOr<std::int64_t> Fallback::Settle() const {
   const std::int64_t revision = barrier->revision();
   absl::StatusOr<KeptSigns> signs = revision < plan.promoted_revision()
                                         ? KeptSigns{.has_own_revisions = true}
-                                        : ExamineKeptSource(member_, **view, revision);
+                                        : ExamineKeptSource(member_, **view, revision, IsInDoubt());
   if (!signs.ok()) return signs.status();
   const bool is_in_doubt = IsInDoubt();
   if (is_in_doubt && !signs->has_clients && !plan.ignored_clients() && member_.Leads()) {

@@ -42,6 +42,7 @@ class Fallback {
   mutable std::mutex mutex_;  // guards what follows
   absl::Duration served_at_ = -absl::InfiniteDuration();
   std::optional<absl::Duration> in_doubt_since_;
+  absl::Duration gives_up_at_;                          // from then on, an error ends the doubt
   absl::Duration apart_at_ = absl::InfiniteDuration();  // unless the source answers before
   std::int64_t away_revision_ = -1;
 };

@@ -85,6 +85,7 @@ Follower::Follower(const Surroundings& around)
       has_root_password_(around.has_root_password),
       hand_over_(around.hand_over),
       set_source_lost_(around.set_source_lost),
+      set_in_doubt_(around.set_in_doubt),
       waits_(around.replica.host, around.replica.reader),
       board_(around.replica.host, around.confirmed_ms),
       gate_(around.source, around.replica.reader, around.replica.host, around.is_read_only),
@@ -232,6 +233,7 @@ void Follower::Tick() {
   fallback_.Tick();
   const Reader::View view = member_.View();
   const bool ships = ShipsToSource(view->follow().plan());
+  set_in_doubt_(ships && fallback_.IsInDoubt());
   const std::tuple lag_of(member_.replica.facts->raft_term(), member_.is_leader(), ships);
   if (std::exchange(lag_of_, lag_of) != lag_of) board_.ResetLag();
   if (ships) board_.NoteWritten(view->current_revision());

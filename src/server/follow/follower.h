@@ -39,6 +39,8 @@ class Follower {
     bool has_root_password;  // --initial-root-password-file
     // Told whether changes have stopped arriving from the cluster that takes the writes.
     std::function<void(bool)> set_source_lost;
+    // Told whether requests wait for a look at the kept etcd.
+    std::function<void(bool)> set_in_doubt;
     std::atomic<std::int64_t>* confirmed_ms;  // see FollowStatus
     bool is_read_only;
     bool is_open;  // see AccessGuard
@@ -84,6 +86,7 @@ class Follower {
   const bool has_root_password_;
   const HandOver hand_over_;
   const std::function<void(bool)> set_source_lost_;
+  const std::function<void(bool)> set_in_doubt_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_active_ = false;
   ViewWaits waits_;

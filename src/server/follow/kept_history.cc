@@ -76,7 +76,7 @@ class ClientWriteFinder {
 
 // Reads no more revisions than etcd sends in one response.
 absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::ReadView& view,
-                                     std::int64_t last) {
+                                     std::int64_t last, absl::Duration end) {
   constexpr std::int64_t kRevisionsRead = 1000;
   const std::int64_t known = std::max(
       {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
@@ -89,8 +89,8 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
   if (known >= last) return false;
   ClientWriteFinder finder(&view);
   SourceWatch watch(member, known + 1);
-  for (const absl::Duration end = member.Now() + kFirstResponseMax;
-       member.Now() < end && !*member.is_stopping;) {
+  while (member.Now() < end) {
+    if (*member.is_stopping) return absl::CancelledError();
     const auto response = watch.Next(absl::Milliseconds(100));
     // Someone else has compacted it, and may have written too.
     if (response.status() == storage::CompactedError()) return true;
@@ -104,25 +104,38 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
   return true;  // in doubt, etcd is left to its clients
 }
 
+// After an error, `signs` keeps what was found before it.
+absl::Status ExamineOwnRevisions(const FollowMember& member, const storage::ReadView& view,
+                                 std::int64_t last, absl::Duration end, KeptSigns* signs) {
+  if (last > view.current_revision()) {
+    const absl::StatusOr<Shared> ours = SharesRevision(member, view, view.current_revision());
+    if (!ours.ok()) return ours.status();
+    signs->lacks_nothing = *ours == Shared::kYes;
+  }
+  const absl::StatusOr<bool> has_clients = HasClientWrites(member, view, last, end);
+  if (has_clients.ok()) signs->has_clients = *has_clients;
+  return has_clients.status();
+}
+
 }  // namespace
 
 absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             const storage::ReadView& view,
-                                            std::int64_t source_revision) {
+                                            std::int64_t source_revision, bool must_decide) {
   const absl::StatusOr<Shared> newest = SharesRevision(member, view, source_revision);
   if (!newest.ok()) return newest.status();
   if (*newest != Shared::kNo) {
     return KeptSigns{.lacks_nothing = source_revision == view.current_revision()};
   }
-  const absl::StatusOr<bool> has_clients = HasClientWrites(member, view, source_revision);
-  if (!has_clients.ok()) return has_clients.status();
-  const absl::StatusOr<Shared> ours = source_revision > view.current_revision()
-                                          ? SharesRevision(member, view, view.current_revision())
-                                          : Shared::kNo;
-  if (!ours.ok()) return ours.status();
-  return KeptSigns{.has_own_revisions = true,
-                   .has_clients = *has_clients,
-                   .lacks_nothing = *ours == Shared::kYes};
+  KeptSigns signs{.has_own_revisions = true, .has_clients = true};
+  for (const absl::Duration end = member.Now() + kFirstResponseMax; member.Now() < end;) {
+    absl::Status status = ExamineOwnRevisions(member, view, source_revision, end, &signs);
+    if (status.ok()) break;
+    if (*member.is_stopping) return absl::CancelledError();
+    if (!must_decide) return status;
+    member.replica.host->Sleep(absl::Milliseconds(200));
+  }
+  return signs;
 }
 
 }  // namespace stele::server

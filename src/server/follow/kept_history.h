@@ -9,8 +9,10 @@
 namespace stele::server {
 
 // etcd had `source_revision` before the linearizable read that gave `view`. Blocks.
+// With `must_decide`, errors are retried once etcd has shown revisions of its own, and revisions
+// that stay unreadable count as clients' writes.
 absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             const storage::ReadView& view,
-                                            std::int64_t source_revision);
+                                            std::int64_t source_revision, bool must_decide);
 
 }  // namespace stele::server

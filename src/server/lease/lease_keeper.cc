@@ -63,7 +63,8 @@ bool LeaseKeeper::RunOnce() {
     paused_until_ = now;
   }
   last_pass_ = now;
-  const bool is_stalled = is_leader_ && (options_.is_stalled() || is_following_);
+  const bool is_stalled =
+      is_leader_ && (options_.is_stalled() || is_following_ || are_renewals_held_);
   FollowStall(is_stalled, now);
   inputs_.TakeAll(&batch_);
   const bool worked = !batch_.empty();

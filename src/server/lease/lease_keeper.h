@@ -82,6 +82,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void List(ListDone done) override;
   void AnswerPeer(std::int64_t lease_id, bool renew, Done done, Reads::Witness witness = {});
   void OnHandover(LeaseHandover handover);
+  // Leases do not age while this member holds their renewals. Any thread.
+  void set_renewals_held(bool are_held) { are_renewals_held_ = are_held; }
 
   // In apply order.
   void OnLeaseChanges(std::vector<storage::LeaseChange> changes);
@@ -181,6 +183,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   Counter renewals_;
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_
   bool is_following_ = false;                 // leases then expire in the followed cluster
+  std::atomic<bool> are_renewals_held_ = false;
   bool is_leader_ = false;
   raft::NodeId leader_;
   raft::Term term_;

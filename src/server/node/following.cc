@@ -48,6 +48,7 @@ Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember*
           },
       .has_root_password = !common.options.initial_root_password_file.empty(),
       .set_source_lost = [member](bool is_lost) { member->service().SetSourceLost(is_lost); },
+      .set_in_doubt = [member](bool is) { member->replica().lease_keeper().set_renewals_held(is); },
       .confirmed_ms = member->replica().source_seen_ms(),
       .is_read_only = common.options.follow_read_only,
       .is_open = ServesWithoutCertificate(common.options) && !common.options.follow_admit_anyone};

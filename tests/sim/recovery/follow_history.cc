@@ -21,6 +21,7 @@ class FollowHistory {
  public:
   FollowHistory(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally)
       : random_(*random),
+        interruptions_(seed, "read faults"),
         site_(*site),
         tally_(*tally),
         etcd_(&site->queue(), seed),
@@ -256,6 +257,25 @@ class FollowHistory {
     if (!etcd_.Apply(command).status.ok()) throw Violation("frozen: etcd refuses " + key);
   }
 
+  // The members see that etcd has revisions of its own, but cannot read them for a time.
+  void MaybeInterruptHistoryRead() {
+    if (interruptions_.Chance(0.5)) return;
+    ++tally_["action: interrupt the read of etcd's history"];
+    const auto read_for = [this](Micros time) {
+      for (const Micros end = site_.now() + time; site_.now() < end;) {
+        clients_.ExpectInEveryRead("returned");
+        site_.RunFor(200 * kMillisecond);
+      }
+    };
+    etcd_.set_breaks_watches(true);
+    Await("the cluster does not start", [this] { return IsCalm(); });
+    read_for(2 * kSecond);
+    etcd_.SetUp(interruptions_.Chance(0.5));
+    read_for(interruptions_.Pick({8, 50}) * kSecond);
+    etcd_.SetUp(true);
+    etcd_.set_breaks_watches(false);
+  }
+
   // The cluster dies, maybe with writes that etcd lacks, and its clients return to etcd.
   void ReturnToEtcd() {
     WriteFor(kSecond);
@@ -272,6 +292,7 @@ class FollowHistory {
     for (std::int64_t i = random_.Between(1, 30); i > 0; --i) PutAtEtcd("returned");
     site_.RunFor(random_.Between(0, 12 * kSecond));
     Heal();
+    MaybeInterruptHistoryRead();
     Await("the cluster does not give way", [this] {
       clients_.ExpectInEveryRead("returned");
       return IsCalm() && !server::ShipsToSource(Plan());
@@ -304,6 +325,7 @@ class FollowHistory {
   }
 
   RandomStream& random_;
+  RandomStream interruptions_;
   Site& site_;
   Tally& tally_;
   SimEtcd etcd_;

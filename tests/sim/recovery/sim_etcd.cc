@@ -39,7 +39,7 @@ class SimEtcd::Watcher final : public server::SourceStream {
 
   absl::StatusOr<std::optional<std::string>> Next(absl::Duration patience) override {
     if (unsent_.empty() && etcd_.View()->current_revision() < next_) wakeup_->Wait(patience);
-    if (!etcd_.Reaches(machine_) || start_ != etcd_.starts_) {
+    if (!etcd_.Reaches(machine_) || start_ != etcd_.starts_ || etcd_.breaks_watches_) {
       return absl::UnavailableError("the connection is lost");
     }
     if (unsent_.empty()) {

@@ -42,6 +42,8 @@ class SimEtcd {
   // These machines cannot reach it.
   void Cut(std::set<int> machines);
   void set_loss_rate(double rate) { loss_rate_ = rate; }
+  // Every watch fails, while other calls still work.
+  void set_breaks_watches(bool breaks) { breaks_watches_ = breaks; }
   void SaveBackup();
   void RestoreBackup();
 
@@ -76,6 +78,7 @@ class SimEtcd {
   std::uint64_t index_offset_ = 0;  // a restored etcd begins a new log
   std::int64_t expired_revision_ = 0;
   bool is_up_ = true;
+  bool breaks_watches_ = false;
   std::set<int> cut_;
   double loss_rate_ = 0;
 };
