@@ -258,8 +258,9 @@ TEST_F(SteledStartupTest, AMemberThatIsAloneMayMove) {
 // What the flag allows must also pass between members.
 TEST_F(SteledStartupTest, RequestsAsLargeAsAllowedAreReplicated) {
   // Each copy of the value can take seconds on a busy machine, and heartbeats queue behind it. A
-  // member's request timeout grows with its election timeout.
-  const std::int64_t election_ms = 25'000;
+  // member's request timeout grows with its election timeout. Under the thread sanitizer, each copy
+  // also faults in shadow memory of several times its size.
+  const std::int64_t election_ms = ServerIsSanitized() ? 50'000 : 25'000;
   Cluster cluster(
       {.flags = {"--max-request-bytes=80000000", "--stele-client-memory-bytes=1000000000",
                  "--heartbeat-interval=500", absl::StrCat("--election-timeout=", election_ms)}});
