@@ -80,7 +80,7 @@ class WireClient:
 
     def watch(self, **create):
         """The responses of a watch, as an iterator that can be cancelled."""
-        return self.watch_many([create])
+        return self.watch_many([create], timeout=PATIENCE_S)
 
     def watch_many(self, creates, timeout=PATIENCE_S):
         """The same of several watches on one stream."""
