@@ -4,9 +4,11 @@ stele_library(stele_sim_recovery_world
           recovery_history.cc runbook.cc sim_host.cc site.cc spare_history.cc switchboard.cc wire.cc
           feature_history.cc power_cut_history.cc rotation_model.cc sim_bucket.cc pod_history.cc
           follow_clients.cc follow_history.cc sim_etcd.cc
+          call_clients.cc call_history.cc caller.cc client_methods.cc promises.cc
   LIBS stele_engine_mem stele_node stele_sim_world)
 stele_unity_group(follow_clients.cc follow_history.cc sim_etcd.cc)
 stele_unity_group(pod_history.cc)
+stele_unity_group(call_clients.cc call_history.cc caller.cc client_methods.cc promises.cc)
 add_executable(stele_sim_recovery stele_sim_recovery.cc)
 stele_optimize(1 stele_sim_recovery)
 target_link_libraries(stele_sim_recovery PRIVATE stele_sim_recovery_world CLI11::CLI11)

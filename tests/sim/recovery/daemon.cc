@@ -84,6 +84,7 @@ absl::Status Daemon::Start() {
     source_ = around_.program.open_source(scheduler_, &host_);
     follower_ = server::AttachFollower(common_, member_.get(), source_.get());
   }
+  if (around_.program.open_client_port) client_methods_ = around_.program.open_client_port(this);
   around_.switchboard->Listen(options_.initial_advertise_peer_urls.front(),
                               {around_.machine, scheduler_, member_->peers().methods()});
   absl::Status status = member_->Join(give_up);
@@ -96,8 +97,16 @@ void Daemon::Main() {
   if (is_ready_ && around_.program.background) {
     host_.StartWorker("background", [this] { around_.program.background(this); });
   }
+  const bool serves = is_ready_ && client_methods_ != nullptr;
+  const std::string url = ClientUrlOf(around_.machine);
+  if (serves)
+    around_.switchboard->Listen(url, {around_.machine, scheduler_, client_methods_.get()});
   while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
-  if (lifecycle_.raft_runs()) member_->Stop([this] { is_ready_ = false; }, [] {});
+  const auto close_client_port = [&] {
+    is_ready_ = false;
+    if (serves) around_.switchboard->Close(url);
+  };
+  if (lifecycle_.raft_runs()) member_->Stop(close_client_port, [] {});
   if (lifecycle_.removed()) {
     stop_asked_ = false;  // that was the member's own signal
     if (member_->Return([this] { return stop_asked_; })) End(/*starts_over=*/true);

@@ -26,6 +26,8 @@ struct Program {
   // Takes the place of --follow.
   std::function<std::unique_ptr<server::Source>(const std::shared_ptr<Scheduler>&, server::Host*)>
       open_source = {};
+  // Makes the methods that are served at ClientUrlOf, before the member joins.
+  std::function<std::unique_ptr<server::MethodTable>(Daemon*)> open_client_port = {};
   // Runs on a thread of its own once the member is ready.
   std::function<void(Daemon*)> background = {};
 };
@@ -53,6 +55,7 @@ class Daemon {
 
   // SIGTERM.
   void AskToStop();
+  void Freeze(Micros time) { scheduler_->Freeze(time); }
   // Nothing runs or is sent from now on. `silently`: its connections are not reset.
   void Halt(bool silently);
 
@@ -79,6 +82,7 @@ class Daemon {
   server::Lifecycle lifecycle_{&host_};
   SimPeerNetwork network_;
   std::unique_ptr<server::DataDir> data_dir_;
+  std::unique_ptr<server::MethodTable> client_methods_;
   std::unique_ptr<server::ClusterMember> member_;
   std::unique_ptr<server::Backup> backup_;
   std::unique_ptr<server::Source> source_;

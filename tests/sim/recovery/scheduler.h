@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "tests/sim/event_queue.h"
@@ -34,6 +35,15 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   }
   void Cancel(std::uint64_t number) { tasks_.erase(number); }
 
+  // Like SIGSTOP: the tasks that become due meanwhile run afterwards, in their order.
+  void Freeze(Micros time) {
+    is_frozen_ = true;
+    queue_->After(time, [self = shared_from_this()] {
+      self->is_frozen_ = false;
+      for (const std::uint64_t number : std::exchange(self->overdue_, {})) self->Run(number);
+    });
+  }
+
   void End() { is_alive_ = false; }
   // After End. Tasks may hold parts of the member, so they are destroyed before it.
   void DropTasks() { std::exchange(tasks_, {}); }
@@ -41,6 +51,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
  private:
   void Run(std::uint64_t number) {
     if (!is_alive_) return;
+    if (is_frozen_) return overdue_.push_back(number);
     auto task = tasks_.extract(number);
     if (task.empty()) return;
     const LogScope scope(&log_);
@@ -56,6 +67,8 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   std::map<std::uint64_t, Task> tasks_;
   std::uint64_t last_number_ = 0;
   bool is_alive_ = true;
+  bool is_frozen_ = false;
+  std::vector<std::uint64_t> overdue_;
 };
 
 }  // namespace stele::sim

@@ -37,6 +37,7 @@ class Site {
   StoreImages& images() { return images_; }
   Micros now() const { return queue_.now(); }
   std::uint64_t events() const { return queue_.executed(); }
+  bool prints() const { return prints_; }
   void Trace(std::string_view who, std::string_view line) const;
 
   void RunFor(Micros time);

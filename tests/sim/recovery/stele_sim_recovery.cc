@@ -19,6 +19,7 @@
 #include "src/server/runtime/mutation.h"
 #include "src/storage/mutation.h"
 #include "tests/sim/journal.h"
+#include "tests/sim/recovery/call_history.h"
 #include "tests/sim/recovery/feature_history.h"
 #include "tests/sim/recovery/follow_history.h"
 #include "tests/sim/recovery/pod_history.h"
@@ -104,6 +105,7 @@ int Main(int argc, char** argv) {
   bool spares = false;
   bool features = false;
   bool follows = false;
+  bool calls = false;
   bool pods = false;
   bool power_cuts = false;
   bool early_records = false;
@@ -119,6 +121,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--features", features,
                "Histories with backup, CA rotation, a quota and an upgrade");
   app.add_flag("--follow", follows, "Histories in which the cluster follows and replaces an etcd");
+  app.add_flag("--calls", calls, "Histories of locks, leases and calls that time out");
   app.add_flag("--pods", pods, "Histories of a StatefulSet with lost, copied and restored volumes");
   app.add_flag("--power-cuts", power_cuts, "Histories in which slow members lose power");
   app.add_flag("--early-boot-records", early_records, "The same with release 0.4.0's boot records");
@@ -133,6 +136,7 @@ int Main(int argc, char** argv) {
     RunHistory run = spares ? RunSpareHistory : RunRecoveryHistory;
     if (features) run = RunFeatureHistory;
     if (follows) run = RunFollowHistory;
+    if (calls) run = RunCallHistory;
     if (pods) run = RunPodHistory;
     if (power_cuts) run = RunPowerCutHistory;
     if (early_records) {

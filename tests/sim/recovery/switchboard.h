@@ -17,6 +17,11 @@
 
 namespace stele::sim {
 
+// Partitions do not affect it.
+inline constexpr int kClientMachine = -1;
+
+inline std::string ClientUrlOf(int machine) { return "client port " + std::to_string(machine); }
+
 // One process.
 struct Endpoint {
   int machine = 0;
@@ -46,7 +51,7 @@ class Switchboard {
 
  private:
   bool AreApart(int client, int server) const {
-    return apart_.contains(client) != apart_.contains(server) &&
+    return client != kClientMachine && apart_.contains(client) != apart_.contains(server) &&
            cut_ != (apart_.contains(client) ? Cut::kIncoming : Cut::kOutgoing);
   }
   Micros DrawKeepalive() { return random_.Between(kMillisecond, 10 * kSecond); }

@@ -43,7 +43,10 @@ class Wire::Stream final : public server::ClientStream,
   void Begin(const server::Method* method);
   void Abort() {
     const std::unique_ptr<server::CallHandler> handler = std::move(handler_);
-    if (!std::exchange(has_ended_at_server_, true) && handler != nullptr) handler->OnCancel();
+    const std::function<void()> cancelled = std::exchange(cancelled_, nullptr);
+    if (std::exchange(has_ended_at_server_, true)) return;
+    if (handler != nullptr) handler->OnCancel();
+    if (cancelled) cancelled();
   }
 
  private:
@@ -68,6 +71,7 @@ class Wire::Stream final : public server::ClientStream,
   Events* events_;  // null once the client's end is over
   const server::Method* method_ = nullptr;
   std::unique_ptr<server::CallHandler> handler_;
+  std::function<void()> cancelled_;
   std::string request_;
   bool has_ended_at_server_ = false;
 };
@@ -88,6 +92,9 @@ class Wire::ServerCall final : public server::Call {
   std::size_t queued_bytes() const override { return 0; }
   void NotifyDrained(std::size_t /*threshold*/, std::function<void()> drained) override {
     drained();
+  }
+  void NotifyCancelled(std::function<void()> cancelled) override {
+    stream_->cancelled_ = std::move(cancelled);
   }
 
   void Write(std::span<const Bytes> parts) override {
@@ -159,6 +166,11 @@ std::shared_ptr<server::ClientStream> Wire::Open(const std::string& path,
   });
   if (timeout != absl::InfiniteDuration()) {
     client_.scheduler->After(absl::ToInt64Microseconds(timeout), [stream] { stream->Expire(); });
+    if (client_.machine == kClientMachine) {
+      ToServer([stream, timeout, server = server_.scheduler.get()] {
+        server->After(absl::ToInt64Microseconds(timeout), [stream] { stream->Abort(); });
+      });
+    }
   }
   return stream;
 }

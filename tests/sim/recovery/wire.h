@@ -18,6 +18,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   const Endpoint& client() const { return client_; }
   const Endpoint& server() const { return server_; }
   Micros latency() const { return latency_; }
+  bool is_closed() const { return is_closed_; }
   // Nothing of it is left at the server, and the client no longer uses it.
   bool is_finished() const { return is_closed_ && is_closed_at_server_; }
 
