@@ -105,18 +105,20 @@ class ClusterApi {
     if (const Call::CallerPtr caller = call->caller(); caller != nullptr) {
       *named.mutable_caller() = *caller;
     }
-    members_->Change(std::move(named), [facts = facts_, call, response = std::move(response)](
-                                           absl::StatusOr<Records> members) mutable {
-      if (!members.ok()) return call->Finish(members.status());
-      if constexpr (std::is_same_v<Response, pb::MemberAddResponse>) {
-        // The leader may have made it a spare.
-        for (const stelepb::MemberRecord& member : *members) {
-          if (member.id() != response.member().id() || CountsAsVoter(member)) continue;
-          response.mutable_member()->set_islearner(true);
-        }
-      }
-      ReplyWithMembers(*facts, call.get(), *members, &response);
-    });
+    members_->ChangeFor(call, std::move(named),
+                        [facts = facts_, call,
+                         response = std::move(response)](absl::StatusOr<Records> members) mutable {
+                          if (!members.ok()) return call->Finish(members.status());
+                          if constexpr (std::is_same_v<Response, pb::MemberAddResponse>) {
+                            // The leader may have made it a spare.
+                            for (const stelepb::MemberRecord& member : *members) {
+                              if (member.id() != response.member().id() || CountsAsVoter(member))
+                                continue;
+                              response.mutable_member()->set_islearner(true);
+                            }
+                          }
+                          ReplyWithMembers(*facts, call.get(), *members, &response);
+                        });
   }
 
   const NodeFacts* const facts_;

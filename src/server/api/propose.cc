@@ -27,23 +27,25 @@ void Try(std::shared_ptr<Attempt> attempt) {
   ++attempt->count;
   stelepb::Command* const command = &attempt->command;
   Proposer* const proposer = attempt->proposer;
-  proposer->Propose(command, [attempt = std::move(attempt)](storage::CommandResult result) mutable {
-    // This member may not yet have heard that authentication is on.
-    const bool is_outdated =
-        result.status == storage::AuthOldRevisionError() ||
-        (result.status == storage::UserEmptyError() && attempt->call->caller() == nullptr);
-    const bool again =
-        is_outdated && attempt->count < kAttemptsMax && attempt->guard->Renew(*attempt->call);
-    if (again) return Try(std::move(attempt));
-    attempt->done(std::move(result));
-  });
+  Proposer::Conditions conditions{attempt->call};
+  proposer->ProposeIf(std::move(conditions), command,
+                      [attempt = std::move(attempt)](storage::CommandResult result) mutable {
+                        // This member may not yet have heard that authentication is on.
+                        const bool is_outdated = result.status == storage::AuthOldRevisionError() ||
+                                                 (result.status == storage::UserEmptyError() &&
+                                                  attempt->call->caller() == nullptr);
+                        const bool again = is_outdated && attempt->count < kAttemptsMax &&
+                                           attempt->guard->Renew(*attempt->call);
+                        if (again) return Try(std::move(attempt));
+                        attempt->done(std::move(result));
+                      });
 }
 
 }  // namespace
 
 void Proposer::ProposeFor(const std::shared_ptr<Call>& call, stelepb::Command* command, Done done) {
   if (guard_ == nullptr || (guard_->open() && !call->says_who_calls())) {
-    return Propose(command, std::move(done));
+    return ProposeIf({call}, command, std::move(done));
   }
   auto attempt = std::make_shared<Attempt>();
   attempt->proposer = this;

@@ -141,14 +141,21 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
 
 class Forwarder::Write final : public RoutedRequest {
  public:
-  Write(Forwarder* forwarder, stelepb::Command command, Proposer::Done done)
-      : RoutedRequest(forwarder), command_(std::move(command)), done_(std::move(done)) {}
+  Write(Forwarder* forwarder, Conditions conditions, stelepb::Command command, Proposer::Done done)
+      : RoutedRequest(forwarder),
+        conditions_(std::move(conditions)),
+        command_(std::move(command)),
+        done_(std::move(done)) {}
 
   void ProposeHere() {
     stelepb::Command command = command_;
-    around_.proposer->Propose(&command, [self = Shared(this)](storage::CommandResult result) {
-      result.status == storage::NotServingError() ? self->Retry() : self->done_(std::move(result));
-    });
+    // What the source has applied must be applied here too, whether or not the client waits.
+    around_.proposer->ProposeIf(is_at_source_ ? Conditions() : Conditions(conditions_), &command,
+                                [self = Shared(this)](storage::CommandResult result) {
+                                  result.status == storage::NotServingError()
+                                      ? self->Retry()
+                                      : self->done_(std::move(result));
+                                });
   }
 
  private:
@@ -180,6 +187,7 @@ class Forwarder::Write final : public RoutedRequest {
 
   void RunAtSource(const View& view) override {
     if (is_at_source_) return CopyRest();
+    if (conditions_.call != nullptr && conditions_.call->IsOver()) return Fail(CallOverError());
     const absl::Status refused = storage::CheckCommand(
         view->auth(), command_,
         [&](std::int64_t lease, std::string_view from) { return view->LeaseKeyPage(lease, from); });
@@ -221,6 +229,7 @@ class Forwarder::Write final : public RoutedRequest {
     });
   }
 
+  const Conditions conditions_;
   const stelepb::Command command_;
   Proposer::Done done_;
   bool is_at_source_ = false;  // it has been applied there
@@ -311,11 +320,12 @@ stelepb::FollowCommand::Forwarded Forwarder::TakeForwarded() {
   return std::exchange(forwarded_, {});
 }
 
-void Forwarder::Propose(stelepb::Command* command, Proposer::Done done) {
+void Forwarder::ProposeIf(Conditions&& conditions, stelepb::Command* command, Proposer::Done done) {
   if (is_plain_ || !(storage::ChangesData(*command) || storage::ChangesUsers(*command))) {
-    return around_.proposer->Propose(command, std::move(done));
+    return around_.proposer->ProposeIf(std::move(conditions), command, std::move(done));
   }
-  const auto write = std::make_shared<Write>(this, *command, std::move(done));
+  const auto write =
+      std::make_shared<Write>(this, std::move(conditions), *command, std::move(done));
   // Apply refuses it if the phase has changed.
   const bool stays_here =
       ServesHere(*Serializable()) && !command->has_auth() && !command->has_compact();

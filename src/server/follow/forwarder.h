@@ -42,7 +42,10 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   // What was done through this member since the last call.
   stelepb::FollowCommand::Forwarded TakeForwarded();
 
-  void Propose(stelepb::Command* command, Proposer::Done done) override;
+  void Propose(stelepb::Command* command, Proposer::Done done) override {
+    ProposeIf({}, command, std::move(done));
+  }
+  void ProposeIf(Conditions&& conditions, stelepb::Command* command, Proposer::Done done) override;
   bool needs_passwords() const override { return !is_plain_; }
 
   void Linearizable(Reader::Done done) override;

@@ -22,6 +22,7 @@ struct Membership::Request {
   stelepb::Command change;
   Done done;
   absl::Duration deadline;
+  std::shared_ptr<Call> call;  // may be null
   bool from_peer = false;
   bool by_itself = false;
   bool handed_over = false;  // leadership, or tried to
@@ -33,6 +34,7 @@ struct Membership::Request {
   Request(const Request&) = delete;
   Request& operator=(const Request&) = delete;
 
+  bool IsAbandoned() const { return call != nullptr && call->IsOver(); }
   void Answer(absl::StatusOr<std::vector<stelepb::MemberRecord>> members) {
     if (done != nullptr) std::exchange(done, nullptr)(std::move(members));
   }
@@ -55,7 +57,13 @@ Membership::Membership(TaskLoop* loop, const Options& options, Surroundings surr
 Membership::~Membership() = default;
 
 void Membership::Change(stelepb::Command change, Done done) {
-  Start(std::make_shared<Request>(std::move(change), std::move(done)));
+  ChangeFor(nullptr, std::move(change), std::move(done));
+}
+
+void Membership::ChangeFor(const std::shared_ptr<Call>& call, stelepb::Command change, Done done) {
+  auto request = std::make_shared<Request>(std::move(change), std::move(done));
+  request->call = call;
+  Start(std::move(request));
 }
 
 void Membership::AnswerPeer(stelepb::Command change, Done done) {
@@ -83,6 +91,7 @@ void Membership::Start(RequestPtr request) {
 
 void Membership::Step(const RequestPtr& request) {
   if (around_.clock->Now() >= request->deadline) return request->Answer(TimeoutError());
+  if (request->IsAbandoned()) return request->Answer(CallOverError());
   const raft::NodeId leader{around_.facts->leader};
   if (leader == options_.self && around_.facts->is_leader) return Lead(request);
   if (request->from_peer || request->by_itself) return request->Answer(NotLeaderError());
@@ -143,7 +152,7 @@ void Membership::Lead(const RequestPtr& request) {
   leading_ = true;
   around_.reader->Linearizable([this, request](absl::StatusOr<Reader::View> view) {
     loop_->Post([this, request, view = std::move(view)] {
-      if (view.ok()) return Propose(request, *view);
+      if (view.ok() && !request->IsAbandoned()) return Propose(request, *view);
       LeaveLead();
       Again(request);
     });
@@ -157,7 +166,7 @@ void Membership::Propose(const RequestPtr& request, const Reader::View& view) {
         [this, request, verdict, status = result.status] { Conclude(request, status, *verdict); });
   };
   if (request->change.has_member_update()) {
-    return around_.proposals->Propose(&request->change, conclude);
+    return around_.proposals->ProposeIf({request->call}, &request->change, conclude);
   }
   const ClusterSettings settings = ClusterSettings::Read(*view);
   if (!request->by_itself) {

@@ -57,6 +57,7 @@ class Membership final : public MemberChanger {
 
   // MemberChanger
   void Change(stelepb::Command change, Done done) override;
+  void ChangeFor(const std::shared_ptr<Call>& call, stelepb::Command change, Done done) override;
   void MoveLeader(std::uint64_t target, absl::AnyInvocable<void(absl::Status)> done) override;
 
   // For another member: refused with "not leader" where this one does not lead.

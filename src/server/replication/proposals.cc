@@ -8,6 +8,7 @@
 #include "src/server/replication/command_terms.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/proposal_type.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {
@@ -37,14 +38,20 @@ void Proposals::FollowApplyRules(const storage::ReadView& view, std::uint64_t se
 }
 
 void Proposals::Propose(stelepb::Command* command, Done done) {
-  Register(command, std::move(done), &submit_);
+  Register(command, std::move(done), &submit_, {});
+}
+
+void Proposals::ProposeIf(Conditions&& conditions, stelepb::Command* command, Done done) {
+  if (Planted(Mutation::kProposesForEndedCall)) conditions.call = nullptr;
+  Register(command, std::move(done), &submit_, std::move(conditions));
 }
 
 void Proposals::Propose(stelepb::Command* command, Done done, Submit submit) {
-  Register(command, std::move(done), &submit);
+  Register(command, std::move(done), &submit, {});
 }
 
-void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
+void Proposals::Register(stelepb::Command* command, Done done, Submit* submit,
+                         Conditions&& conditions) {
   std::uint64_t request_id = 0;
   absl::Status refusal;
   {
@@ -85,8 +92,8 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit) {
   {
     const std::lock_guard lock(mutex_);
     const absl::Duration now = clock_->Now();
-    waiters_.emplace(request_id, Waiter{std::move(done), now, command->operation_case(), size,
-                                        ProposalTypeOf(*command)});
+    waiters_.emplace(request_id, Waiter{std::move(done), std::move(conditions), now,
+                                        command->operation_case(), size, ProposalTypeOf(*command)});
     waiting_bytes_ += size;
     by_deadline_.emplace_back(request_id, now + options_.request_timeout);
   }
@@ -160,12 +167,17 @@ bool Proposals::IsAwaited(std::uint64_t request_id) const {
   return waiters_.contains(request_id);
 }
 
-bool Proposals::Take(std::uint64_t request_id, absl::Duration now) {
-  const std::lock_guard lock(mutex_);
-  const auto waiter = waiters_.find(request_id);
-  if (waiter == waiters_.end()) return false;
-  waiter->second.queued_for = now - waiter->second.proposed_at;
-  return true;
+bool Proposals::Take(std::uint64_t request_id, absl::Duration now, const raft::RaftLog& log) {
+  {
+    const std::lock_guard lock(mutex_);
+    const auto waiter = waiters_.find(request_id);
+    if (waiter == waiters_.end()) return false;
+    waiter->second.queued_for = now - waiter->second.proposed_at;
+    const auto& [call, on_log] = waiter->second.conditions;
+    if ((call == nullptr || !call->IsOver()) && (!on_log || on_log(log))) return true;
+  }
+  Refuse(request_id, CallOverError());
+  return false;
 }
 
 void Proposals::OnLeaderLost() {

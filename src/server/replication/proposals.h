@@ -61,6 +61,7 @@ class Proposals final : public Proposer {
   void FollowApplyRules(const storage::ReadView& view, std::uint64_t self);
 
   void Propose(stelepb::Command* command, Done done) override;
+  void ProposeIf(Conditions&& conditions, stelepb::Command* command, Done done) override;
   // The same for a command that takes another way to the log.
   void Propose(stelepb::Command* command, Done done, Submit submit);
 
@@ -70,8 +71,8 @@ class Proposals final : public Proposer {
   void Refuse(std::uint64_t request_id, const absl::Status& status);
   // Somebody still waits for its result.
   bool IsAwaited(std::uint64_t request_id) const;
-  // The same, and notes that it is offered to Raft at `now`.
-  bool Take(std::uint64_t request_id, absl::Duration now);
+  // The same, and notes that it is offered to Raft at `now`. Refuses it if a condition fails.
+  bool Take(std::uint64_t request_id, absl::Duration now, const raft::RaftLog& log);
   // A leader was lost: timeouts of what was proposed before say so.
   void OnLeaderLost();
   void ExpireOverdue();
@@ -87,6 +88,7 @@ class Proposals final : public Proposer {
  private:
   struct Waiter {
     Done done;
+    Conditions conditions;
     absl::Duration proposed_at;
     int operation = 0;  // of the command
     std::size_t bytes = 0;
@@ -98,7 +100,7 @@ class Proposals final : public Proposer {
 
   SlowRequest Describe(const Waiter& waiter, raft::Index index, const BatchTimes& times) const;
   Done Forget(Waiters::iterator waiter, bool is_applied, absl::Duration now);
-  void Register(stelepb::Command* command, Done done, Submit* submit);
+  void Register(stelepb::Command* command, Done done, Submit* submit, Conditions&& conditions);
 
   const Options options_;
   const Clock* const clock_;

@@ -213,7 +213,7 @@ raft::ProposeResult RaftLoop::Propose(const ProposalInput& proposal) {
 // Whose client was told that it timed out is not proposed: it would happen over what was written
 // since, as when this member's disk has hung.
 void RaftLoop::Handle(ProposalInput input) {
-  if (!proposals_->Take(input.request_id, looked_at_)) return;
+  if (!proposals_->Take(input.request_id, looked_at_, node_->log())) return;
   if (IsFull()) return proposals_->Refuse(input.request_id, NoSpaceError());
   if (HasBacklog()) return parked_.push_back(std::move(input));
   switch (Propose(input)) {
@@ -398,7 +398,7 @@ void RaftLoop::RetryParked() {
   if (node_->leader() == raft::kNoNode && !IsFull()) return;
   for (; !parked_.empty(); parked_.pop_front()) {
     const ProposalInput& proposal = parked_.front();
-    if (!proposals_->Take(proposal.request_id, looked_at_)) continue;
+    if (!proposals_->Take(proposal.request_id, looked_at_, node_->log())) continue;
     if (IsFull()) {
       proposals_->Refuse(proposal.request_id, NoSpaceError());
       continue;

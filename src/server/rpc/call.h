@@ -21,6 +21,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/base/monotonic_time.h"
 
 namespace stelepb {
 class Caller;
@@ -34,6 +35,11 @@ inline constexpr std::size_t kMessageBytesMax = std::numeric_limits<std::int32_t
 inline absl::Status MessageTooLargeError() {
   return absl::ResourceExhaustedError(
       "grpc: trying to send message larger than max (2147483647 bytes)");
+}
+
+// Ends a call that IsOver with the words that the transport would use.
+inline absl::Status CallOverError() {
+  return absl::DeadlineExceededError("context deadline exceeded");
 }
 
 class Call {
@@ -58,6 +64,10 @@ class Call {
   bool says_who_calls() const { return credentials() || !certificate_name().empty(); }
   // The client went away, the deadline passed, or Finish was called.
   virtual bool ended() const = 0;
+  // Also true before the transport has noticed the deadline, as after a pause of the process.
+  bool IsOver() const {
+    return ended() || (deadline() != absl::InfiniteFuture() && MonotonicNow() >= deadline());
+  }
 
   // Queues one serialised response message. Messages leave in the order of the calls to Write. The
   // bytes are shared, so one encoded event can go to many calls without a copy: a message is the

@@ -43,11 +43,23 @@ class Proposer {
   // command failed. Fills command->request_id.
   virtual void Propose(stelepb::Command* command, Done done) = 0;
 
+  // Checked each time the command is offered to Raft, which may be long after it was made. If one
+  // fails, the command is in no log and its result is CallOverError. Both may be null.
+  struct Conditions {
+    std::shared_ptr<const Call> call = nullptr;                  // is not over
+    std::function<bool(const raft::RaftLog&)> on_log = nullptr;  // runs on Raft's thread
+  };
+  // The default is for proposers that never hold a command back.
+  virtual void ProposeIf(Conditions&& /*conditions*/, stelepb::Command* command, Done done) {
+    Propose(command, std::move(done));
+  }
+
   // Whether commands may go to another cluster, which needs Command.password.
   virtual bool needs_passwords() const { return false; }
 
   // The same for a command that a client asked for: it carries the caller's name, and is proposed
-  // again if it was refused only because users or roles had just changed.
+  // again if it was refused only because users or roles had just changed. It is not proposed
+  // once the call is over.
   void ProposeFor(const std::shared_ptr<Call>& call, stelepb::Command* command, Done done);
   // Knows the callers. REQUIRES: before the first call; outlives this.
   void set_guard(CallGuard* guard) { guard_ = guard; }
@@ -105,6 +117,11 @@ class MemberChanger {
   // `change` is one of the member_* commands, complete but for the request id. Answers with the
   // members after it, by id; or with the wire's error. A timeout leaves the outcome open.
   virtual void Change(stelepb::Command change, Done done) = 0;
+  // The same, but it is not attempted once the call is over.
+  virtual void ChangeFor(const std::shared_ptr<Call>& /*call*/, stelepb::Command change,
+                         Done done) {
+    Change(std::move(change), std::move(done));
+  }
   // Only on the leader; answers when `target` leads or did not manage to.
   virtual void MoveLeader(std::uint64_t target, absl::AnyInvocable<void(absl::Status)> done) = 0;
 };

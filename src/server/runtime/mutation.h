@@ -22,6 +22,14 @@ enum class Mutation : std::uint8_t {
   kRenewWithoutRound,        // a leader promises before it knows that it still leads
   kExpiringRenewed,          // a renewal is answered although the revoke is on its way
   kRenewalNotKept,           // ... or answered and forgotten
+  kExpiryById,               // an expiry ends a later grant of the same ID
+  kCheckpointById,           // after a restart, a checkpoint shortens such a grant
+  // Calls.
+  kProposesForEndedCall,  // a parked or lost proposal outlives its call
+  kCleanUpByKey,          // a cancelled Lock deletes a key that another call was granted
+  kUnlockByKey,           // a late Unlock deletes a later lock of the same lease
+  // Admission.
+  kForgetsCommits,  // only a leader can tell that a disk is an older image
   // Recovery. With both, members do not compare their histories.
   kRepairErases,    // a repair removes the data that it replaced, unchecked
   kSnapshotErases,  // a snapshot does
