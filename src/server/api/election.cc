@@ -39,7 +39,8 @@ void Campaign(const QueuePorts& ports, CallPtr call, std::unique_ptr<pb::Campaig
   QueueEntry::Wish wish{.name = request->name(),
                         .value = request->value(),
                         .lease = request->lease(),
-                        .renew_value = true};
+                        .renew_value = true,
+                        .if_key_is_lost = NotElectedError()};
   QueueEntry::Join(ports, std::move(call), std::move(wish), AnswerElected);
 }
 

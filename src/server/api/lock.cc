@@ -2,11 +2,13 @@
 
 #include <memory>
 #include <utility>
+#include <variant>
 
 #include "proto/lock.pb.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/headers.h"
 #include "src/server/rpc/queue_keys.h"
+#include "src/server/runtime/mutation.h"
 
 namespace stele::server {
 namespace {
@@ -14,40 +16,33 @@ namespace {
 namespace pb = v3lockpb;
 using CallPtr = std::shared_ptr<Call>;
 
-void Grant(const QueueEntry& entry, std::int64_t revision) {
+void Grant(const QueueEntry& entry) {
   pb::LockResponse response;
-  FillHeader(*entry.ports().client.facts, revision, response.mutable_header());
+  FillHeader(*entry.ports().client.facts, entry.head_revision(), response.mutable_header());
   response.set_key(entry.key());
   entry.call().Reply(response.SerializeAsString());
 }
 
-// Whoever waited may have lost the lease meanwhile, and the key with it.
-void GrantIfStillThere(const std::shared_ptr<QueueEntry>& entry) {
-  entry->ports().client.reader->Linearizable([entry](absl::StatusOr<Reader::View> view) {
-    if (!view.ok()) return entry->Leave(view.status());
-    etcdserverpb::RangeRequest request;
-    request.set_key(entry->key());
-    etcdserverpb::RangeResponse found;
-    absl::Status read = (*view)->Range(request, &found);
-    if (!read.ok()) return entry->Leave(read);
-    // Another call of the same lease may have removed the key and made it anew, behind others.
-    if (found.kvs().empty() || found.kvs(0).create_revision() != entry->create_revision()) {
-      return entry->Leave(absl::UnknownError("mutex: session is expired"));
+// The key's name is the same for every lock of one lease, and the entry may commit after the client
+// has given up, unlocked elsewhere and locked again. So it deletes only a key that existed while
+// the call was open.
+void Unlock(Proposer* proposer, const NodeFacts* facts, const CallPtr& call, const std::string& key,
+            stelepb::Command command) {
+  if (Planted(Mutation::kUnlockByKey)) command = DeleteKey(key);
+  const bool compares = command.has_txn();
+  proposer->ProposeFor(call, &command, [=](const storage::CommandResult& result) {
+    // A user who may write the key but not read it can unlock too, and cannot lock.
+    if (compares && absl::IsPermissionDenied(result.status)) {
+      return Unlock(proposer, facts, call, key, DeleteKey(key));
     }
-    Grant(*entry, found.header().revision());
+    if (!result.status.ok()) return call->Finish(result.status);
+    if (compares && !std::get<etcdserverpb::TxnResponse>(result.response).succeeded()) {
+      return Unlock(proposer, facts, call, key, DeleteIfCreatedBy(key, result.revision));
+    }
+    pb::UnlockResponse response;
+    FillHeader(*facts, result.revision, response.mutable_header());
+    call->Reply(response.SerializeAsString());
   });
-}
-
-void Unlock(const ClientPorts& ports, const CallPtr& call, const pb::UnlockRequest& request) {
-  if (request.key().empty()) return call->Finish(EmptyKeyError());
-  stelepb::Command command = DeleteKey(request.key());
-  ports.proposer->ProposeFor(call, &command,
-                             [facts = ports.facts, call](const storage::CommandResult& result) {
-                               if (!result.status.ok()) return call->Finish(result.status);
-                               pb::UnlockResponse response;
-                               FillHeader(*facts, result.revision, response.mutable_header());
-                               call->Reply(response.SerializeAsString());
-                             });
 }
 
 }  // namespace
@@ -56,15 +51,19 @@ void AddLockMethods(const QueuePorts& ports, MethodRows* rows) {
   rows->AddUnary<pb::LockRequest>(
       "/v3lockpb.Lock/Lock", ports.client.facts,
       [ports](CallPtr call, std::unique_ptr<pb::LockRequest> request) {
-        QueueEntry::Wish wish{.name = request->name(), .value = "", .lease = request->lease()};
-        QueueEntry::Join(ports, std::move(call), std::move(wish), [](QueueEntry& entry) {
-          entry.waited() ? GrantIfStillThere(entry.shared()) : Grant(entry, entry.revision());
-        });
+        QueueEntry::Wish wish{.name = request->name(),
+                              .value = "",
+                              .lease = request->lease(),
+                              .if_key_is_lost = absl::UnknownError("mutex: session is expired")};
+        QueueEntry::Join(ports, std::move(call), std::move(wish), Grant);
       });
   rows->AddUnary<pb::UnlockRequest>(
       "/v3lockpb.Lock/Unlock", ports.client.facts,
       [ports = ports.client](const CallPtr& call, std::unique_ptr<pb::UnlockRequest> request) {
-        Unlock(ports, call, *request);
+        const std::string& key = request->key();
+        if (key.empty()) return call->Finish(EmptyKeyError());
+        Unlock(ports.proposer, ports.facts, call, key,
+               DeleteIfCreatedBy(key, ports.reader->Serializable()->current_revision()));
       });
 }
 

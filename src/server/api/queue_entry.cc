@@ -7,6 +7,7 @@
 #include "src/raft/check.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/queue_keys.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {
@@ -16,7 +17,12 @@ namespace pb = etcdserverpb;
 
 constexpr std::int64_t kSessionTtlSeconds = 60;
 
-absl::Status SupersededError() { return absl::UnknownError("election: not leader"); }
+// Of the response to Enqueue or Rewrite.
+bool IsHead(const pb::TxnResponse& response, std::int64_t create_revision) {
+  STELE_CHECK(response.responses_size() == 2);
+  const auto& head = response.responses(1).response_range();
+  return head.kvs().empty() || head.kvs(0).create_revision() == create_revision;
+}
 
 }  // namespace
 
@@ -74,37 +80,41 @@ void QueueEntry::OnEntered(const storage::CommandResult& result) {
   STELE_CHECK(response.responses_size() == 2);
   revision_ = result.revision;
   create_revision_ = revision_;
-  bool renew_value = false;
-  if (!response.succeeded()) {
-    const auto& found = response.responses(0).response_range();
-    STELE_CHECK(found.kvs_size() == 1);
-    create_revision_ = found.kvs(0).create_revision();
-    renew_value = wish_.renew_value && found.kvs(0).value() != wish_.value;
+  if (response.succeeded()) return OnWritten(result, /*is_new=*/true);
+  const auto& found = response.responses(0).response_range();
+  STELE_CHECK(found.kvs_size() == 1);
+  const mvccpb::KeyValue& kv = found.kvs(0);
+  create_revision_ = kv.create_revision();
+  const bool renews_value = wish_.renew_value && kv.value() != wish_.value;
+  if (!renews_value && IsHead(response, create_revision_) &&
+      ports_.granted->Contains(key_, kv.mod_revision())) {
+    return Grant(kv.mod_revision(), revision_);
   }
-  const auto& head = response.responses(1).response_range();
-  is_head_ = head.kvs().empty() || head.kvs(0).create_revision() == create_revision_;
-  bool cancelled = false;
-  {
-    const std::lock_guard lock(mutex_);
-    owns_key_ = response.succeeded() || !is_head_;
-    cancelled = cancelled_;
-  }
-  if (cancelled) return RemoveKey();
-  renew_value ? RenewValue() : Wait();
+  TakeOver(renews_value);
 }
 
-void QueueEntry::RenewValue() {
-  stelepb::Command command = PutIfStill(key_, create_revision_, wish_.value, lease_);
+// A new version makes the clean-ups of all earlier calls fail.
+void QueueEntry::TakeOver(bool renews_value) {
+  stelepb::Command command =
+      Rewrite(prefix_, key_, create_revision_, renews_value ? &wish_.value : nullptr, lease_);
   ports_.client.proposer->ProposeFor(
       call_, &command, [self = shared()](const storage::CommandResult& result) {
         if (!result.status.ok()) return self->Leave(result.status);
-        const auto& response = std::get<pb::TxnResponse>(result.response);
-        response.succeeded() ? self->Wait() : self->Leave(SupersededError());
+        if (std::get<pb::TxnResponse>(result.response).succeeded()) {
+          return self->OnWritten(result, /*is_new=*/false);
+        }
+        self->waited_ ? self->Leave(self->wish_.if_key_is_lost) : self->Enter(self->lease_);
       });
 }
 
+void QueueEntry::OnWritten(const storage::CommandResult& result, bool is_new) {
+  const bool is_head = IsHead(std::get<pb::TxnResponse>(result.response), create_revision_);
+  // An older key at the head may have been granted to another call.
+  own_version_ = is_new || !is_head ? result.revision : 0;
+  is_head ? Grant(result.revision, result.revision) : Wait();
+}
+
 void QueueEntry::Wait() {
-  if (is_head_) return OnWaited(absl::OkStatus());
   waited_ = true;
   call_->StepAside();
   std::shared_ptr<QueueWait> wait =
@@ -120,43 +130,51 @@ void QueueEntry::Wait() {
 }
 
 void QueueEntry::OnWaited(const absl::Status& status) {
-  bool cancelled = false;
+  if (!status.ok()) return Leave(status);
+  ports_.client.reader->Linearizable(
+      [self = shared()](const absl::StatusOr<Reader::View>& view) { self->OnFront(view); });
+}
+
+// No older key is left. The lease may have ended meanwhile, and another call of the same lease may
+// have taken the key over, or removed it and created it again behind others.
+void QueueEntry::OnFront(const absl::StatusOr<Reader::View>& view) {
+  if (!view.ok()) return Leave(view.status());
+  pb::RangeRequest request;
+  request.set_key(key_);
+  pb::RangeResponse found;
+  if (absl::Status read = (*view)->Range(request, &found); !read.ok()) return Leave(read);
+  if (found.kvs().empty() || found.kvs(0).create_revision() != create_revision_) {
+    return Leave(wish_.if_key_is_lost);
+  }
+  if (found.kvs(0).mod_revision() != own_version_) return TakeOver(/*renews_value=*/false);
+  Grant(own_version_, found.header().revision());
+}
+
+void QueueEntry::Grant(std::int64_t mod_revision, std::int64_t head_revision) {
+  if (call_->IsOver()) return Leave(CallOverError());
+  head_revision_ = head_revision;
+  ports_.granted->Add(key_, mod_revision);
+  at_head_(*this);
+}
+
+// Every other step ends by itself, and then finds the call over.
+void QueueEntry::OnCancelled() {
+  std::shared_ptr<QueueWait> wait;
   {
     const std::lock_guard lock(mutex_);
-    wait_.reset();
-    cancelled = cancelled_;
+    cancelled_ = true;
+    wait = wait_.lock();
   }
-  if (cancelled) return RemoveKey();
-  if (!status.ok()) return Leave(status);
-  at_head_(*this);
+  if (wait != nullptr) wait->Cancel();
 }
 
 void QueueEntry::Leave(const absl::Status& status) {
   call_->Finish(ErrorAfterEffect(status));
-  RemoveKey();
-}
-
-void QueueEntry::OnCancelled() {
-  std::shared_ptr<QueueWait> wait;
-  bool is_entered = false;
-  {
-    const std::lock_guard lock(mutex_);
-    cancelled_ = true;
-    wait = wait_;
-    is_entered = owns_key_;
-  }
-  // Otherwise the step under way will see it.
-  if (wait != nullptr) return wait->Cancel();
-  if (is_entered) RemoveKey();
-}
-
-void QueueEntry::RemoveKey() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!std::exchange(owns_key_, false)) return;
-  }
-  stelepb::Command command = DeleteIfStill(key_, create_revision_);
-  // It is this call that made the key, whatever its caller may do by now.
+  if (own_version_ == 0) return;
+  stelepb::Command command = Planted(Mutation::kCleanUpByKey)
+                                 ? DeleteIfStill(key_, create_revision_)
+                                 : DeleteIfUnchanged(key_, own_version_);
+  // It is this call that wrote the key, whatever its caller may do by now.
   command.mutable_caller()->set_server(true);
   ports_.client.proposer->Propose(&command, [](const storage::CommandResult&) {});
 }

@@ -90,6 +90,31 @@ stelepb::Command DeleteIfStill(const std::string& key, std::int64_t create_revis
   return command;
 }
 
+stelepb::Command Rewrite(const std::string& prefix, const std::string& key,
+                         std::int64_t create_revision, const std::string* value,
+                         std::int64_t lease) {
+  stelepb::Command command =
+      PutIfStill(key, create_revision, value != nullptr ? *value : "", lease);
+  pb::TxnRequest* txn = command.mutable_txn();
+  txn->mutable_success(0)->mutable_request_put()->set_ignore_value(value == nullptr);
+  *txn->add_success()->mutable_request_range() = HeadOfQueue(prefix);
+  return command;
+}
+
+stelepb::Command DeleteIfUnchanged(const std::string& key, std::int64_t mod_revision) {
+  stelepb::Command command = DeleteIfStill(key, 0);
+  pb::Compare* compare = command.mutable_txn()->mutable_compare(0);
+  compare->set_target(pb::Compare::MOD);
+  compare->set_mod_revision(mod_revision);
+  return command;
+}
+
+stelepb::Command DeleteIfCreatedBy(const std::string& key, std::int64_t revision) {
+  stelepb::Command command = DeleteIfStill(key, revision + 1);
+  command.mutable_txn()->mutable_compare(0)->set_result(pb::Compare::LESS);
+  return command;
+}
+
 stelepb::Command DeleteKey(const std::string& key) {
   stelepb::Command command;
   command.mutable_delete_range()->set_key(key);

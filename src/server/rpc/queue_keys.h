@@ -31,6 +31,13 @@ stelepb::Command Enqueue(const std::string& prefix, const std::string& key,
 stelepb::Command PutIfStill(const std::string& key, std::int64_t create_revision,
                             const std::string& value, std::int64_t lease);
 stelepb::Command DeleteIfStill(const std::string& key, std::int64_t create_revision);
+// PutIfStill, which also reads the head. Without a value, the key keeps its own.
+stelepb::Command Rewrite(const std::string& prefix, const std::string& key,
+                         std::int64_t create_revision, const std::string* value,
+                         std::int64_t lease);
+stelepb::Command DeleteIfUnchanged(const std::string& key, std::int64_t mod_revision);
+// Fails if the key was created after `revision`.
+stelepb::Command DeleteIfCreatedBy(const std::string& key, std::int64_t revision);
 stelepb::Command DeleteKey(const std::string& key);
 
 }  // namespace stele::server
