@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/follow/follow_rules.h"
@@ -66,12 +67,14 @@ bool LeaseKeeper::RunOnce() {
   const bool is_stalled =
       is_leader_ && (options_.is_stalled() || is_following_ || are_renewals_held_);
   FollowStall(is_stalled, now);
+  const raft::Index posted{posted_index_.load(std::memory_order_acquire)};
   inputs_.TakeAll(&batch_);
   const bool worked = !batch_.empty();
   for (Input& input : batch_) {
     std::visit([this](auto& each) { Handle(std::move(each)); }, input);
   }
   batch_.clear();
+  known_index_ = std::max(known_index_, posted);
   if (!waiting_.empty() && now >= retry_at_) RetryWaiting(now);
   if (is_leader_ && !is_stalled && !is_following_ && now >= expire_at_) ProposeExpired(now);
   if (checkpoints_ != nullptr) checkpoints_->Poll();
@@ -206,14 +209,35 @@ void LeaseKeeper::BeginCheckpoints() {
     inputs_.Post(Input(Task{std::move(run)}));
   };
   const auto inherit = [this](const LeaseCheckpoint& checkpoint) {
-    if (is_following_ || !DirectlyFollows(checkpoint.term)) return;
-    expire_at_ = clock_->Now();
-    ResumeLeases(checkpoint, expire_at_ + options_.election_timeout, &deadlines_);
+    if (!is_following_ && DirectlyFollows(checkpoint.term)) Inherit(checkpoint);
   };
   checkpoints_ = std::make_shared<CheckpointWriter>(
       term_, options_.checkpoint_interval,
       CheckpointWriter::Dependencies{clock_, proposer_, reader_, &deadlines_,
                                      [this] { return known_index_; }, post, inherit});
+}
+
+// The store does not say when a lease was granted. If it was loaded after the checkpoint, only the
+// log can tell which IDs have been used again since.
+void LeaseKeeper::Inherit(const LeaseCheckpoint& checkpoint) {
+  if (loaded_index_ <= checkpoint.index || Planted(Mutation::kCheckpointById)) {
+    return Resume(checkpoint);
+  }
+  options_.ask_raft({[this, rest = checkpoint, term = term_](const raft::RawNode& raft) mutable {
+    Regrants regrants(rest.index);
+    regrants.Read(raft.log());
+    std::erase_if(rest.entries, [&](const auto& entry) { return regrants.MayInclude(entry.id); });
+    inputs_.Post(Input(Task{[this, rest, term] {
+      if (!is_leader_ || term_ != term) return;
+      Resume(rest);
+      checkpoints_->Refresh();
+    }}));
+  }});
+}
+
+void LeaseKeeper::Resume(const LeaseCheckpoint& checkpoint) {
+  expire_at_ = clock_->Now();
+  ResumeLeases(checkpoint, expire_at_ + options_.election_timeout, &deadlines_);
 }
 
 bool LeaseKeeper::WithdrawFromCheckpoint(std::int64_t id) {
@@ -315,7 +339,7 @@ void LeaseKeeper::Reload() {
   deadlines_.Clear();
   const absl::Duration now = clock_->Now();
   const Reader::View view = reader_->Serializable();
-  known_index_ = view->applied_index();
+  known_index_ = loaded_index_ = view->applied_index();
   if (checkpoints_ != nullptr) checkpoints_->Refresh();
   is_following_ = !storage::ServesAlone(view->follow().plan());
   expire_at_ = now;
@@ -379,15 +403,23 @@ void LeaseKeeper::HandleInTime(Question question, absl::Duration now) {
 void LeaseKeeper::ProposeExpired(absl::Duration now) {
   const std::vector<std::int64_t> expired =
       deadlines_.TakeExpired(now, options_.expiries_per_interval);
+  // An expiry counts only in this leader's term, so it follows exactly the log that is read here.
+  const auto regrants = std::make_shared<Regrants>(known_index_);
   for (const std::int64_t id : expired) {
+    const auto is_same_grant = [regrants, id](const raft::RaftLog& log) {
+      regrants->Read(log);
+      return !regrants->MayInclude(id) || Planted(Mutation::kExpiryById);
+    };
     stelepb::Command command;
     command.mutable_lease_revoke()->set_id(id);
     command.mutable_lease_revoke()->set_expired_in_term(term_.value);
     command.mutable_caller()->set_server(true);
-    proposer_->Propose(&command, [this, id](const storage::CommandResult& result) {
-      if (result.status.ok() || result.status == storage::LeaseNotFoundError()) return;
-      inputs_.Post(Input(RevokeFailed{id}));
-    });
+    proposer_->ProposeIf({.on_log = is_same_grant}, &command,
+                         [this, id](const storage::CommandResult& result) {
+                           if (result.status.ok() || result.status == storage::LeaseNotFoundError())
+                             return;
+                           inputs_.Post(Input(RevokeFailed{id}));
+                         });
   }
   expire_at_ = deadlines_.NextDeadline().value_or(absl::InfiniteDuration());
   if (expired.size() == options_.expiries_per_interval) {

@@ -69,6 +69,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
         confirm_renewal = {};
     // Between two lease checkpoints. Zero: there are none.
     absl::Duration checkpoint_interval = {};
+    // Runs a question on Raft's thread. Checkpoints need it.
+    std::function<void(NodeInput)> ask_raft = {};
   };
 
   LeaseKeeper(const Options& options, const Clock* clock, Proposer* proposer, Reader* reader,
@@ -88,6 +90,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   // In apply order.
   void OnLeaseChanges(std::vector<storage::LeaseChange> changes);
   void OnStoreReplaced();
+  void OnApplied(raft::Index index) { posted_index_.store(index.value, std::memory_order_release); }
   void OnRoleChange(const RaftLoop::RoleChange& change);
 
   std::uint64_t renewals() const { return renewals_.value(); }  // any thread
@@ -154,6 +157,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   static void Handle(const Task& task) { task.run(); }
 
   void BeginCheckpoints();
+  void Inherit(const LeaseCheckpoint& checkpoint);
+  void Resume(const LeaseCheckpoint& checkpoint);
   // Whether a checkpoint may list the lease. If so, a new one is written.
   bool WithdrawFromCheckpoint(std::int64_t id);
   void Reload();
@@ -178,7 +183,9 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   Mailbox<Input> inputs_;
   std::vector<Input> batch_;
   LeaseDeadlines deadlines_;
-  raft::Index known_index_;                        // deadlines_ has all grants up to it
+  std::atomic<std::uint64_t> posted_index_ = 0;  // inputs_ has had all grants up to it
+  raft::Index loaded_index_;  // the grants up to it came from the store, without their indexes
+  raft::Index known_index_;   // deadlines_ has all grants up to it
   std::shared_ptr<CheckpointWriter> checkpoints_;  // while it leads, if they are on
   Counter renewals_;
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_

@@ -11,6 +11,9 @@ ApplyStage::ApplyStage(Options options, Surroundings around, Outputs outputs)
                                          Reads::OnHeld on_held, Reads::Witness witness) {
     around_.reads->ConfirmRenewal(lease_id, std::move(done), std::move(on_held), witness);
   };
+  options.lease.ask_raft = [this](NodeInput input) {
+    outputs_.post(std::move(input), /*wake=*/true);
+  };
   lease_keeper_ = std::make_unique<LeaseKeeper>(options.lease, around_.clock, around_.proposals,
                                                 around_.reads, around_.forwarder);
   MakeApplyLoop(options.apply);
@@ -35,6 +38,7 @@ void ApplyStage::MakeApplyLoop(const ApplyLoop::Options& options) {
     Resolve(std::move(results));
   };
   outputs.applied = [this](raft::Index index, bool soon) {
+    lease_keeper_->OnApplied(index);
     around_.reads->OnApplied(index);
     outputs_.post(AppliedInput{index}, soon);
   };

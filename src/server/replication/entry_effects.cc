@@ -55,6 +55,21 @@ std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& lo
   return leases;
 }
 
+void Regrants::Read(const raft::RaftLog& log) {
+  std::vector<raft::Entry> entries;
+  has_gap_ |= !log.Read(read_.Next(), UINT64_MAX, &entries);
+  for (const raft::Entry& entry : entries) {
+    read_ = entry.id.index;
+    const std::uint32_t operation = OperationOf(entry);
+    if (operation == stelepb::Command::kLeaseRevoke) {
+      revoked_.insert(CommandOf(entry).lease_revoke().id());
+    } else if (operation == stelepb::Command::kLeaseGrant) {
+      const std::int64_t id = CommandOf(entry).lease_grant().id();
+      if (revoked_.contains(id)) granted_.insert(id);
+    }
+  }
+}
+
 bool AppliesUnsynced(const raft::Entry& entry) {
   using stelepb::Command;
   switch (OperationOf(entry)) {

@@ -26,4 +26,22 @@ std::size_t BatchLength(std::span<const raft::Entry> entries);
 std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& log,
                                                          raft::Index applied);
 
+// The lease IDs that may belong to a later grant than they did at some index, because the log has a
+// revoke and then a grant of them. It includes uncommitted entries.
+class Regrants {
+ public:
+  explicit Regrants(raft::Index since) : read_(since) {}
+
+  // Reads the entries that were appended since the last call.
+  void Read(const raft::RaftLog& log);
+  // True for every ID if the log lacked an entry.
+  bool MayInclude(std::int64_t id) const { return has_gap_ || granted_.contains(id); }
+
+ private:
+  raft::Index read_;
+  bool has_gap_ = false;
+  std::set<std::int64_t> revoked_;
+  std::set<std::int64_t> granted_;
+};
+
 }  // namespace stele::server
