@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,8 @@ class Core {
   bool CanOverlapReadRound() const;
   void StartReadRound();
   std::optional<Index> ReadIndexWith(NodeId member, Term term) const;
+  void NoteCommitted(EntryId entry) { committed_elsewhere_ = entry; }
+  Index AcknowledgedBy(NodeId member) const;
   void Campaign();
   void TransferLeader(NodeId target, bool by_operator);
   void ReportUnreachable(NodeId peer);
@@ -65,6 +68,7 @@ class Core {
   NodeId leader() const { return leader_; }
   Term term() const { return term_; }
   Index commit_index() const { return log_.commit_index(); }
+  Term durable_term() const { return durable_hard_state_.term; }
   bool is_term_durable() const { return durable_hard_state_.term == term_; }
   const RaftLog& log() const { return log_; }
 
@@ -135,6 +139,7 @@ class Core {
   void BecomeCandidate(CampaignKind kind);
   void BecomeLeader();
   void SetRole(Role role, Term term, NodeId leader);
+  void KeepAcknowledgements();
   void ResetElectionTimer();
   void HurryElection();
   int HurriedTimeout();
@@ -198,6 +203,10 @@ class Core {
   // The votes for this node in term_, its own first. They stay valid after a timeout, while it asks
   // for pre-votes. Empty once it has led or followed.
   std::vector<NodeId> votes_;
+
+  // Against disks that were put back to an older state.
+  EntryId committed_elsewhere_;
+  std::map<NodeId, Index> acknowledged_;  // in the terms in which this node has led
 
   // Leader only.
   Index term_start_index_;                       // of its first entry in term_

@@ -16,6 +16,11 @@ constexpr int kHurriedCampaignsMax = 3;
 // How many election timeouts a slow disk may add to one election.
 constexpr int kSlowVoteTimeoutsMax = 3;
 
+// Whether a log that ends at `last` lacks that entry.
+bool Lacks(EntryId last, EntryId committed) {
+  return last.term < committed.term || last.index < committed.index;
+}
+
 }  // namespace
 
 void Core::Tick() {
@@ -108,7 +113,7 @@ void Core::CheckQuorum() {
 // it: it may be the only one whose log the others would vote for. Its own vote then does not count
 // (thesis section 4.2.2).
 bool Core::IsPromotable() const {
-  if (log_.IsInstallingSnapshot()) return false;
+  if (log_.IsInstallingSnapshot() || Lacks(log_.last_entry(), committed_elsewhere_)) return false;
   return IsVoter(conf_history_.current(), config_.id) ||
          IsVoter(conf_history_.At(log_.commit_index()), config_.id);
 }
@@ -190,7 +195,8 @@ void Core::On(const Message& message, const RequestVote& request) {
   const bool may_vote = request.pre_vote
                             ? message.term > term_
                             : vote_ == message.from || (vote_ == kNoNode && leader_ == kNoNode);
-  bool is_up_to_date = log_.IsUpToDate(request.last_entry);
+  bool is_up_to_date =
+      log_.IsUpToDate(request.last_entry) && !Lacks(request.last_entry, committed_elsewhere_);
   if (Has(Mutation::kVoteForStaleLog)) is_up_to_date = true;
   if (Has(Mutation::kVoteByLength)) is_up_to_date = request.last_entry.index >= log_.last_index();
   if (!may_vote || !is_up_to_date) {
@@ -235,8 +241,24 @@ void Core::On(const Message& message, const VoteResponse& response) {
 
 // --- Roles -------------------------------------------------------------------------------------
 
+// A later leader may truncate what is not committed, so only the committed part is kept.
+void Core::KeepAcknowledgements() {
+  for (const Progress& member : tracker_.members()) {
+    Index& kept = acknowledged_[member.id()];
+    kept = std::max(kept, std::min(member.match_index(), log_.commit_index()));
+  }
+}
+
+Index Core::AcknowledgedBy(NodeId member) const {
+  const auto kept = acknowledged_.find(member);
+  const Progress* progress = IsLeader() ? tracker_.Find(member) : nullptr;
+  return std::max(kept != acknowledged_.end() ? kept->second : Index{0},
+                  progress != nullptr ? progress->match_index() : Index{0});
+}
+
 void Core::SetRole(Role role, Term term, NodeId leader) {
   STELE_CHECK(term >= term_);
+  if (IsLeader()) KeepAcknowledgements();
   const bool is_new = term != term_ || role != role_ || leader != leader_;
   if (term > term_) {
     term_ = term;

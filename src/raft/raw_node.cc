@@ -99,7 +99,9 @@ bool RawNode::is_contradicted() const { return core_->is_contradicted(); }
 NodeId RawNode::leader() const { return core_->leader(); }
 Term RawNode::term() const { return core_->term(); }
 Index RawNode::commit_index() const { return core_->commit_index(); }
-bool RawNode::is_term_durable() const { return core_->is_term_durable(); }
+Term RawNode::durable_term() const { return core_->durable_term(); }
+void RawNode::NoteCommitted(EntryId entry) { core_->NoteCommitted(entry); }
+Index RawNode::AcknowledgedBy(NodeId member) const { return core_->AcknowledgedBy(member); }
 const RaftLog& RawNode::log() const { return core_->log(); }
 
 }  // namespace stele::raft

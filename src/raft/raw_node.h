@@ -113,6 +113,12 @@ class RawNode {
   // round.
   std::optional<Index> ReadIndexWith(NodeId member, Term term) const;
 
+  // Another voter has applied this entry. From now on this node helps to elect no log that lacks
+  // it, which Raft alone ensures only as long as no disk has lost what it acknowledged.
+  void NoteCommitted(EntryId entry);
+  // What `member` must have in its log, by what it has acknowledged whenever this node led.
+  Index AcknowledgedBy(NodeId member) const;
+
   void Campaign();  // as if the election timeout had passed
   void TransferLeader(NodeId target, bool by_operator = false);
   // The connection to this peer broke or came back: liveness hints only, safety never rests on
@@ -152,7 +158,7 @@ class RawNode {
   NodeId leader() const;
   Term term() const;
   Index commit_index() const;
-  bool is_term_durable() const;
+  Term durable_term() const;
   // Includes the entries that are not durable yet.
   const RaftLog& log() const;
 

@@ -13,6 +13,7 @@
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
+#include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -151,6 +152,9 @@ void ClusterJoin::ReportWaiting(const Admission& admission) const {
 absl::Status ClusterJoin::Conclude(Admission::Verdict verdict, const Admission& admission) {
   switch (verdict) {
     case Admission::Verdict::kAdmitted:
+      if (!Planted(Mutation::kForgetsCommits)) {
+        replica_.raft_loop().Post(CommittedInput{admission.committed()});
+      }
       if (admission.IsBestPlaced()) leadership_.CampaignSoon(kFirstCampaigns);
       return boot_.NoteAdmission();
     case Admission::Verdict::kAdmittedAboveFloor:

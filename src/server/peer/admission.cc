@@ -60,6 +60,11 @@ void Admission::OnAnswer(raft::NodeId from, const Answer& answer) {
       is_news && knew_nobody_ && answer.config.voters != std::vector{self_.id};
   if (is_news) config_ = answer.config;
   removed_ |= answer.removed;
+  const raft::EntryId applied{{answer.history.index()}, {answer.history.term()}};
+  if (self_.history_id != 0 && answer.history_id == self_.history_id &&
+      std::ranges::count(config_.voters, from) > 0 && IsBehind(committed_, applied)) {
+    committed_ = applied;
+  }
   if (!cause_.empty()) return;
   // A start is announced only after its admission, so starting an old copy again and again does not
   // make it the newest.

@@ -80,6 +80,8 @@ class Admission {
   const std::string& cause() const { return cause_; }
   // After kAdmittedAboveFloor.
   VoteFloor floor() const;
+  // The last entry that a voter with this member's history has applied.
+  raft::EntryId committed() const { return committed_; }
   std::uint64_t known_epoch() const { return known_epoch_; }
   // The newest that was heard of.
   const Config& config() const { return config_; }
@@ -106,6 +108,7 @@ class Admission {
   std::map<raft::NodeId, raft::EntryId> answered_;  // with the ends of their logs
   std::set<raft::NodeId> diverged_;                 // and still answering
   std::set<raft::NodeId> outdated_;
+  raft::EntryId committed_;
   raft::Term term_;  // the greatest that was reported
   std::uint64_t known_epoch_ = 0;
   absl::Duration all_there_since_ = absl::InfiniteDuration();

@@ -7,6 +7,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/version.h"
 #include "src/member/identity.h"
+#include "src/server/runtime/mutation.h"
 
 namespace stele::server {
 namespace {
@@ -55,8 +56,8 @@ void AdmissionDesk::Answer(const stelepb::AdmissionQuestion& question, Done done
     SetLastEntry(status.last_entry, &answer);
     answer.set_term(raft.term().value);
     answer.set_knows_leader(status.leader != raft::kNoNode && status.leader != member);
-    for (const raft::Status::Peer& peer : status.peers) {
-      if (peer.id == member) answer.set_acked_index(peer.match_index.value);
+    if (raft.IsLeader() || !Planted(Mutation::kForgetsCommits)) {
+      answer.set_acked_index(raft.AcknowledgedBy(member).value);
     }
     (*shared)(answer);
   });

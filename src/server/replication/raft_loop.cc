@@ -475,8 +475,9 @@ void RaftLoop::OnPersisted(raft::Ready ready) {
 
 void RaftLoop::PublishFacts() {
   // Clients must not see a term that exists nowhere else and that a crash could undo.
-  if (node_->is_term_durable() || node_->leader() != raft::kNoNode) {
-    facts_.term.store(node_->term().value, std::memory_order_relaxed);
+  const raft::Term term = node_->leader() != raft::kNoNode ? node_->term() : node_->durable_term();
+  if (term.value > facts_.term.load(std::memory_order_relaxed)) {
+    facts_.term.store(term.value, std::memory_order_relaxed);
   }
   const raft::RaftLog& log = node_->log();
   facts_.commit_index.store(log.commit_index().value, std::memory_order_relaxed);

@@ -96,6 +96,10 @@ struct TransferInput {
 };
 // As if the election timeout had passed, unless there is a leader or an election.
 struct CampaignInput {};
+// See RawNode::NoteCommitted.
+struct CommittedInput {
+  raft::EntryId entry;
+};
 // A change of the members, decided on the loop's thread from the core's newest state.
 struct ConfChangeInput {
   // Which config to propose, or why none.
@@ -125,11 +129,11 @@ struct ProbeInput {
 };
 // The member is out of service: the proposals that have not reached a leader are refused.
 struct RefuseParkedInput {};
-using RaftInput =
-    std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
-                 SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
-                 ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
-                 ArchiveHoldInput, WalDoneInput, ProbeInput, RefuseParkedInput, LinksInput>;
+using RaftInput = std::variant<ProposalInput, PeerInput, WakeInput, AppliedInput, UnreachableInput,
+                               SnapshotSentInput, SnapshotReportInput, ReleaseInput, TransferInput,
+                               ConfChangeInput, NodeInput, ReturnedInput, CampaignInput, LogInput,
+                               ArchiveHoldInput, WalDoneInput, ProbeInput, RefuseParkedInput,
+                               LinksInput, CommittedInput>;
 
 // What a pass hands on to apply: a snapshot to install before the entries, and the entries.
 struct ApplyWork {
@@ -216,6 +220,7 @@ class RaftLoop final : public Pump {
   void Handle(ReleaseInput input);
   void Handle(TransferInput input);
   void Handle(CampaignInput input);
+  void Handle(CommittedInput input) { node_->NoteCommitted(input.entry); }
   void Handle(const ConfChangeInput& input);
   void Handle(const NodeInput& input);
   void Handle(const LogInput& input) { input.question(*log_); }
