@@ -98,6 +98,21 @@ void FollowStatus::NoteLeasesUsed(const std::vector<std::int64_t>& leases) {
   forget_leases_at_ = now + absl::Minutes(1);
 }
 
+void FollowStatus::DoubtTtl(std::int64_t lease, std::int64_t revision) {
+  const std::lock_guard lock(mutex_);
+  doubted_ttls_[lease] = revision;
+}
+
+bool FollowStatus::IsTtlInDoubt(std::int64_t lease) const {
+  const std::lock_guard lock(mutex_);
+  return doubted_ttls_.contains(lease);
+}
+
+void FollowStatus::NoteTtlsRead(std::int64_t revision) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(doubted_ttls_, [revision](const auto& each) { return each.second <= revision; });
+}
+
 absl::Duration FollowStatus::SinceLeaseUsed(std::int64_t lease) const {
   const std::lock_guard lock(mutex_);
   const auto used = leases_used_at_.find(lease);

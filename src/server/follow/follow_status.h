@@ -57,6 +57,12 @@ class FollowStatus {
   // The time since a member has granted or renewed the lease at the source.
   absl::Duration SinceLeaseUsed(std::int64_t lease) const;
 
+  // A client may have granted a lease's ID again with another TTL, which no watch reports. So the
+  // TTL is in doubt from each revision that gives the lease a key, until it was read after that.
+  void DoubtTtl(std::int64_t lease, std::int64_t revision);
+  bool IsTtlInDoubt(std::int64_t lease) const;
+  void NoteTtlsRead(std::int64_t revision);
+
   void NoteReachedBy(std::uint64_t member_id);
   // Another member that has reached the source within that time, or 0.
   std::uint64_t ReachedWithin(absl::Duration time) const;
@@ -97,6 +103,7 @@ class FollowStatus {
   absl::Duration direct_write_at_ = -absl::InfiniteDuration();
   std::map<std::int64_t, absl::Duration> leases_used_at_;
   absl::Duration forget_leases_at_;
+  std::map<std::int64_t, std::int64_t> doubted_ttls_;  // revisions, by lease
   std::uint64_t reached_by_ = 0;
   absl::Duration reached_at_;
   std::string activity_;

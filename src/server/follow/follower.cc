@@ -267,7 +267,10 @@ absl::Status Follower::KeepLeases() {
     status = upkeep_.Renew(member_, absl::Seconds(1));
   } else if (member_.Leads() && storage::TakesCopies(state.plan()) &&
              storage::HasReadableKeys(state) && !HoldsRequests(state.plan())) {
-    status = CopySourceLeases(member_, /*rereads_ttls=*/false, kSourceTimeout);
+    // A new leader does not know which TTLs its predecessor doubted.
+    const std::uint64_t term = member_.replica.facts->raft_term();
+    status = CopySourceLeases(member_, /*rereads_ttls=*/term != ttls_term_, kSourceTimeout);
+    if (status.ok()) ttls_term_ = term;
     // Long lists take a twentieth of the time at most. A short one was slow because of a stall.
     const absl::Duration pause = std::min(20 * (member_.Now() - began),
                                           absl::Milliseconds(std::ssize(member_.View()->Leases())));

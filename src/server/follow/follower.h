@@ -105,6 +105,7 @@ class Follower {
   // Each belongs to one task.
   std::tuple<std::uint64_t, bool, bool> lag_of_;  // the term, whether it leads, the direction
   absl::Duration leases_due_;
+  std::uint64_t ttls_term_ = 0;  // in which all TTLs were last read
   absl::Duration leader_seen_at_ = -absl::InfiniteDuration();
   absl::Duration look_due_;
   std::int64_t behind_before_ = 0;

@@ -113,6 +113,7 @@ class Mirror {
       return absl::DataLossError(
           fmt::format("the source's watch went from revision {} to {}", next_ - 1, revision));
     }
+    if (event->kv().lease() != 0) member_.board->DoubtTtl(event->kv().lease(), revision);
     if (!stager_) stager_.emplace(&window_, member_.replica.host->RandomId());
     return stager_->Add(event);
   }

@@ -1,5 +1,6 @@
 #include "src/server/follow/shipper.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/match.h"
@@ -76,15 +77,15 @@ absl::Status Shipper::ShipWhileLeading() {
       if (view.ok() && GoesOn()) status = ShipSome(**view);
       continue;
     }
-    const absl::StatusOr<LeaseIds> listed = ListSourceLeases(member_, kSourceTimeout);
+    absl::StatusOr<LeaseTtls> listed = ListSourceTtls(member_, source_leases_, kSourceTimeout);
     const auto barrier = listed.ok() ? member_.Barrier() : listed.status();
     const auto view = barrier.ok() ? member_.replica.Read() : barrier.status();
     if (!view.ok() || !GoesOn()) return view.status();
     if (barrier->revision() != shipped_) return absl::AbortedError("its revision has moved");
+    source_leases_ = *std::move(listed);
     status = ShipUpTo(**view);
-    if (status.ok()) status = ShipLeasesAndCompaction(member_, *listed, **view, kSourceTimeout);
-    source_leases_.clear();
-    for (const storage::LeaseChange& lease : (*view)->Leases()) source_leases_.insert(lease.id);
+    if (!status.ok()) return status;
+    status = AfterWrite(ShipLeasesAndCompaction(member_, &source_leases_, **view, kSourceTimeout));
     leases_due = member_.Now() + kLeasesInterval;
   }
   return status;
@@ -109,7 +110,12 @@ absl::Status Shipper::ShipSome(const storage::ReadView& view) {
   }
   if (!read.ok()) return read;
   std::vector<RevisionTxn> revisions;
-  LeaseTtls lacking;
+  LeaseTtls wanted;
+  // The earlier grant can be replaced only after the revision that deletes its keys.
+  const auto is_regranted = [&](std::int64_t id) {
+    const std::optional<storage::LeaseChange> lease = view.Lease(id);
+    return lease && source_leases_.contains(id) && source_leases_[id] != lease->ttl_seconds;
+  };
   for (const storage::EventBatch& batch : batches) {
     absl::StatusOr<RevisionTxn> made = TxnOfRevision(view, batch);
     if (!made.ok()) {
@@ -118,19 +124,30 @@ absl::Status Shipper::ShipSome(const storage::ReadView& view) {
     }
     // The source may run concurrent requests in any order, so each names its predecessor.
     if (!revisions.empty()) {
-      if (!revisions.back().is_made || made->revoked_lease != 0) break;
+      if (!revisions.back().is_made || made->revoked_lease != 0 ||
+          std::ranges::any_of(made->leases, is_regranted)) {
+        break;
+      }
       *made->txn.add_compare() = *revisions.back().is_made;
     }
     for (const std::int64_t id : made->leases) {
       const std::optional<storage::LeaseChange> lease = view.Lease(id);
-      if (source_leases_.insert(id).second) {
-        lacking[id] = lease ? lease->ttl_seconds : kGoneLeaseTtlSeconds;
+      if (lease || !source_leases_.contains(id)) {
+        wanted[id] = lease ? lease->ttl_seconds : kGoneLeaseTtlSeconds;
       }
     }
     revisions.push_back(*std::move(made));
   }
-  const absl::Status granted = GrantAtSource(member_, lacking, kSourceTimeout);
+  const absl::Status granted =
+      AfterWrite(ShipGrants(member_, wanted, &source_leases_, kSourceTimeout));
   return granted.ok() ? Send(revisions) : granted;
+}
+
+absl::Status Shipper::AfterWrite(absl::Status status) {
+  if (absl::IsDeadlineExceeded(status) || (absl::IsUnavailable(status) && !IsUnreachable(status))) {
+    quiet_until_ = member_.Now() + kQuietTime;
+  }
+  return status;
 }
 
 absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
@@ -153,10 +170,7 @@ absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
       return absl::DataLossError(fmt::format("the source refuses revision {}: {}", revision,
                                              std::string(error.message())));
     }
-    if (absl::IsDeadlineExceeded(error) || (absl::IsUnavailable(error) && !IsUnreachable(error))) {
-      quiet_until_ = member_.Now() + kQuietTime;
-    }
-    status.Update(error);
+    status.Update(AfterWrite(error));
     if (!response.ok() || !(response->succeeded() || revisions[i].revoked_lease != 0)) continue;
     if (response->header().revision() != revision) {
       // After an absence, FindPosition decides which side goes on.
@@ -164,6 +178,7 @@ absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
                                  : OwnWriteError(revision);
     }
     shipped_ = revision;
+    source_leases_.erase(revisions[i].revoked_lease);
   }
   member_.board->NoteArrived(shipped_);
   if (shipped_ < first) status.Update(absl::AbortedError("its keys have changed"));

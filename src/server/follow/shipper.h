@@ -31,6 +31,8 @@ class Shipper {
   absl::Status ShipUpTo(const storage::ReadView& view);
   absl::Status ShipSome(const storage::ReadView& view);
   absl::Status Send(const std::vector<RevisionTxn>& revisions);
+  // Begins a quiet time if the write that ended with `status` may still arrive. Returns `status`.
+  absl::Status AfterWrite(absl::Status status);
 
   const FollowMember& member_;
   const Fallback& fallback_;
@@ -38,7 +40,7 @@ class Shipper {
   std::pair<std::uint64_t, std::uint64_t> tenure_;  // its term and promotion
   absl::Duration quiet_until_;
   std::int64_t shipped_ = 0;
-  LeaseIds source_leases_;
+  LeaseTtls source_leases_;
 };
 
 }  // namespace stele::server

@@ -24,6 +24,22 @@ SourceCall CallWithId(const char* path, std::int64_t lease, absl::Duration timeo
   return {path, request.SerializeAsString(), timeout};
 }
 
+// Returns false if the lease has keys, whose deletion would be a revision of the source's own.
+absl::StatusOr<bool> RevokeIfUnused(const FollowMember& member, std::int64_t lease,
+                                    absl::Duration timeout) {
+  etcdserverpb::LeaseTimeToLiveRequest request;
+  request.set_id(lease);
+  request.set_keys(true);
+  const auto found = member.Call<etcdserverpb::LeaseTimeToLiveResponse>(
+      {"/etcdserverpb.Lease/LeaseTimeToLive", request.SerializeAsString(), timeout});
+  if (!found.ok()) return found.status();
+  if (!found->keys().empty()) return false;
+  const absl::Status status =
+      FirstFailure(member.CallAll({RevokeCall(lease, timeout)}), storage::LeaseNotFoundError());
+  if (!status.ok()) return status;
+  return true;
+}
+
 }  // namespace
 
 SourceCall RenewalCall(std::int64_t lease, absl::Duration timeout) {
@@ -83,6 +99,16 @@ absl::StatusOr<LeaseTtls> ReadSourceTtls(const FollowMember& member, const Lease
   return ttls;
 }
 
+absl::StatusOr<LeaseTtls> ListSourceTtls(const FollowMember& member, LeaseTtls known,
+                                         absl::Duration timeout) {
+  absl::StatusOr<LeaseIds> unknown = ListSourceLeases(member, timeout);
+  if (!unknown.ok()) return unknown.status();
+  std::erase_if(known, [&](const auto& lease) { return unknown->erase(lease.first) == 0; });
+  absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, *unknown, timeout);
+  if (ttls.ok()) ttls->merge(known);
+  return ttls;
+}
+
 absl::Status TakeLeases(const FollowMember& member, const storage::ReadView& before,
                         const LeaseTtls& source) {
   stelepb::FollowCommand command;
@@ -107,16 +133,14 @@ absl::Status TakeLeases(const FollowMember& member, const storage::ReadView& bef
 absl::Status CopySourceLeases(const FollowMember& member, bool rereads_ttls,
                               absl::Duration timeout) {
   const Reader::View before = member.View();
-  absl::StatusOr<LeaseIds> unknown = ListSourceLeases(member, timeout);
-  if (!unknown.ok()) return unknown.status();
   LeaseTtls known;
   for (const storage::LeaseChange& lease : before->Leases()) {
-    if (!rereads_ttls && unknown->erase(lease.id) > 0) known[lease.id] = lease.ttl_seconds;
+    if (!rereads_ttls && !member.board->IsTtlInDoubt(lease.id)) known[lease.id] = lease.ttl_seconds;
   }
-  absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, *unknown, timeout);
-  if (!ttls.ok()) return ttls.status();
-  known.merge(*ttls);
-  return TakeLeases(member, *before, known);
+  const absl::StatusOr<LeaseTtls> ttls = ListSourceTtls(member, std::move(known), timeout);
+  absl::Status status = ttls.ok() ? TakeLeases(member, *before, *ttls) : ttls.status();
+  if (status.ok()) member.board->NoteTtlsRead(before->current_revision());
+  return status;
 }
 
 absl::Status GrantAtSource(const FollowMember& member, const LeaseTtls& leases,
@@ -126,18 +150,33 @@ absl::Status GrantAtSource(const FollowMember& member, const LeaseTtls& leases,
   return FirstFailure(member.CallAll(std::move(calls)), storage::LeaseExistsError());
 }
 
-absl::Status ShipLeasesAndCompaction(const FollowMember& member, const LeaseIds& listed,
-                                     const storage::ReadView& view, absl::Duration timeout) {
-  LeaseIds gone = listed;
+absl::Status ShipGrants(const FollowMember& member, const LeaseTtls& wanted, LeaseTtls* at_source,
+                        absl::Duration timeout) {
   LeaseTtls lacking;
-  for (const storage::LeaseChange& lease : view.Leases()) {
-    if (gone.erase(lease.id) == 0) lacking[lease.id] = lease.ttl_seconds;
+  for (const auto& [id, ttl_seconds] : wanted) {
+    if (const auto there = at_source->find(id); there != at_source->end()) {
+      if (there->second == ttl_seconds) continue;
+      const absl::StatusOr<bool> is_gone = RevokeIfUnused(member, id, timeout);
+      if (!is_gone.ok()) return is_gone.status();
+      if (!*is_gone) continue;
+    }
+    lacking[id] = (*at_source)[id] = ttl_seconds;
   }
+  return GrantAtSource(member, lacking, timeout);
+}
+
+absl::Status ShipLeasesAndCompaction(const FollowMember& member, LeaseTtls* at_source,
+                                     const storage::ReadView& view, absl::Duration timeout) {
+  LeaseTtls wanted;
+  for (const storage::LeaseChange& lease : view.Leases()) wanted[lease.id] = lease.ttl_seconds;
   std::vector<SourceCall> calls;
-  for (const std::int64_t lease : gone) calls.push_back(RevokeCall(lease, timeout));
+  for (const auto& [id, ttl_seconds] : *at_source) {
+    if (!wanted.contains(id)) calls.push_back(RevokeCall(id, timeout));
+  }
+  std::erase_if(*at_source, [&](const auto& lease) { return !wanted.contains(lease.first); });
   absl::Status status =
       FirstFailure(member.CallAll(std::move(calls)), storage::LeaseNotFoundError());
-  if (status.ok()) status = GrantAtSource(member, lacking, timeout);
+  if (status.ok()) status = ShipGrants(member, wanted, at_source, timeout);
   if (!status.ok() || view.compact_revision() <= 0) return status;
   etcdserverpb::CompactionRequest compaction;
   compaction.set_revision(view.compact_revision());
@@ -164,6 +203,12 @@ absl::Status LeaseUpkeep::Renew(const FollowMember& member, absl::Duration timeo
   if (!leases.ok()) return leases.status();
   std::erase_if(due_, [&](const auto& lease) { return !leases->contains(lease.first); });
   const absl::Duration now = member.Now();
+  // The source may get a later grant of the same ID with a shorter TTL.
+  for (const storage::LeaseChange& lease : member.View()->Leases()) {
+    const auto due = due_.find(lease.id);
+    if (due == due_.end()) continue;
+    due->second = std::min(due->second, now + absl::Seconds(lease.ttl_seconds) / 4);
+  }
   std::vector<SourceCall> calls;
   for (const std::int64_t lease : *leases) {
     if (due_.try_emplace(lease, now).first->second <= now) {

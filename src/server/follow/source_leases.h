@@ -26,20 +26,27 @@ absl::StatusOr<LeaseIds> ListSourceLeases(const FollowMember& member, absl::Dura
 // Leaves out those that are gone.
 absl::StatusOr<LeaseTtls> ReadSourceTtls(const FollowMember& member, const LeaseIds& leases,
                                          absl::Duration timeout);
+// Lists the leases with their TTLs. It asks only for those that `known` lacks.
+absl::StatusOr<LeaseTtls> ListSourceTtls(const FollowMember& member, LeaseTtls known,
+                                         absl::Duration timeout);
 
 // Makes the leases here those of `source`, which was read after `before` was taken.
 absl::Status TakeLeases(const FollowMember& member, const storage::ReadView& before,
                         const LeaseTtls& source);
-// The same with a new list. Without `rereads_ttls`, it asks only for the TTLs of new leases.
+// The same with a new list. Without `rereads_ttls`, it asks only for new and doubted TTLs.
 absl::Status CopySourceLeases(const FollowMember& member, bool rereads_ttls,
                               absl::Duration timeout);
 
 // Those that exist already stay as they are.
 absl::Status GrantAtSource(const FollowMember& member, const LeaseTtls& leases,
                            absl::Duration timeout);
-// Gives the source the leases and the compaction of `view`, whose keys it has. `listed` was read
+// Grants the `wanted` leases, and keeps `at_source` current. An earlier grant of the same ID with
+// another TTL is replaced once its keys are gone. No other write to the source may be in flight.
+absl::Status ShipGrants(const FollowMember& member, const LeaseTtls& wanted, LeaseTtls* at_source,
+                        absl::Duration timeout);
+// Gives the source the leases and the compaction of `view`, whose keys it has. `at_source` was read
 // before the linearizable read that gave the view.
-absl::Status ShipLeasesAndCompaction(const FollowMember& member, const LeaseIds& listed,
+absl::Status ShipLeasesAndCompaction(const FollowMember& member, LeaseTtls* at_source,
                                      const storage::ReadView& view, absl::Duration timeout);
 
 // Revokes the source's leases that this cluster lacks, except those of kLongLease or more.

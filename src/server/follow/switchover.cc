@@ -304,10 +304,10 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
 }
 
 absl::Status Switchover::HandBack() {
-  const absl::StatusOr<LeaseIds> listed = ListSourceLeases(member_, TimeLeft());
+  absl::StatusOr<LeaseTtls> listed = ListSourceTtls(member_, {}, TimeLeft());
   const auto view = listed.ok() ? member_.replica.Read() : listed.status();
   absl::Status status = view.ok() ? AwaitShipped(TimeLeft()) : view.status();
-  if (status.ok()) status = ShipLeasesAndCompaction(member_, *listed, **view, TimeLeft());
+  if (status.ok()) status = ShipLeasesAndCompaction(member_, &*listed, **view, TimeLeft());
   // The source must keep each lease for as long as this cluster has promised.
   if (status.ok()) status = LeaseUpkeep().Renew(member_, TimeLeft());
   const auto barrier = status.ok() ? member_.Barrier(TimeLeft()) : status;

@@ -27,6 +27,19 @@ def put_many(member, prefix, count, **fields):
             for number in range(first, min(count, first + 100))])
 
 
+def grant_again(member, ttl, revokes=True):
+    """Gives lease 7, which has a key, and lease 8, which has none, another TTL."""
+    for lease in 7, 8:
+        if revokes:
+            member.call("Lease", "LeaseRevoke", ID=lease)
+        member.call("Lease", "LeaseGrant", ID=lease, TTL=ttl)
+    member.put(b"leased", lease=7)
+
+
+def granted_ttl(member, lease):
+    return member.call("Lease", "LeaseTimeToLive", ID=lease).grantedTTL
+
+
 class RestoreCase(FollowTest):
     def restore_behind_a_follower(self, *flags):
         """Returns the follower, which is down, and the restored etcd."""
@@ -291,6 +304,30 @@ class SwitchTest(FollowTest):
             clients.await_writes()
         self.expect_undisturbed(clients, source[0])
         self.expect_equal(members, source)
+
+    def test_a_lease_id_that_is_used_again_has_its_new_ttl_after_the_return(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        grant_again(etcd, 4000, revokes=False)
+        members = self.follow(source)
+        self.at(members, "follow", "promote", "--keep-source", "--ignore-clients")
+        grant_again(members[0], 9000)
+        self.expect_equal(members, source)
+        self.at(members, "follow", "back")
+        self.assertEqual([granted_ttl(etcd, 7), granted_ttl(etcd, 8)], [9000, 9000])
+        self.assertEqual([kv.lease for kv in etcd.keys()], [7])
+
+    def test_a_lease_id_that_is_used_again_has_its_new_ttl_after_a_forced_promotion(self):
+        (etcd,) = source = self.etcd_cluster(1)
+        grant_again(etcd, 4000, revokes=False)
+        (member,) = members = self.follow(source)
+        grant_again(etcd, 9000)
+        self.expect_equal(members, source)
+        for _ in range(2):  # the listing that shows the first may have begun before the put
+            later = etcd.call("Lease", "LeaseGrant", TTL=4000).ID
+            member.wait_until("listed the leases", lambda: later in member.leases())
+        end_all(source)
+        self.at(members, "follow", "promote", "--force")
+        self.assertEqual(granted_ttl(member, 7), 9000)
 
     def test_large_revisions_reach_the_source(self):
         source = self.etcd_cluster(1)

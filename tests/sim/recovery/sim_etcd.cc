@@ -280,6 +280,7 @@ absl::StatusOr<std::string> SimEtcd::ServeLease(const std::string& method,
   response.set_ttl(ttl);
   if (method == "LeaseTimeToLive") {
     response.set_grantedttl(ttl);
+    for (const std::string& key : View()->LeaseKeys(id)) response.add_keys(key);
   } else if (ttl > 0) {
     // The renewal of a lease that has run out waits for its revocation.
     if (deadlines_.contains(id) && deadlines_[id] <= queue_.now()) return server::TimeoutError();
