@@ -180,6 +180,22 @@ def start_a_clone(drill, site):
 
 
 @action
+def put_back_an_image_while_a_voter_is_down(drill, site):
+    imaged, resting = site.with_role("follower")[:2]
+    image = site.root / "image"
+    imaged.process.send_signal(signal.SIGSTOP)
+    shutil.copytree(imaged.data_dir, image, symlinks=True)
+    imaged.process.send_signal(signal.SIGCONT)
+    resting.stop()
+    wait_until("a write succeeds", drill.load.write)
+    imaged.wipe()
+    shutil.move(image, imaged.data_dir)
+    time.sleep(3)  # the leader steps down
+    imaged.start()
+    resting.start()
+
+
+@action
 def let_the_spare_replace_a_voter(drill, site):
     (spare,) = site.with_role("spare")
     member = drill.any_member("leader", "follower")

@@ -578,5 +578,34 @@ TEST_F(LateVoteTest, NoNodeLeadsTwiceInOneTerm) {
   }
 }
 
+// Beyond the paper, which assumes that no disk loses what it has acknowledged.
+TEST_F(PaperTest, AFormerLeaderRemembersTheAcknowledgementsOfCommittedEntries) {
+  StartLeader();
+  Receive(2, 1, AppendResponse{false, Index{1}, Index{0}, {}});
+  ASSERT_EQ(raw().Propose(Payload("x")), ProposeResult::kAccepted);
+  raw().Step({NodeId{2}, kSelf, Term{1}, AppendResponse{false, Index{2}, Index{0}, {}}});
+  ASSERT_EQ(raw().commit_index(), Index{1});
+  EXPECT_EQ(raw().AcknowledgedBy(NodeId{2}), Index{2});
+  Receive(3, 2, Heartbeat{Index{0}, 1});
+  EXPECT_EQ(raw().AcknowledgedBy(NodeId{2}), Index{1});
+  EXPECT_EQ(raw().AcknowledgedBy(NodeId{3}), Index{0});
+}
+
+TEST_F(PaperTest, NoLogIsElectedThatLacksAKnownCommit) {
+  Start({1});
+  raw().NoteCommitted({Index{3}, Term{1}});
+  raw().Campaign();
+  Settle();
+  EXPECT_TRUE(Sent<RequestVote>().empty());
+  Receive(2, 2, RequestVote{{Index{2}, Term{1}}, false, false});
+  EXPECT_FALSE(Sent<VoteResponse>().at(0).granted);
+  Receive(3, 2, RequestVote{{Index{3}, Term{1}}, false, false});
+  EXPECT_TRUE(Sent<VoteResponse>().at(0).granted);
+  Receive(3, 2, Append({Index{1}, Term{1}}, {1, 1}));
+  raw().Campaign();
+  Settle();
+  EXPECT_FALSE(Sent<RequestVote>().empty());
+}
+
 }  // namespace
 }  // namespace stele::raft

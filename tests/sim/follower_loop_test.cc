@@ -196,6 +196,17 @@ TEST_F(BriefPassTest, LeavesTheSyncOfANewTermToTheWalStage) {
   EXPECT_EQ(work_.size(), 1U);
 }
 
+TEST_F(BriefPassTest, PublishesTheTermOfAVoteWhileANewerOneIsUnsynced) {
+  for (const std::uint64_t term : {2U, 3U}) {
+    PostFromLeader(raft::RequestVote{{raft::Index{1}, kTerm}, false, true}, raft::Term{term});
+    loop_->RunOnce();
+  }
+  loop_->wal().RunOnce();
+  loop_->RunOnce();
+  ASSERT_EQ(transport_.Sent<raft::VoteResponse>(), 1);
+  EXPECT_EQ(loop_->facts().term, 2U);
+}
+
 TEST_F(BriefPassTest, LeavesAConflictToTheOwnThread) {
   PostFromLeader(raft::Heartbeat{raft::Index{1}, 1});
   RunOwnThread();

@@ -8,7 +8,6 @@
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/headers.h"
 #include "src/server/rpc/queue_keys.h"
-#include "src/server/runtime/mutation.h"
 
 namespace stele::server {
 namespace {
@@ -28,7 +27,6 @@ void Grant(const QueueEntry& entry) {
 // the call was open.
 void Unlock(Proposer* proposer, const NodeFacts* facts, const CallPtr& call, const std::string& key,
             stelepb::Command command) {
-  if (Planted(Mutation::kUnlockByKey)) command = DeleteKey(key);
   const bool compares = command.has_txn();
   proposer->ProposeFor(call, &command, [=](const storage::CommandResult& result) {
     // A user who may write the key but not read it can unlock too, and cannot lock.

@@ -24,15 +24,17 @@ SourceCall CallWithId(const char* path, std::int64_t lease, absl::Duration timeo
   return {path, request.SerializeAsString(), timeout};
 }
 
-// Returns false if the lease has keys, whose deletion would be a revision of the source's own.
-absl::StatusOr<bool> RevokeIfUnused(const FollowMember& member, std::int64_t lease,
-                                    absl::Duration timeout) {
+// Returns whether the lease is gone or has that TTL. One with keys stays, because their deletion
+// would be a revision of the source's own.
+absl::StatusOr<bool> RevokeOtherGrant(const FollowMember& member, std::int64_t lease,
+                                      std::int64_t ttl_seconds, absl::Duration timeout) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(lease);
   request.set_keys(true);
   const auto found = member.Call<etcdserverpb::LeaseTimeToLiveResponse>(
       {"/etcdserverpb.Lease/LeaseTimeToLive", request.SerializeAsString(), timeout});
   if (!found.ok()) return found.status();
+  if (found->grantedttl() == ttl_seconds) return true;
   if (!found->keys().empty()) return false;
   const absl::Status status =
       FirstFailure(member.CallAll({RevokeCall(lease, timeout)}), storage::LeaseNotFoundError());
@@ -156,9 +158,9 @@ absl::Status ShipGrants(const FollowMember& member, const LeaseTtls& wanted, Lea
   for (const auto& [id, ttl_seconds] : wanted) {
     if (const auto there = at_source->find(id); there != at_source->end()) {
       if (there->second == ttl_seconds) continue;
-      const absl::StatusOr<bool> is_gone = RevokeIfUnused(member, id, timeout);
-      if (!is_gone.ok()) return is_gone.status();
-      if (!*is_gone) continue;
+      const absl::StatusOr<bool> is_free = RevokeOtherGrant(member, id, ttl_seconds, timeout);
+      if (!is_free.ok()) return is_free.status();
+      if (!*is_free) continue;
     }
     lacking[id] = (*at_source)[id] = ttl_seconds;
   }

@@ -27,7 +27,6 @@ enum class Mutation : std::uint8_t {
   // Calls.
   kProposesForEndedCall,  // a parked or lost proposal outlives its call
   kCleanUpByKey,          // a cancelled Lock deletes a key that another call was granted
-  kUnlockByKey,           // a late Unlock deletes a later lock of the same lease
   // Admission.
   kForgetsCommits,  // only a leader can tell that a disk is an older image
   // Recovery. With both, members do not compare their histories.

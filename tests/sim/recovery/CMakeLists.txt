@@ -26,6 +26,10 @@ stele_sim_run(stele_sim_recovery.pods stele_sim_recovery --pods --seeds=2000 --t
               TIMEOUT 1200 LONG)
 stele_sim_run(stele_sim_recovery.planted_bugs stele_sim_recovery --mutants TIMEOUT 300 WEIGHT 2
               SHORT_ARGS --from-known-seeds)
+stele_sim_run(stele_sim_recovery.calls stele_sim_recovery --calls --seeds=5000 --threads=2
+              TIMEOUT 1800 LONG)
+stele_sim_run(stele_sim_recovery.planted_call_bugs stele_sim_recovery --calls --mutants TIMEOUT 600
+              WEIGHT 2 SHORT_ARGS --from-known-seeds)
 # It demands no speed, so it also runs under the address sanitizer.
 if(NOT STELE_SANITIZE STREQUAL "thread")
   stele_add_test(stele_sim_recovery.seeds LABELS sim WEIGHT 2
@@ -48,4 +52,6 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
                  COMMAND stele_sim_recovery --early-boot-records --seeds=60 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.pod_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --pods --seeds=20 TIMEOUT 600)
+  stele_add_test(stele_sim_recovery.call_seeds LABELS sim WEIGHT 2
+                 COMMAND stele_sim_recovery --calls --seeds=40 TIMEOUT 600)
 endif()

@@ -96,6 +96,18 @@ bool FindMutant(const char* name, server::Mutation mutation, std::uint64_t first
   return false;
 }
 
+bool FindCallMutants(bool from_known_seeds) {
+  using server::Mutation;
+  const auto find = [&](const char* name, Mutation mutation, std::uint64_t seed, const char* kind) {
+    return FindMutant(name, mutation, from_known_seeds ? seed : 1, RunCallHistory, kind);
+  };
+  return find("a clean-up deletes a granted lock", Mutation::kCleanUpByKey, 3, "unlocked:") &&
+         find("a write outlives its call", Mutation::kProposesForEndedCall, 7, "late:") &&
+         find("an expiry ends a later grant", Mutation::kExpiryById, 3, "lease:") &&
+         find("an old image elects a leader", Mutation::kForgetsCommits, 14, "lost:") &&
+         find("a checkpoint shortens a later grant", Mutation::kCheckpointById, 396, "lease:");
+}
+
 int Main(int argc, char** argv) {
   std::uint64_t first = 1;
   std::uint64_t count = 100;
@@ -146,6 +158,7 @@ int Main(int argc, char** argv) {
     return seed != 0 ? RunSeeds(run, seed, 1, 1, trace)
                      : RunSeeds(run, first, count, threads, trace);
   }
+  if (calls) return FindCallMutants(from_known_seeds) ? 0 : 1;
   const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases,
                                     from_known_seeds ? kSeedOfRepairMutant : 1);
   const bool by_snapshot =
