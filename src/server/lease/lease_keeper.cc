@@ -183,7 +183,8 @@ void LeaseKeeper::Handle(RaftLoop::RoleChange change) {
   term_ = change.term;
   const absl::Duration now = clock_->Now();
   const bool is_deposed = was_leader && (!is_leader_ || term_ != former_term);
-  if (is_deposed && now - paused_until_ < 3 * options_.election_timeout) {
+  const bool has_transferred = change.is_planned && term_ != former_term;
+  if (is_deposed && (has_transferred || now - paused_until_ < 3 * options_.election_timeout)) {
     handover_ = MakeHandover(former_term, now);
   }
   if (is_deposed) checkpoints_.reset();
@@ -248,7 +249,8 @@ bool LeaseKeeper::WithdrawFromCheckpoint(std::int64_t id) {
 
 // This member answers no renewal after it was deposed, so these times cover all that it promised.
 LeaseHandover LeaseKeeper::MakeHandover(raft::Term term, absl::Duration now) const {
-  LeaseHandover handover{term, {}};
+  LeaseHandover handover{
+      term, {}, known_index_, [last = handed_over_, term] { *last = term.value; }};
   for (const std::int64_t id : deadlines_.IdsByDeadline()) {
     handover.remaining.emplace_back(id, deadlines_.Find(id)->deadline - now);
   }
@@ -259,8 +261,14 @@ void LeaseKeeper::Handle(const LeaseHandover& handover) {
   if (!is_leader_ || !DirectlyFollows(handover.term)) return;
   const absl::Duration now = clock_->Now();
   for (const auto& [id, remaining] : handover.remaining) {
-    // A holder that waited for the paused leader needs time to reach this one.
-    deadlines_.Shorten(id, now + std::max(remaining, options_.election_timeout));
+    // A holder that waited for the former leader needs time to reach this one.
+    const absl::Duration deadline = now + std::max(remaining, options_.election_timeout);
+    // After a restart, this member's own record of the grant is later than the real one.
+    const LeaseDeadlines::Lease* const lease = deadlines_.Find(id);
+    const bool is_same_grant =
+        lease != nullptr && handover.index.value > 0 &&
+        std::max(lease->grant_index, loaded_index_.value) <= handover.index.value;
+    is_same_grant ? deadlines_.Resume(id, deadline) : deadlines_.Shorten(id, deadline);
   }
   expire_at_ = std::min(expire_at_, deadlines_.NextDeadline().value_or(absl::InfiniteDuration()));
 }

@@ -34,10 +34,13 @@
 
 namespace stele::server {
 
-// The time that each lease had left when a leader was deposed during a pause.
+// The time that each lease had left when a leader transferred leadership, or was deposed during a
+// pause.
 struct LeaseHandover {
   raft::Term term;  // in which it led
   std::vector<std::pair<std::int64_t, absl::Duration>> remaining;
+  raft::Index index = {};               // up to which it knew all grants; 0: unknown
+  std::function<void()> ended = [] {};  // the attempt to deliver it
 };
 
 // How a member asks another one. Any thread; `done` exactly once, within a bounded time.
@@ -93,6 +96,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void OnApplied(raft::Index index) { posted_index_.store(index.value, std::memory_order_release); }
   void OnRoleChange(const RaftLoop::RoleChange& change);
 
+  // The last term whose handover has been attempted. Any thread.
+  raft::Term handed_over() const { return {*handed_over_}; }
   std::uint64_t renewals() const { return renewals_.value(); }  // any thread
   std::size_t lease_count() const { return lease_count_; }      // any thread
 
@@ -187,6 +192,8 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   raft::Index loaded_index_;  // the grants up to it came from the store, without their indexes
   raft::Index known_index_;   // deadlines_ has all grants up to it
   std::shared_ptr<CheckpointWriter> checkpoints_;  // while it leads, if they are on
+  const std::shared_ptr<std::atomic<std::uint64_t>> handed_over_ =
+      std::make_shared<std::atomic<std::uint64_t>>(0);
   Counter renewals_;
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_
   bool is_following_ = false;                 // leases then expire in the followed cluster

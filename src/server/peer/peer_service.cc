@@ -154,7 +154,7 @@ void TakeLeases(const PeerIdentity& identity, LeaseKeeper* leases, Call* call,
                 std::string_view bytes) {
   stelepb::LeaseHandover wire;
   if (!TakeQuestion(identity, bytes, call, &wire)) return;
-  LeaseHandover handover{raft::Term{wire.term()}, {}};
+  LeaseHandover handover{raft::Term{wire.term()}, {}, raft::Index{wire.index()}};
   for (const stelepb::LeaseHandover::Lease& lease : wire.leases()) {
     handover.remaining.emplace_back(lease.id(), absl::Milliseconds(lease.remaining_ms()));
   }

@@ -234,15 +234,17 @@ void PeerTransport::HandOver(raft::NodeId leader, LeaseHandover handover) {
   stelepb::LeaseHandover wire;
   wire.set_cluster_id(identity_.cluster_id);
   wire.set_term(handover.term.value);
+  wire.set_index(handover.index.value);
   for (const auto& [id, remaining] : handover.remaining) {
     stelepb::LeaseHandover::Lease* const lease = wire.add_leases();
     lease->set_id(id);
     lease->set_remaining_ms(absl::ToInt64Milliseconds(remaining) + 1);  // never rounded down
   }
-  loop_->Post([this, leader, bytes = wire.SerializeAsString()] {
+  loop_->Post([this, leader, bytes = wire.SerializeAsString(), ended = handover.ended] {
     PeerLink* link = Link(leader);
-    if (link == nullptr) return;
-    link->Ask("/stelepb.Peer/HandOverLeases", bytes, kAskTimeout, [](const auto& /*reply*/) {});
+    if (link == nullptr) return ended();
+    link->Ask("/stelepb.Peer/HandOverLeases", bytes, kAskTimeout,
+              [ended](const auto& /*reply*/) { ended(); });
   });
 }
 

@@ -286,7 +286,10 @@ void RaftLoop::Handle(RefuseParkedInput /*input*/) {
 }
 
 void RaftLoop::Handle(TransferInput input) {
-  if (node_->IsLeader() && input.target != node_->leader()) ++facts_.transfers;
+  if (node_->IsLeader() && input.target != node_->leader()) {
+    ++facts_.transfers;
+    transfer_began_ = ticked_;
+  }
   node_->TransferLeader(input.target, input.by_operator);
 }
 
@@ -497,7 +500,8 @@ void RaftLoop::PublishRole(const raft::SoftState& state) {
   if (facts_.is_leader) pace_.emplace(options_.election_timeout);
   if (leader != 0 && leader != previous) ++facts_.leader_changes;
   if (previous != 0 && leader != previous) proposals_->OnLeaderLost();
-  outputs_.role_changed({state.role, state.leader, node_->term()});
+  const bool is_planned = ticked_ - transfer_began_ <= 2 * options_.election_timeout;
+  outputs_.role_changed({state.role, state.leader, node_->term(), is_planned});
 }
 
 // The store may have applied entries that only the core has yet.

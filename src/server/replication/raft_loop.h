@@ -170,6 +170,7 @@ class RaftLoop final : public Pump {
     raft::Role role;
     raft::NodeId leader;
     raft::Term term;
+    bool is_planned = false;  // this member has just begun a transfer of leadership
   };
   struct Outputs {
     // `here`: so little, with nobody else waiting for this thread, that the other thread would take
@@ -298,8 +299,9 @@ class RaftLoop final : public Pump {
   int quiet_ticks_ = 0;  // from next_tick_ on; slept through
   // The sum of all ticks. Unlike the clock, it leaves out pauses of the whole process.
   absl::Duration ticked_;
-  absl::Duration wal_job_began_;    // by ticked_
-  std::optional<LeaderPace> pace_;  // while leading
+  absl::Duration wal_job_began_;                               // by ticked_
+  absl::Duration transfer_began_ = -absl::InfiniteDuration();  // by ticked_
+  std::optional<LeaderPace> pace_;                             // while leading
 };
 
 }  // namespace stele::server

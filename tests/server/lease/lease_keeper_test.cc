@@ -474,6 +474,18 @@ TEST_F(LeaseKeeperTest, AHandoverShortensOnlyWhatWasNotPromisedSince) {
   EXPECT_EQ(proposer_.commands.size(), 1U);
 }
 
+TEST_F(LeaseKeeperTest, AHandoverCountsForTheGrantsThatItsSenderKnew) {
+  const auto granted = storage::LeaseChange::Kind::kGranted;
+  keeper_.OnLeaseChanges({{granted, 7, 10, raft::Index{20}}, {granted, 8, 10, raft::Index{21}}});
+  BecomeLeader(5);
+  const absl::Duration left = absl::Seconds(3);
+  keeper_.OnHandover({raft::Term{4}, {{7, left}, {8, left}}, raft::Index{20}});
+  Run();
+  Pass(absl::Seconds(9));
+  ASSERT_EQ(proposer_.commands.size(), 1U);
+  EXPECT_EQ(proposer_.commands[0].lease_revoke().id(), 7);
+}
+
 TEST_F(LeaseKeeperTest, AHandoverIsIgnoredIfAnotherLeaderMayHaveComeBetween) {
   Grant(7, 10);
   Pass(absl::Seconds(9));
