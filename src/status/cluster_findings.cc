@@ -174,8 +174,8 @@ class Findings {
     } else if (IsConnectedToLeader(survey_, member)) {
       Add("member-unreachable", NameOf(member),
           absl::StrCat(NameOf(member), " is connected to the cluster but does not answer", where),
-          "its own problems are not shown; name an address that this host can reach with "
-          "--endpoints");
+          "if it has just started, wait until it has caught up; otherwise name an address that "
+          "this host can reach with --endpoints");
     } else if (absl::StrContains(error, "user name is empty")) {
       Add("access-refused", NameOf(member),
           absl::StrCat(NameOf(member), " runs, but wants a login", where),
@@ -235,7 +235,7 @@ class Findings {
       // With an exhausted disk it refuses a compaction. Otherwise it then defragments by itself.
       const std::string compaction = report.disk_level() == Report::SHORT ? Compaction() : "";
       Add("disk-full", NameOf(member),
-          absl::StrCat(NameOf(member), " rejects writes: its disk has only ",
+          absl::StrCat(NameOf(member), " may reject writes: its disk has only ",
                        Size(report.disk_free_bytes()), " free"),
           absl::StrCat("free disk space on its host",
                        compaction.empty() ? "" : ", or drop all history: ", compaction));

@@ -20,6 +20,12 @@ bool Votes(const Survey& survey, const MemberState& member) {
   return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
 }
 
+// Whether the member is known to vote, to have caught up and to be able to write.
+bool Counts(const Survey& survey, const MemberState& member) {
+  return member.report && Votes(survey, member) &&
+         member.report->disk_level() == stelepb::ReportResponse::ENOUGH;
+}
+
 const char* QuorumFix(const Survey& survey, std::ptrdiff_t missing_voters) {
   if (missing_voters <= 0) {
     return "check the network between the members; on their hosts: journalctl -u stele";
@@ -88,7 +94,9 @@ Verdict Judge(const Survey& survey, absl::Time now) {
                                   QuorumFix(survey, majority - voting)));
     return verdict;
   }
-  verdict.can_lose = static_cast<int>(std::max<std::ptrdiff_t>(0, voting - majority));
+  const auto counting = std::ranges::count_if(
+      survey.members, [&](const MemberState& member) { return Counts(survey, member); });
+  verdict.can_lose = static_cast<int>(std::max<std::ptrdiff_t>(0, counting - majority));
   if (survey.lacks_source) {
     verdict.health = Health::kUnavailable;
     verdict.headline = "unavailable, requests cannot be passed on to the followed cluster";

@@ -52,6 +52,7 @@ struct VoterCounts {
   std::size_t all = 0;
   std::size_t started = 0;
   std::size_t active = 0;
+  std::size_t counting = 0;  // active, caught up and able to write
 };
 
 VoterCounts CountVoters(const MemberFacts& facts, std::uint64_t except = 0) {
@@ -61,6 +62,8 @@ VoterCounts CountVoters(const MemberFacts& facts, std::uint64_t except = 0) {
     ++counts.all;
     counts.started += IsStarted(member) ? 1 : 0;
     counts.active += IsActive(facts.raft, member.id()) ? 1 : 0;
+    counts.counting +=
+        IsActive(facts.raft, member.id()) && facts.readiness.MayCount({member.id()}) ? 1 : 0;
   }
   return counts;
 }
@@ -105,7 +108,7 @@ absl::Status CheckStrictRemove(const MemberFacts& facts, const MemberRecord& mem
   if (rest.started < Quorum(rest.all)) return MemberNotEnoughStartedError();
   // One that is down contributes nothing.
   if (!IsActive(facts.raft, member.id())) return absl::OkStatus();
-  if (rest.active < Quorum(rest.all)) return UnhealthyError();
+  if (rest.counting < Quorum(rest.all)) return UnhealthyError();
   return absl::OkStatus();
 }
 

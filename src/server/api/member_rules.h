@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
 #include "src/raft/raw_node.h"
+#include "src/server/rpc/peer_readiness.h"
 
 namespace stele::server {
 
@@ -27,6 +28,7 @@ struct MemberFacts {
   std::vector<stelepb::MemberRecord> members;
   std::vector<std::uint64_t> removed;
   raft::Status raft;  // of the leader
+  PeerReadiness readiness = {};
 };
 
 // The config to propose, or the wire's error. `by_itself`: the leader's own promotion of a member

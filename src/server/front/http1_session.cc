@@ -290,6 +290,10 @@ void Http1Session::EndPieces() {
 }
 
 void Http1Session::AppendResponse(HttpResponse response) {
+  if (response.hangs_up) {
+    request_.keep_alive = false;
+    return OnAnswered();
+  }
   AppendHead(response, absl::StrCat("Content-Length: ", response.body.size(), "\r\n"));
   if (request_.head.method != "HEAD" && !response.body.empty()) {
     output_.Push(TextPart(std::move(response.body)));

@@ -21,6 +21,7 @@ struct HttpResponse {
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
   std::vector<std::pair<std::string, std::string>> headers;
+  bool hangs_up = false;  // HTTP/1 closes the connection instead of sending it
 };
 
 using HttpRespond = std::function<void(HttpResponse)>;

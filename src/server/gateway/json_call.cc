@@ -8,6 +8,7 @@
 #include "src/base/absl_view.h"
 #include "src/base/monotonic_time.h"
 #include "src/server/gateway/json_errors.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 namespace {
@@ -141,7 +142,9 @@ void JsonCall::EndAnswer(const absl::Status& status) {
     return responder_->EndPieces();
   }
   if (status.ok()) return responder_->OnHttpResponse(JsonResponse(200, std::move(reply_)));
-  responder_->OnHttpResponse(JsonResponse(HttpStatusOf(status.code()), ErrorBody(status)));
+  HttpResponse error = JsonResponse(HttpStatusOf(status.code()), ErrorBody(status));
+  error.hangs_up = settings_.ignores_refusals && status == storage::NotServingError();
+  responder_->OnHttpResponse(std::move(error));
 }
 
 void JsonCall::Stop() {

@@ -31,6 +31,8 @@ class JsonCall final : public HttpExchange, public CallOutput {
     const OrderedConversion::Background* background = nullptr;
     OrderedConversion::Convert to_message;
     OrderedConversion::Convert to_json;
+    // The client takes another endpoint only when its connection fails.
+    bool ignores_refusals = false;
   };
 
   // `fields`: what the handler sees as metadata, as RequestHead stores them.

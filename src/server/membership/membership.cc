@@ -192,7 +192,7 @@ void Membership::Propose(const RequestPtr& request, const Reader::View& view) {
 ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::View& view,
                                        const MemberRules& rules,
                                        const std::shared_ptr<Verdict>& verdict) const {
-  MemberFacts facts{view->Members(), view->RemovedMembers(), {}};
+  MemberFacts facts{view->Members(), view->RemovedMembers(), {}, around_.readiness()};
   ConfChangeInput input;
   input.next = [rules, self = options_.self, request, verdict, facts = std::move(facts),
                 applied = view->applied_index()](

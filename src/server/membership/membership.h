@@ -44,6 +44,7 @@ class Membership final : public MemberChanger {
     Reader* reader = nullptr;
     const Clock* clock = nullptr;
     std::function<void(RaftInput)> post;  // to the RaftLoop
+    std::function<PeerReadiness()> readiness = [] { return PeerReadiness(); };
     // Asks the leader, on the loop's thread. kAborted when nothing was sent.
     using Answer = std::function<void(absl::StatusOr<std::vector<stelepb::MemberRecord>>)>;
     std::function<void(raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,

@@ -87,14 +87,15 @@ bool KeepsUp(const raft::Status& status, const raft::Status::Peer& peer) {
          peer.match_index.value + kSpareLagMax >= status.last_entry.index.value;
 }
 
-Contacts UpdateContacts(const Contacts& earlier, const raft::Status& status, absl::Duration now) {
+Contacts UpdateContacts(const Contacts& earlier, const raft::Status& status, absl::Duration now,
+                        const PeerReadiness& readiness) {
   Contacts contacts;
   for (const raft::Status::Peer& peer : status.peers) {
     if (peer.id == status.id) continue;
     const auto known = earlier.find(peer.id.value);
     Contact contact = known == earlier.end() ? Contact{now, std::nullopt} : known->second;
     if (peer.lately_active) contact.heard_at = now;
-    if (!KeepsUp(status, peer)) {
+    if (!KeepsUp(status, peer) || !readiness.MayCount(peer.id)) {
       contact.healthy_since.reset();
     } else if (!contact.healthy_since) {
       contact.healthy_since = now;

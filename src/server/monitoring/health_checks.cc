@@ -139,8 +139,11 @@ std::string HealthChecks::AlarmReason(const std::vector<std::string>& excluded) 
 }
 
 std::string HealthChecks::NotReadyReason() const {
-  const Outage cause = facts_->service().not_ready;
-  if (cause == Outage::kNone || (cause == Outage::kNoLeader && !facts_->has_leader())) return "";
+  const ServiceState state = facts_->service();
+  const Outage cause = state.not_ready;
+  // etcd's own words describe these two.
+  const bool needs_leader = cause == Outage::kNoLeader || cause == Outage::kBehind;
+  if (state.counts() || (needs_leader && !facts_->has_leader())) return "";
   return absl::StrCat("stele: ", OutageText(cause));
 }
 

@@ -22,7 +22,7 @@ LinkMonitor::LinkMonitor(const Common* common, TaskLoop* peer_loop, MemberStorag
 void LinkMonitor::Tick() {
   const std::vector<raft::NodeId> peers = transport_.Peers();
   peer_loop_.RunAfter(peers.empty() ? absl::Seconds(1) : kLinkProbeInterval, [this] { Tick(); });
-  if (peers.empty()) return;
+  if (peers.empty()) return replica_.set_peer_readiness({.is_alone = true});
   const absl::Duration now = clock_.Now();
   if (const std::uint64_t count = replica_.facts().transfers;
       std::exchange(transfers_, count) != count) {
@@ -31,9 +31,11 @@ void LinkMonitor::Tick() {
   if (replica_.raft_loop().meters().wal_job.Pending(now) > election_timeout_) {
     slow_until_ = now + absl::Seconds(30);
   }
-  const bool is_fit = now >= slow_until_ && replica_.service().not_ready == Outage::kNone &&
+  const bool is_fit = now >= slow_until_ && replica_.service().counts() &&
                       storage_.disk_space()->level() == DiskSpace::Level::kEnough;
-  LinkProbes::Round round = probes_.NextRound(peers, {{}, is_fit, now < resigned_until_}, now);
+  LinkProbes::Round round =
+      probes_.NextRound(peers, {{}, is_fit, now < resigned_until_}, now, replica_.readiness());
+  replica_.set_peer_readiness(std::move(round.readiness));
   for (auto& [peer, probe] : round.probes) transport_.SendProbe(peer, std::move(probe));
   replica_.raft_loop().PostForLater(
       LinksInput{std::make_shared<const LinkMap>(std::move(round.links))});

@@ -159,6 +159,7 @@ void Peers::MakeMembership() {
   around.proposals = &replica_.proposals();
   around.reader = &replica_.reads();
   around.clock = &common_.clock;
+  around.readiness = [this] { return replica_.peer_readiness(); };
   around.post = [this](RaftInput input) { replica_.raft_loop().Post(std::move(input)); };
   around.ask = [this](raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
                       Membership::Surroundings::Answer answer) {

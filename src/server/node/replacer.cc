@@ -114,7 +114,7 @@ void Replacer::HandOver(const raft::Status& status) {
 void Replacer::Lead(const raft::Status& status) {
   if (std::exchange(term_, status.hard_state.term) != status.hard_state.term) contacts_.clear();
   const absl::Duration now = clock_.Now();
-  contacts_ = UpdateContacts(contacts_, status, now);
+  contacts_ = UpdateContacts(contacts_, status, now, replica_.peer_readiness());
   const Reader::View view = replica_.View();
   const SpareFacts facts{
       *settings(), view->Members(),           contacts_,        RebootingMembers(*view),

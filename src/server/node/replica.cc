@@ -35,8 +35,12 @@ Replica::Replica(const Common* common, MemberStorage* storage)
           .command_bytes_max = options_.max_request_bytes,
           .waiting_max = options_.max_pending_writes,
           .hits = common_.limit_hits,
+          // This member stores what the others accept, so refusing its own clients would save
+          // nothing.
           .space_is_short =
-              [this] { return storage_.disk_space()->level() != DiskSpace::Level::kEnough; },
+              [this] {
+                return disk_level() != DiskSpace::Level::kEnough && !peer_readiness().AnyHasRoom();
+              },
           .slow_after = SlowAfter(options_),
           .wal_time = [this] { return raft_loop_->meters().wal_job.Latest(common_.clock.Now()); }},
       &common_.clock, common_.host.RandomBits());
@@ -97,6 +101,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
   options.disk_exhausted = [this] {
     return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;
   };
+  options.another_has_room = [this] { return peer_readiness().AnyHasRoom(); };
   RaftLoop::Outputs outputs;
   outputs.apply = [this](ApplyWork work, bool here) {
     if (!here || apply_loop().compacting()) return apply_loop().Post(std::move(work));
@@ -171,6 +176,24 @@ void Replica::MakeStage(LeaseForwarder* forwarder) {
   outputs.store_failed = outputs_.store_failed;
   outputs.wake_watch = outputs_.wake_watch;
   stage_ = std::make_unique<ApplyStage>(StageOptions(), std::move(around), std::move(outputs));
+}
+
+Readiness Replica::readiness() const {
+  // A lost source does not keep a member from taking entries.
+  const ServiceState state = service();
+  return {.counts = state.counts() || state.not_ready == Outage::kNoSource,
+          .is_behind = is_falling_behind_ || !serves_clients(),
+          .has_room = !is_learner_ && disk_level() == DiskSpace::Level::kEnough};
+}
+
+PeerReadiness Replica::peer_readiness() const {
+  const std::lock_guard lock(peers_mutex_);
+  return peer_readiness_;
+}
+
+void Replica::set_peer_readiness(PeerReadiness readiness) {
+  const std::lock_guard lock(peers_mutex_);
+  peer_readiness_ = std::move(readiness);
 }
 
 void Replica::AskRooms(std::function<void()> answered) const {

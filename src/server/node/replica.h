@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "src/server/lease/lease_keeper.h"
@@ -19,6 +20,7 @@
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"
 #include "src/server/replication/transport.h"
+#include "src/server/rpc/peer_readiness.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_hub.h"
 
@@ -76,6 +78,11 @@ class Replica final : public NodeFacts {
     apply_blocked_seconds_ = absl::ToInt64Seconds(time);
   }
   void set_service(ServiceState state) { service_ = state; }
+  void set_is_falling_behind(bool is_behind) { is_falling_behind_ = is_behind; }
+  DiskSpace::Level disk_level() const { return storage_.disk_space()->level(); }
+  Readiness readiness() const;
+  PeerReadiness peer_readiness() const;
+  void set_peer_readiness(PeerReadiness readiness);
 
   // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
   // taken this question: proof that both go round.
@@ -118,7 +125,11 @@ class Replica final : public NodeFacts {
   std::atomic<bool> learners_are_spares_ = false;
   std::atomic<std::int64_t> apply_blocked_seconds_ = 0;
   std::atomic<std::int64_t> source_seen_ms_ = 0;
-  std::atomic<ServiceState> service_;
+  // A member that starts counts once it has caught up and has its vote.
+  std::atomic<ServiceState> service_ = ServiceState{.not_ready = Outage::kBehind};
+  std::atomic<bool> is_falling_behind_ = true;
+  mutable std::mutex peers_mutex_;
+  PeerReadiness peer_readiness_;  // guarded by peers_mutex_
 };
 
 }  // namespace stele::server

@@ -40,6 +40,8 @@ ServiceMonitor::ServiceMonitor(const Common* common, TaskLoop* peer_loop, Replic
       transport_(*transport) {}
 
 void ServiceMonitor::Start() {
+  replica_.set_service({});
+  replica_.set_is_falling_behind(false);
   peer_loop_.Post([this] {
     has_started_ = true;
     running_since_ = decided_at_ = host_.Now();
@@ -108,6 +110,9 @@ ServiceSigns ServiceMonitor::ReadSigns() {
     if (commit.value <= applied) store_current_at_ = std::max(store_current_at_, asked_at);
   }
   std::erase_if(responses_, [&](const Response& each) { return each.commit.value <= applied; });
+  const PeerReadiness others = replica_.peer_readiness();
+  const DiskSpace::Level disk =
+      others.AnyHasRoom() ? replica_.disk_level() : DiskSpace::Level::kEnough;
   return {.wal_job = since(now - replica_.raft_loop().meters().wal_job.Pending(now)),
           .wal_is_behind = replica_.facts().wal_is_behind,
           .apply_blocked = replica_.apply_blocked(),
@@ -115,12 +120,17 @@ ServiceSigns ServiceMonitor::ReadSigns() {
           .no_source = lasted(is_source_lost_, &no_source_since_),
           .unconfirmed = since(confirmed_at_ + kProbeInterval),
           .log_lag = since(log_current_at_ + kProbeInterval),
-          .store_lag = since(store_current_at_ + kProbeInterval)};
+          .store_lag = since(store_current_at_ + kProbeInterval),
+          .disk_is_short = disk != DiskSpace::Level::kEnough,
+          .disk_is_full = disk == DiskSpace::Level::kExhausted,
+          .others_are_behind = others.AllAreBehind(),
+          .is_alone = others.is_alone};
 }
 
 void ServiceMonitor::Decide() {
   if (!has_started_) return;
   const ServiceSigns signs = ReadSigns();
+  replica_.set_is_falling_behind(IsFallingBehind(signs, election_timeout_));
   const ServiceState before = replica_.service();
   const ServiceState state = DecideService(before, signs, election_timeout_);
   if (state != before) CarryOut(before, state);

@@ -28,6 +28,11 @@ void LinkProbes::OnProbe(raft::NodeId from, const stelepb::LinkProbe& probe, abs
   // Of probes that arrive together, the first has waited for a retransmission.
   if (!peer.clock_offset) peer.clock_offset = absl::Microseconds(probe.sent_us()) - now;
   peer.report = {{}, probe.is_fit(), probe.has_resigned()};
+  const stelepb::LinkProbe::Readiness& told = probe.readiness();
+  peer.readiness = probe.has_readiness()
+                       ? Readiness{told.counts(), told.is_behind(), told.has_room()}
+                       : Readiness{.has_room = probe.is_fit()};
+  peer.heard_at = now;
   for (const stelepb::LinkProbe::Link& link : probe.links()) {
     peer.report.links[{link.member_id()}] = {absl::Microseconds(link.usual_us()),
                                              absl::Microseconds(link.worst_us()), link.is_steady()};
@@ -64,7 +69,7 @@ LinkQuality LinkProbes::Measure(Peer* peer, absl::Duration now) {
 }
 
 LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, MemberLinks own,
-                                        absl::Duration now) {
+                                        absl::Duration now, Readiness readiness) {
   const std::lock_guard lock(mutex_);
   std::erase_if(peers_,
                 [&peers](const auto& peer) { return std::ranges::count(peers, peer.first) == 0; });
@@ -73,8 +78,12 @@ LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, 
   probe.set_sent_us(absl::ToInt64Microseconds(now));
   probe.set_is_fit(own.is_fit);
   probe.set_has_resigned(own.has_resigned);
+  probe.mutable_readiness()->set_counts(readiness.counts);
+  probe.mutable_readiness()->set_is_behind(readiness.is_behind);
+  probe.mutable_readiness()->set_has_room(readiness.has_room);
   for (const raft::NodeId id : peers) {
     Peer& peer = peers_[id];
+    if (now - peer.heard_at < cut_after_) round.readiness.members[id] = peer.readiness;
     if (!Works(peer, now)) continue;
     round.links[id] = peer.report;
     const LinkQuality& quality = own.links[id] = Measure(&peer, now);

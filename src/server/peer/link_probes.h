@@ -11,6 +11,7 @@
 
 #include "proto/peer.pb.h"
 #include "src/server/replication/link_choice.h"
+#include "src/server/rpc/peer_readiness.h"
 
 namespace stele::server {
 
@@ -25,10 +26,12 @@ class LinkProbes {
 
   struct Round {
     LinkMap links;
+    PeerReadiness readiness;
     std::map<raft::NodeId, stelepb::LinkProbe> probes;  // to send
   };
   // Once in each interval. It adds the links to `own`, and forgets all but `peers`.
-  Round NextRound(const std::vector<raft::NodeId>& peers, MemberLinks own, absl::Duration now);
+  Round NextRound(const std::vector<raft::NodeId>& peers, MemberLinks own, absl::Duration now,
+                  Readiness readiness = {});
 
  private:
   // Values, each after the time at which it was taken.
@@ -39,6 +42,8 @@ class LinkProbes {
     Series peaks;  // the means that no later one has exceeded
     absl::Duration works_since;
     MemberLinks report;
+    Readiness readiness;
+    absl::Duration heard_at = -absl::InfiniteDuration();
   };
 
   bool Works(const Peer& peer, absl::Duration now) const;

@@ -176,6 +176,10 @@ bool RaftLoop::IsFull() const {
   return wal_.is_full() || (options_.disk_exhausted && options_.disk_exhausted());
 }
 
+absl::Status RaftLoop::FullError() const {
+  return options_.another_has_room() ? storage::NotServingError() : NoSpaceError();
+}
+
 bool RaftLoop::IsWalHung() const {
   return wal_.is_busy() &&
          ticked_ - wal_job_began_ > kHungAfterTimeouts * options_.election_timeout;
@@ -214,7 +218,7 @@ raft::ProposeResult RaftLoop::Propose(const ProposalInput& proposal) {
 // since, as when this member's disk has hung.
 void RaftLoop::Handle(ProposalInput input) {
   if (!proposals_->Take(input.request_id, looked_at_, node_->log())) return;
-  if (IsFull()) return proposals_->Refuse(input.request_id, NoSpaceError());
+  if (IsFull()) return proposals_->Refuse(input.request_id, FullError());
   if (HasBacklog()) return parked_.push_back(std::move(input));
   switch (Propose(input)) {
     case raft::ProposeResult::kAccepted:
@@ -403,7 +407,7 @@ void RaftLoop::RetryParked() {
     const ProposalInput& proposal = parked_.front();
     if (!proposals_->Take(proposal.request_id, looked_at_, node_->log())) continue;
     if (IsFull()) {
-      proposals_->Refuse(proposal.request_id, NoSpaceError());
+      proposals_->Refuse(proposal.request_id, FullError());
       continue;
     }
     if (HasBacklog()) return;

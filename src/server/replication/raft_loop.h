@@ -158,6 +158,8 @@ class RaftLoop final : public Pump {
     // While the WAL is full, or this (may be empty) says so, nothing new is taken: proposals are
     // refused, appends of the leader are not heard. Votes and reads go on.
     std::function<bool()> disk_exhausted = {};
+    // If so, those refusals send clients to another member.
+    std::function<bool()> another_has_room = [] { return false; };
     // With so many bytes of entries unsynced, further ones wait.
     std::uint64_t unsynced_bytes_max = std::uint64_t{64} << 20U;
     // The same for committed entries that wait for apply, because the log keeps them in memory.
@@ -242,6 +244,7 @@ class RaftLoop final : public Pump {
   bool HasBacklog() const;
   bool HasApplyBacklog() const;
   bool IsFull() const;
+  absl::Status FullError() const;
   bool IsWalHung() const;
   // At each tick: publishes how the disk keeps up, and hands leadership over if that helps.
   void WatchPace();

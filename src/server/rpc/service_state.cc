@@ -27,6 +27,7 @@ Outage OutageOf(const ServiceState& before, const ServiceSigns& signs, absl::Dur
   if (signs.wal_job >= (is_behind ? kOutageAfter : kWalOutageAfter) * unit) return Outage::kWal;
   if (lasts(signs.apply_blocked, kOutageAfter)) return Outage::kApply;
   if (lasts(signs.unconfirmed, kOutageAfter)) return Outage::kNoLeader;
+  if (signs.disk_is_full) return Outage::kNoSpace;
   if (is_behind) return Outage::kBehind;
   return signs.no_source >= kOutageAfter * unit ? Outage::kNoSource : Outage::kNone;
 }
@@ -45,18 +46,31 @@ const char* OutageText(Outage outage) {
       return "this member has not caught up with the leader";
     case Outage::kNoSource:
       return "this member gets no changes from the cluster that takes the writes";
+    case Outage::kNoSpace:
+      return "the disk of this member is full or nearly full";
     case Outage::kNone:
       break;
   }
   return "";
 }
 
+bool IsFallingBehind(const ServiceSigns& signs, absl::Duration election_timeout) {
+  return std::max({signs.wal_job, signs.apply_blocked, signs.store_lag}) >=
+         kLagToReturn * std::max(election_timeout, absl::Seconds(1));
+}
+
 ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs,
                            absl::Duration election_timeout) {
-  const Outage outage = OutageOf(before, signs, std::max(election_timeout, absl::Seconds(1)));
+  const Outage cause = OutageOf(before, signs, std::max(election_timeout, absl::Seconds(1)));
+  // Without a leader, a member cannot tell whether those that it does not hear have one.
+  const bool is_shared =
+      cause != Outage::kNoSource &&
+      (signs.is_alone || (signs.others_are_behind && cause != Outage::kNoLeader));
+  const Outage outage = is_shared ? Outage::kNone : cause;
   ServiceState state{
-      outage, outage,
+      outage, cause,
       outage != Outage::kNone || signs.no_leader >= kStreamsEndAfterTimeouts * election_timeout};
+  if (signs.disk_is_short && state.counts()) state.not_ready = Outage::kNoSpace;
   if (signs.apply_blocked > absl::ZeroDuration()) state.not_ready = Outage::kApply;
   if (signs.wal_is_behind) state.not_ready = Outage::kWal;
   return state;

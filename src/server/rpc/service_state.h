@@ -7,7 +7,7 @@
 
 namespace stele::server {
 
-enum class Outage : std::uint8_t { kNone, kWal, kApply, kNoLeader, kBehind, kNoSource };
+enum class Outage : std::uint8_t { kNone, kWal, kApply, kNoLeader, kBehind, kNoSource, kNoSpace };
 
 // A clause for logs and probes, such as "this member cannot reach a leader".
 const char* OutageText(Outage outage);
@@ -20,6 +20,8 @@ struct alignas(4) ServiceState {
   Outage not_ready = Outage::kNone;
   bool ends_leader_streams = false;
 
+  // The member has caught up and can write. /readyz, spares and the removal of members rely on it.
+  bool counts() const { return not_ready == Outage::kNone; }
   // Without a source, only the requests that would be forwarded are refused.
   bool refuses_requests() const { return outage != Outage::kNone && outage != Outage::kNoSource; }
   friend bool operator==(const ServiceState&, const ServiceState&) = default;
@@ -37,7 +39,16 @@ struct ServiceSigns {
   // and its log and its store are this far behind the responses.
   absl::Duration log_lag = {};
   absl::Duration store_lag = {};
+  // These two hold only while another voter has room.
+  bool disk_is_short = false;
+  bool disk_is_full = false;
+  // Clients would gain nothing by going elsewhere.
+  bool others_are_behind = false;
+  bool is_alone = false;
 };
+
+// True some seconds before an outage, so that members which stall together know it of each other.
+bool IsFallingBehind(const ServiceSigns& signs, absl::Duration election_timeout);
 
 ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs,
                            absl::Duration election_timeout);

@@ -178,8 +178,12 @@ TEST_F(DiskFullTest, OneOfThreeMembers) {
     {
       ForeignFile foreign(cluster.disk(full));
       foreign.TakeAll();
-      AwaitRefusal(cluster.client(full));
-      foreign.TakeAll();
+      EXPECT_TRUE(WaitFor(kPatience, [&] {
+        foreign.TakeAll();
+        const absl::Status put = TryPut(cluster.client(full));
+        EXPECT_NE(put.message(), kNoSpace) << "clients would not try the members that have room";
+        return put == absl::UnavailableError("there is no connection available");
+      }));
       EXPECT_TRUE(WaitFor(kPatience, [&] { return cluster.Leader() != full; }))
           << "a leader without space makes room for another one";
       experiment.ExpectWritesResume(full);

@@ -106,6 +106,10 @@ class MemberOutageTest(MembersTest):
         self.assertEqual(failure_of(lambda: client.put(b"refused/0")), REFUSED)
         self.assertEqual(failure_of(lambda: client.range(b"start/0")), REFUSED)
         self.assertTrue(client.range(b"start/0", serializable=True).kvs)
+        gateway, put = self.members[0].client, ("/v3/kv/put", {"key": b64("refused/0")})
+        self.assertEqual(gateway.post(*put).status, 503)
+        with self.assertRaises(ConnectionError):
+            gateway.post(*put, {"User-Agent": "Patroni/3.0.2 Python/3.11.2 Linux"})
         self.assertFalse(is_ready(self.members[0]))
         self.assertEqual(self.members[0].client.request("GET", "/livez").status, 200)
         self.assertIn('stele_finding{kind="out-of-service"} 1',

@@ -27,6 +27,10 @@ class Scene {
     facts_.removed.push_back(id);
     return *this;
   }
+  Scene& Behind(std::uint64_t id) {
+    facts_.readiness.members[{id}].counts = false;
+    return *this;
+  }
   Scene& Lenient() {
     rules_.strict = false;
     return *this;
@@ -207,6 +211,12 @@ TEST(MemberRulesTest, TheBestSuccessorIsTheFurthestLivingVoter) {
   scene.raft().peers[2].recently_active = false;
   EXPECT_EQ(BestSuccessor(scene.raft()).value, 2U);
   EXPECT_EQ(BestSuccessor(Scene().Voter(1).Learner(2, 9'999).raft()), raft::kNoNode);
+}
+
+TEST(MemberRemovalTest, DoesNotRelyOnAVoterThatCatchesUp) {
+  Scene scene = Scene().Voter(1).Voter(2).Voter(3).Behind(2);
+  EXPECT_EQ(scene.Plan(RemoveOf(3)).status(), UnhealthyError());
+  EXPECT_TRUE(scene.Plan(RemoveOf(2)).ok());
 }
 
 }  // namespace

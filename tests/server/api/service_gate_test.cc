@@ -35,6 +35,20 @@ TEST(ServiceStateTest, AnElectionASlowSyncAndALargeDeleteAreNone) {
             ServiceState());
 }
 
+TEST(ServiceStateTest, AMemberRefusesOnlyWhatAnotherCouldServe) {
+  EXPECT_TRUE(IsFallingBehind({.store_lag = Seconds(2)}, Seconds(1)));
+  EXPECT_EQ(DecideService({}, {.store_lag = Seconds(60), .others_are_behind = true}, Seconds(1)),
+            ServiceState{.not_ready = Outage::kBehind});
+  EXPECT_EQ(OutageAt({.wal_job = Seconds(60), .is_alone = true}), Outage::kNone);
+  EXPECT_EQ(OutageAt({.unconfirmed = Seconds(5), .others_are_behind = true}), Outage::kNoLeader);
+}
+
+TEST(ServiceStateTest, AShortDiskServesWithoutCountingAndAFullOneRefuses) {
+  EXPECT_EQ(DecideService({}, {.disk_is_short = true}, Seconds(1)),
+            ServiceState{.not_ready = Outage::kNoSpace});
+  EXPECT_EQ(OutageAt({.disk_is_short = true, .disk_is_full = true}), Outage::kNoSpace);
+}
+
 TEST(ServiceStateTest, ProbesAndStreamsFailBeforeRequestsDo) {
   EXPECT_EQ(DecideService({}, LeaderlessFor(Seconds(3)), Seconds(1)),
             ServiceState{.ends_leader_streams = true});

@@ -51,7 +51,7 @@ TEST_F(VerdictTest, AMemberIsDownUnlessTheLeaderReachesIt) {
   survey_.members[1].report.reset();
   Expect("degraded, cannot lose a member", "m2 does not answer");
   survey_.members[0].report->add_connected_peers(2);
-  Expect("healthy, can lose 1 member", "m2 is connected to the cluster but does not answer");
+  Expect("degraded, cannot lose a member", "m2 is connected to the cluster but does not answer");
 }
 
 TEST_F(VerdictTest, AMemberThatCannotVoteDoesNotCount) {
@@ -66,7 +66,7 @@ TEST_F(VerdictTest, NamesTheMemberWithoutSpace) {
   Expect("degraded, can lose 1 member", "m2 uses 900 B of its quota");
   Second().set_store_bytes(0);
   Second().set_disk_level(stelepb::ReportResponse::SHORT);
-  Expect("degraded, can lose 1 member", "m2 rejects writes");
+  Expect("degraded, cannot lose a member", "m2 may reject writes");
 }
 
 TEST_F(VerdictTest, ACertificateIsFirstANoteAndThenAProblem) {

@@ -1,0 +1,33 @@
+// What the members tell each other about their ability to serve. Pure.
+#pragma once
+
+#include <algorithm>
+#include <map>
+
+#include "src/raft/types.h"
+
+namespace stele::server {
+
+struct Readiness {
+  bool counts = true;      // see ServiceState::counts
+  bool is_behind = false;  // clients that came to it would wait or be refused
+  bool has_room = false;   // it is a voter with enough disk space
+};
+
+// Of the other members that this one hears from.
+struct PeerReadiness {
+  std::map<raft::NodeId, Readiness> members = {};
+  bool is_alone = false;  // there are no others
+
+  // A silent member is left to Raft's own record of activity.
+  bool MayCount(raft::NodeId id) const { return !members.contains(id) || members.at(id).counts; }
+  bool AnyHasRoom() const {
+    return std::ranges::any_of(members, [](const auto& each) { return each.second.has_room; });
+  }
+  bool AllAreBehind() const {
+    return !members.empty() &&
+           std::ranges::all_of(members, [](const auto& each) { return each.second.is_behind; });
+  }
+};
+
+}  // namespace stele::server
