@@ -160,6 +160,7 @@ void ClusterMember::EverySecond() {
   service_->EverySecond();
   conflicts_->WatchConflicts();
   replacer_->Tick();
+  maintenance_->HandOverIfShort();
   AdviseIfLeaderless();
   threads_.peer_loop().RunAfter(absl::Seconds(1), [this] { EverySecond(); });
 }

@@ -36,7 +36,10 @@ void Leadership::TryTransfer(const char* why, raft::Term term, int attempts) {
   if (attempts == 0) return;
   replica_.raft_loop().Post(NodeInput{[this, why, term, attempts](const raft::RawNode& raft) {
     if (!raft.IsLeader() || raft.term() != term) return;
-    const raft::NodeId successor = BestSuccessor(raft.GetStatus());
+    raft::Status status = raft.GetStatus();
+    const PeerReadiness readiness = replica_.peer_readiness();
+    std::erase_if(status.peers, [&](const auto& peer) { return !readiness.MayCount(peer.id); });
+    const raft::NodeId successor = BestSuccessor(status);
     absl::Duration pause = ElectionTimeout(options_) / 3;
     if (successor != raft::kNoNode) {
       spdlog::warn("{}: handing leadership to {:x}", why, successor.value);

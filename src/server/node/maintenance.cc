@@ -165,7 +165,14 @@ void Maintenance::ReclaimIfDue() {
 void Maintenance::OnDiskLevel(DiskSpace::Level level) {
   if (level == DiskSpace::Level::kEnough) return;
   if (HasMuchGarbage()) ReclaimIfDue();
-  if (!replica_.facts().is_leader) return;
+  HandOverIfShort();
+}
+
+void Maintenance::HandOverIfShort() {
+  if (!replica_.facts().is_leader || replica_.disk_level() == DiskSpace::Level::kEnough ||
+      !replica_.peer_readiness().AnyHasRoom()) {
+    return;
+  }
   const std::int64_t now = absl::ToInt64Nanoseconds(clock_.Now());
   std::int64_t last = handed_over_at_ns_;
   if (now - last < absl::ToInt64Nanoseconds(kHandOverAgainAfter)) return;

@@ -49,6 +49,7 @@ class Maintenance {
 
   // Any thread.
   void OnDiskLevel(DiskSpace::Level level);
+  void HandOverIfShort();
   void ReclaimIfDue();
   absl::Status Defragment();
   void MakeBackup(BackupDone done);

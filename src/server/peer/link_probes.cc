@@ -35,10 +35,17 @@ void LinkProbes::OnProbe(raft::NodeId from, const stelepb::LinkProbe& probe, abs
   peer.heard_at = now;
   for (const stelepb::LinkProbe::Link& link : probe.links()) {
     peer.report.links[{link.member_id()}] = {absl::Microseconds(link.usual_us()),
-                                             absl::Microseconds(link.worst_us()), link.is_steady()};
+                                             absl::Microseconds(link.worst_us()),
+                                             link.is_steady(),
+                                             {},
+                                             link.is_to_laggard()};
   }
   if (!probe.has_echo_us()) return;
-  if (!Works(peer, now)) peer.works_since = now;
+  if (!Works(peer, now)) {
+    peer.works_since = now;
+    peer.ready_at = -absl::InfiniteDuration();
+  }
+  if (peer.readiness.counts) peer.ready_at = now;
   peer.round_trips.emplace_back(now, std::clamp(now - absl::Microseconds(probe.echo_us()),
                                                 absl::ZeroDuration(), kProbeTimeMax));
   while (now - peer.round_trips.front().first > kMeanOver) peer.round_trips.pop_front();
@@ -92,6 +99,8 @@ LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, 
     link.set_usual_us(absl::ToInt64Microseconds(quality.usual));
     link.set_worst_us(absl::ToInt64Microseconds(quality.worst));
     link.set_is_steady(quality.is_steady);
+    // The leader needs this long to act on a cut that has made the member unready.
+    link.set_is_to_laggard(now - peer.ready_at > cut_after_);
   }
   round.links[self_] = std::move(own);
   for (auto& [id, peer] : peers_) {

@@ -43,6 +43,7 @@ class LinkProbes {
     absl::Duration works_since;
     MemberLinks report;
     Readiness readiness;
+    absl::Duration ready_at = -absl::InfiniteDuration();  // since the link has worked
     absl::Duration heard_at = -absl::InfiniteDuration();
   };
 

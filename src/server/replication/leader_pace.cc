@@ -59,6 +59,11 @@ void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
                                const MayLead& may_lead, const LinkMap& links, Verdict* verdict) {
   const auto before = std::exchange(better_since_, {});
   if (!status.conf_state.voters_outgoing.empty()) return;
+  // A snapshot slows the leader's links, and a successor would send it again from its start.
+  if (std::ranges::count(status.peers, raft::ProgressState::kSnapshot,
+                         &raft::Status::Peer::progress) > 0) {
+    return;
+  }
   for (const raft::Status::Peer& peer : status.peers) {
     if (peer.id == status.id || peer.is_learner) continue;
     const LinkGain gain = GainOfMove(links, status.conf_state.voters, status.id, peer.id);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <numeric>
 
+#include "src/server/runtime/mutation.h"
+
 namespace stele::server {
 namespace {
 
@@ -16,6 +18,7 @@ class RoundTrips {
     return voters / 2 < times_.size() ? times_[voters / 2] : absl::InfiniteDuration();
   }
   // A write goes from its member to the leader, and from there to a quorum.
+  absl::Duration WriteOfMajority(std::size_t voters) const { return 2 * ToQuorum(voters); }
   absl::Duration MeanWrite(std::size_t voters) const {
     return std::reduce(times_.begin(), times_.end()) / std::ssize(times_) + ToQuorum(voters);
   }
@@ -36,25 +39,29 @@ const LinkQuality* FindLink(const LinkMap& map, raft::NodeId from, raft::NodeId 
 LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
                     raft::NodeId leader, raft::NodeId candidate) {
   constexpr absl::Duration kSavedMin = absl::Milliseconds(10);
-  constexpr absl::Duration kRetransmission = absl::Milliseconds(200);  // TCP's least timeout
   const LinkQuality* const between = FindLink(map, leader, candidate);
   if (between == nullptr || !map.contains(candidate) || !map.at(candidate).is_fit) return {};
+  if (map.at(candidate).has_resigned && !Planted(Mutation::kMovesAgain)) return {};
   // The candidate at its worst must beat the leader as it usually is, so that chance moves nothing.
   RoundTrips now;
   RoundTrips then;
   for (const raft::NodeId voter : voters) {
-    if (const LinkQuality* link = FindLink(map, leader, voter)) now.Add(link->usual);
+    const LinkQuality* const current = FindLink(map, leader, voter);
+    if (current != nullptr) now.Add(current->usual);
     const LinkQuality* const link = FindLink(map, candidate, voter);
     if (link == nullptr || !link->is_steady) continue;
-    // A voter that loses many packets seems cut off from each member in turn.
-    if (map.at(candidate).has_resigned && link->worst >= kRetransmission) continue;
+    // What a member that is behind receives can fill its link, which then seems cut.
+    const bool is_unreached = current == nullptr && voter != leader;
+    if (is_unreached && link->is_to_laggard && !Planted(Mutation::kMovesAgain)) continue;
     then.Add(voter == leader ? between->usual : link->worst);
   }
   if (2 * now.reached() <= voters.size() || then.reached() < now.reached()) return {};
-  const absl::Duration cost = then.MeanWrite(voters.size());
-  const absl::Duration saved = now.MeanWrite(voters.size()) - cost;
+  const absl::Duration saved =
+      now.WriteOfMajority(voters.size()) - then.WriteOfMajority(voters.size());
   if (then.reached() > now.reached()) return {LinkGain::Kind::kReachesMore, saved};
-  if (saved < std::max(cost, kSavedMin) || map.at(candidate).has_resigned) return {};
+  if (saved < kSavedMin || now.MeanWrite(voters.size()) < 2 * then.MeanWrite(voters.size())) {
+    return {};
+  }
   return {LinkGain::Kind::kFaster, saved};
 }
 

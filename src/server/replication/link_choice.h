@@ -12,10 +12,11 @@ namespace stele::server {
 
 // Round trips.
 struct LinkQuality {
-  absl::Duration usual;       // the mean of the last 10 s, without the two slowest
-  absl::Duration worst;       // the highest mean of 10 s within the last minute
-  bool is_steady = false;     // it has worked for some seconds
-  absl::Duration least = {};  // of the last second; known only for this member's own links
+  absl::Duration usual;        // the mean of the last 10 s, without the two slowest
+  absl::Duration worst;        // the highest mean of 10 s within the last minute
+  bool is_steady = false;      // it has worked for some seconds
+  absl::Duration least = {};   // of the last second; known only for this member's own links
+  bool is_to_laggard = false;  // the member at its end has not been ready for some seconds
 };
 
 struct MemberLinks {
@@ -30,7 +31,7 @@ using LinkMap = std::map<raft::NodeId, MemberLinks>;
 struct LinkGain {
   enum class Kind : std::uint8_t { kNone, kFaster, kReachesMore };
   Kind kind = Kind::kNone;
-  absl::Duration saved = {};  // by the mean write
+  absl::Duration saved = {};  // by a write at any member of the nearest majority
 
   friend bool operator<(const LinkGain& one, const LinkGain& other) {
     return one.kind != other.kind ? one.kind < other.kind : one.saved < other.saved;

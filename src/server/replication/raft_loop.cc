@@ -47,7 +47,7 @@ bool BringsEntries(const raft::Message& message) {
 std::string ReasonToTransfer(const LinkGain& gain) {
   if (gain.kind == LinkGain::Kind::kNone) return "this member's disk does not keep up";
   if (gain.kind == LinkGain::Kind::kReachesMore) return "a link of this member is cut";
-  return fmt::format("this member's links cost the mean write {} ms",
+  return fmt::format("this member's links cost most writes {} ms",
                      absl::ToInt64Milliseconds(gain.saved));
 }
 

@@ -27,6 +27,8 @@ enum class Mutation : std::uint8_t {
   // Calls.
   kProposesForEndedCall,  // a parked or lost proposal outlives its call
   kCleanUpByKey,          // a cancelled Lock deletes a key that another call was granted
+  // Leadership.
+  kMovesAgain,  // it moves for any member that seems cut off, however often
   // Admission.
   kForgetsCommits,  // only a leader can tell that a disk is an older image
   // Recovery. With both, members do not compare their histories.

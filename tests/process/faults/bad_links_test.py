@@ -3,6 +3,7 @@
 usage: bad_links_test.py --server STELED [TEST...]"""
 
 import contextlib
+import itertools
 import random
 import statistics
 import sys
@@ -131,9 +132,9 @@ class TenMinutesTest(LinksCase):
         return count
 
     def test_a_link_that_turns_good_and_bad(self):
-        faults = [{"delay_s": 0.1}, {"loss": 0.1}, {"loss": 1}]
+        faults = itertools.cycle([{"delay_s": 0.1}, {"loss": 0.1}, {"loss": 1}, {"loss": 1}])
         self.assertIn(self.new_terms(lambda is_bad: self.network.set(
-            [self.leader], self.others[:1], **(random.choice(faults) if is_bad else {}))),
+            [self.leader], self.others[:1], **(next(faults) if is_bad else {}))),
             (1, 2, 3))
 
     def test_links_that_are_equally_bad(self):

@@ -41,6 +41,7 @@ class ModelledLinks {
   raft::Status status;
   std::map<std::uint64_t, MemberLinks> own;
   std::uint64_t never_leads = 0;
+  std::uint64_t is_behind = 0;
 
  private:
   LinkMap Exchange(const Delay& delay) {
@@ -52,7 +53,8 @@ class ModelledLinks {
     for (auto& [id, probes] : probes_) {
       std::vector<raft::NodeId> peers = status.conf_state.voters;
       std::erase(peers, id);
-      const LinkProbes::Round round = probes.NextRound(peers, own[id.value], ClockOf(id, now_));
+      const LinkProbes::Round round = probes.NextRound(peers, own[id.value], ClockOf(id, now_),
+                                                       {.counts = id.value != is_behind});
       if (id == status.id) of_leader = round.links;
       for (const auto& [to, probe] : round.probes) {
         const int ms = delay(id.value, to.value);
@@ -82,7 +84,7 @@ ModelledLinks::Delay FromLeaderToSecond(int ms) {
 TEST(LinkChoiceTest, MovesForALargeAndLastingGain) {
   for (const std::uint64_t voters : {3U, 5U}) {
     EXPECT_NE(ModelledLinks(voters).Run(20, LinksOf(1, 100)), 0U);
-    EXPECT_GE(ModelledLinks(voters).Run(20, FromLeaderToSecond(200)), 3U);
+    EXPECT_EQ(ModelledLinks(voters).Run(60, FromLeaderToSecond(200)), 0U) << "a minority gains";
     EXPECT_GE(ModelledLinks(voters).Run(6, FromLeaderToSecond(-1)), 3U);
     EXPECT_EQ(ModelledLinks(voters).Run(60, LinksOf(1, 2)), 0U);
     EXPECT_EQ(ModelledLinks(voters).Run(60, LinksOf(2, 100)), 0U);
@@ -100,8 +102,9 @@ TEST(LinkChoiceTest, RespectsTheOperatorAndTheCandidate) {
   for (int i = 0; i < 4; ++i) {
     ModelledLinks links(3);
     obstacles[i](links);
-    EXPECT_EQ(links.Run(40, FromLeaderToSecond(200)), 0U) << i;
-    EXPECT_EQ(links.Run(10, FromLeaderToSecond(-1)), i < 2 ? 3U : 0U) << i;
+    links.own[2].is_fit = false;
+    EXPECT_EQ(links.Run(40, LinksOf(1, 100)), 0U) << i;
+    EXPECT_EQ(links.Run(10, FromLeaderToSecond(-1)), i == 0 ? 3U : 0U) << i;
   }
 }
 
@@ -115,6 +118,15 @@ TEST(LinkChoiceTest, DoesNotMoveBackForAVoterWhoseLinksAreAllBad) {
   EXPECT_EQ(links.Run(20, stalled), 0U);
   links.own[3].has_resigned = false;
   EXPECT_EQ(links.Run(5, stalled), 3U);
+}
+
+TEST(LinkChoiceTest, DoesNotMoveForAMemberThatCatchesUp) {
+  ModelledLinks by_log(3);
+  by_log.is_behind = 2;
+  EXPECT_EQ(by_log.Run(60, FromLeaderToSecond(-1)), 0U);
+  ModelledLinks by_snapshot(3);
+  by_snapshot.status.peers[1].progress = raft::ProgressState::kSnapshot;
+  EXPECT_EQ(by_snapshot.Run(60, LinksOf(1, 100)), 0U);
 }
 
 TEST(LinkChoiceTest, TellsLossyLinksFromChance) {

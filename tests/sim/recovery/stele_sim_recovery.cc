@@ -22,6 +22,7 @@
 #include "tests/sim/recovery/call_history.h"
 #include "tests/sim/recovery/feature_history.h"
 #include "tests/sim/recovery/follow_history.h"
+#include "tests/sim/recovery/link_history.h"
 #include "tests/sim/recovery/pod_history.h"
 #include "tests/sim/recovery/power_cut_history.h"
 #include "tests/sim/recovery/process_log.h"
@@ -118,6 +119,7 @@ int Main(int argc, char** argv) {
   bool features = false;
   bool follows = false;
   bool calls = false;
+  bool links = false;
   bool pods = false;
   bool power_cuts = false;
   bool early_records = false;
@@ -134,6 +136,7 @@ int Main(int argc, char** argv) {
                "Histories with backup, CA rotation, a quota and an upgrade");
   app.add_flag("--follow", follows, "Histories in which the cluster follows and replaces an etcd");
   app.add_flag("--calls", calls, "Histories of locks, leases and calls that time out");
+  app.add_flag("--links", links, "Histories with narrow links, a wrong MTU and rolling restarts");
   app.add_flag("--pods", pods, "Histories of a StatefulSet with lost, copied and restored volumes");
   app.add_flag("--power-cuts", power_cuts, "Histories in which slow members lose power");
   app.add_flag("--early-boot-records", early_records, "The same with release 0.4.0's boot records");
@@ -149,6 +152,7 @@ int Main(int argc, char** argv) {
     if (features) run = RunFeatureHistory;
     if (follows) run = RunFollowHistory;
     if (calls) run = RunCallHistory;
+    if (links) run = RunLinkHistory;
     if (pods) run = RunPodHistory;
     if (power_cuts) run = RunPowerCutHistory;
     if (early_records) {
@@ -159,6 +163,8 @@ int Main(int argc, char** argv) {
                      : RunSeeds(run, first, count, threads, trace);
   }
   if (calls) return FindCallMutants(from_known_seeds) ? 0 : 1;
+  const bool by_links = FindMutant("leadership moves back and forth", server::Mutation::kMovesAgain,
+                                   1, RunLinkHistory, "moved: leadership goes");
   const bool by_repair = FindMutant("repair erases the last copy", server::Mutation::kRepairErases,
                                     from_known_seeds ? kSeedOfRepairMutant : 1);
   const bool by_snapshot =
@@ -189,8 +195,8 @@ int Main(int argc, char** argv) {
   storage::planted_mutation = storage::Mutation::kRetentionForgetsChunks;
   const bool by_retention = FindMutant("retention removes needed chunks", server::Mutation::kNone,
                                        1, RunFeatureHistory, "unrestorable:");
-  return by_repair && by_snapshot && by_rotation && by_promotion && by_read && by_fallback &&
-                 by_record && by_start && by_retention
+  return by_links && by_repair && by_snapshot && by_rotation && by_promotion && by_read &&
+                 by_fallback && by_record && by_start && by_retention
              ? 0
              : 1;
 }

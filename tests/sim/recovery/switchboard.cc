@@ -124,8 +124,10 @@ std::shared_ptr<Wire> Switchboard::Dial(const Endpoint& from, const std::string&
     return nullptr;
   }
   std::erase_if(wires_, [](const auto& wire) { return wire->is_finished(); });
-  const auto latency = static_cast<Micros>(random_.LogUniform(50, 10 * kMillisecond));
-  return wires_.emplace_back(std::make_shared<Wire>(from, to->second, latency));
+  const auto latency =
+      static_cast<Micros>(random_.LogUniform(50, static_cast<double>(latency_max_)));
+  return wires_.emplace_back(
+      std::make_shared<Wire>(from, to->second, latency, &LinksTo(to->second.machine)));
 }
 
 std::unique_ptr<server::PeerConnection> SimPeerNetwork::NewConnection(

@@ -30,6 +30,14 @@ struct Endpoint {
   std::shared_ptr<bool> is_open = std::make_shared<bool>(true);  // `methods` still exists
 };
 
+// Of the connections to one machine, in their direction. 0 is no limit.
+struct LinkShape {
+  std::int64_t bytes_per_second = 0;  // of each connection
+  // A larger message never arrives, nor does any later one, until the keepalive ends the
+  // connection.
+  std::int64_t packet_bytes_max = 0;
+};
+
 class Wire;
 
 class Switchboard {
@@ -46,6 +54,9 @@ class Switchboard {
   // These machines reach only each other. Empty: the network is whole.
   void Partition(std::set<int> machines, Cut cut = Cut::kBoth);
 
+  LinkShape& LinksTo(int machine) { return shapes_[machine]; }
+  void set_latency_max(Micros latency) { latency_max_ = latency; }
+
   // Null if nobody answers there.
   std::shared_ptr<Wire> Dial(const Endpoint& from, const std::string& url);
 
@@ -59,6 +70,8 @@ class Switchboard {
   RandomStream random_;
   std::map<std::string, Endpoint> listeners_;
   std::vector<std::shared_ptr<Wire>> wires_;
+  std::map<int, LinkShape> shapes_;
+  Micros latency_max_ = 10 * kMillisecond;
   std::set<int> apart_;
   Cut cut_ = Cut::kBoth;
 };

@@ -1,5 +1,6 @@
 #include "tests/sim/recovery/wire.h"
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <utility>
@@ -20,6 +21,7 @@ class Wire::Stream final : public server::ClientStream,
   // The client's end.
   bool Write(std::string message) override {
     if (events_ == nullptr) return false;
+    if (const std::shared_ptr<Wire> wire = wire_.lock()) wire->Carry(std::ssize(message));
     ToServer([message = std::move(message)](Stream* self) { self->Receive(message); });
     return true;
   }
@@ -140,12 +142,20 @@ void Wire::Stream::OnHalfClose() {
   method_->on_request(std::make_shared<ServerCall>(shared_from_this()), request_);
 }
 
-Wire::Wire(Endpoint client, Endpoint server, Micros latency)
-    : client_(std::move(client)), server_(std::move(server)), latency_(latency) {}
+Wire::Wire(Endpoint client, Endpoint server, Micros latency, const LinkShape* shape)
+    : client_(std::move(client)), server_(std::move(server)), latency_(latency), shape_(*shape) {}
+
+void Wire::Carry(std::int64_t bytes) {
+  if (shape_.packet_bytes_max > 0 && bytes > shape_.packet_bytes_max) return Break(10 * kSecond);
+  if (shape_.bytes_per_second == 0) return;
+  busy_until_ =
+      std::max(busy_until_, client_.scheduler->now()) + bytes * kSecond / shape_.bytes_per_second;
+}
 
 void Wire::ToServer(Scheduler::Task task) const {
   if (is_broken_ || !client_.scheduler->is_alive()) return;
-  server_.scheduler->After(latency_, std::move(task));
+  const Micros queued = std::max<Micros>(0, busy_until_ - client_.scheduler->now());
+  server_.scheduler->After(queued + latency_, std::move(task));
 }
 
 void Wire::ToClient(Scheduler::Task task) const {

@@ -13,7 +13,7 @@ namespace stele::sim {
 
 class Wire : public std::enable_shared_from_this<Wire> {
  public:
-  Wire(Endpoint client, Endpoint server, Micros latency);
+  Wire(Endpoint client, Endpoint server, Micros latency, const LinkShape* shape);
 
   const Endpoint& client() const { return client_; }
   const Endpoint& server() const { return server_; }
@@ -40,12 +40,15 @@ class Wire : public std::enable_shared_from_this<Wire> {
   class Stream;
   class ServerCall;
 
+  void Carry(std::int64_t bytes);
   void ToServer(Scheduler::Task task) const;
   void ToClient(Scheduler::Task task) const;
 
   const Endpoint client_;
   const Endpoint server_;
   const Micros latency_;
+  const LinkShape& shape_;
+  Micros busy_until_ = 0;  // with what the client has sent
   std::function<void()> lost_;
   std::vector<std::shared_ptr<Stream>> streams_;
   bool is_broken_ = false;
