@@ -19,12 +19,12 @@ class CertificatesTest(DropInTest):
         self.issue("ca", CA, by=None)
         self.issue("good", HERE)
 
-    def issue(self, name, *extensions, by="ca", key=NEW_KEY):
+    def issue(self, name, *extensions, by="ca", key=NEW_KEY, subject=None):
         """Writes NAME.crt, followed by its issuers' certificates except the root, and NAME.key."""
         path = self.root / f"{name}.crt"
         issuer = ["-CA", self.root / f"{by}.crt", "-CAkey", self.root / f"{by}.key"] if by else []
         openssl("req", "-x509", "-config", self.root / "empty.cnf", *key, *issuer, "-subj",
-                f"/CN={name}", "-keyout", self.root / f"{name}.key", "-out", path,
+                f"/CN={subject or name}", "-keyout", self.root / f"{name}.key", "-out", path,
                 *[word for each in extensions for word in ("-addext", each)])
         if by not in (None, "ca"):
             path.write_text(path.read_text() + (self.root / f"{by}.crt").read_text())
@@ -67,6 +67,38 @@ class CertificatesTest(DropInTest):
             self.expect_put(self.tls_server(name).url, *self.client(name))
         for member in self.tls_peers(names):
             member.wait_for_log()
+
+    def namesake(self, name, *extensions, by="ca"):
+        """A certificate with the CA's subject, whose signature alone tells who has issued it."""
+        return self.issue(name, *extensions, "authorityKeyIdentifier=none", by=by, subject="ca")
+
+    def test_a_certificate_may_have_the_subject_of_its_issuer(self):
+        self.namesake("middle", CA)
+        names = [self.namesake("direct", HERE), self.namesake("indirect", HERE, by="middle"),
+                 self.issue("named", HERE, by="middle")]
+        for name in names:
+            self.expect_put(self.tls_server(name).url, *self.client(name))
+        for member in self.tls_peers(names):
+            member.wait_for_log()
+
+    def test_the_subject_of_the_ca_replaces_no_check(self):
+        self.namesake("false-ca", CA, by=None)
+        self.namesake("leaf", HERE)
+        self.namesake("limited", CA, "nameConstraints=permitted;IP:10.0.0.0/255.0.0.0")
+        altered = self.root / f"{self.namesake('altered', HERE)}.crt"
+        der = ssl.PEM_cert_to_DER_cert(altered.read_text())
+        altered.write_text(ssl.DER_cert_to_PEM_cert(der[:-1] + bytes([der[-1] ^ 1])))
+        member = self.tls_server()
+        for name in ("altered", self.namesake("self-signed", HERE, by=None),
+                     self.namesake("foreign", HERE, by="false-ca"),
+                     self.namesake("of-a-leaf", HERE, by="leaf"),
+                     self.namesake("beyond-the-limit", HERE, by="limited"),
+                     self.namesake("for-mail", HERE, "extendedKeyUsage=emailProtection")):
+            self.assertIn("remote error: tls:", self.failure(member.url, *self.client(name)), name)
+            self.assertIn("not trusted", self.failure(self.tls_server(name).url, *self.client()),
+                          name)
+        good, _ = self.tls_peers(["leaf", "foreign"])
+        self.assertFalse(good.wait_for_log("certificate verify failed: self-signed").is_ready())
 
     def test_the_daemon_refuses_what_go_refuses(self):
         self.issue("for-servers", CA, "extendedKeyUsage=serverAuth")
