@@ -54,7 +54,7 @@ class Program {
     FlagSet before_command = global;
     AddLockTimeout(before_command);
     bool help = TakeHelpWord(before_command);
-    const Lookup found = TakeCommand(commands_, before_command, &words_);
+    const Lookup found = TakeCommandAmongFlags(before_command);
     const Command* const command = found.command;
     if (!found.unknown.empty()) {
       return UnknownCommand(found.group, found.unknown, global, kExitError);
@@ -115,6 +115,35 @@ class Program {
 
   static bool TakesLockTimeout(const Command& command) {
     return command.path == "defrag" || (command.is_local && !command.is_extension);
+  }
+
+  // The flags of a command, with targets of their own, for trying how it would read the words.
+  struct TrialFlags {
+    explicit TrialFlags(const Command& command) : runner(command.prepare(set)) {
+      global.Register(set);
+      if (TakesLockTimeout(command)) set.Add("timeout", &lock_timeout, "");
+    }
+    FlagSet set;
+    Runner runner;
+    GlobalFlags global;
+    absl::Duration lock_timeout;
+  };
+
+  // In `--consistency s get a`, only the flags of `get` tell that `s` is a value.
+  Lookup TakeCommandAmongFlags(const FlagSet& global) {
+    const std::vector<std::string> all = words_;
+    Lookup first = TakeCommand(commands_, global, &words_);
+    if (first.command != nullptr && TrialFlags(*first.command).set.Parse(words_).ok()) return first;
+    for (const Command& command : commands_) {
+      const TrialFlags flags(command);
+      if (flags.set.ArgumentPositions(all) == global.ArgumentPositions(all)) continue;
+      std::vector<std::string> rest = all;
+      Lookup found = TakeCommand(commands_, flags.set, &rest);
+      if (found.command != &command || found.command == first.command) continue;
+      words_ = std::move(rest);
+      return found;
+    }
+    return first;
   }
 
   // Removes a leading `help`.

@@ -30,6 +30,18 @@ class CommandsTest(DropInTest):
         for value in (f'"{self.member.url}"', f'"{self.member.url},{self.member.address}"\r'):
             self.assertEqual(self.cli("put", "k", "v", env={"ETCDCTL_ENDPOINTS": value}), "OK\n")
 
+    def test_the_flags_of_a_command_may_precede_it(self):
+        self.start()
+        for key, value in ("a", "1"), ("a", "2"), ("make-mirror", "3"):
+            self.cli(*self.on, "--lease", "0", "put", key, value)
+        for line, output in {"--consistency s get a": "a\n2\n", "--rev 2 get a": "a\n1\n",
+                             "--prefix --rev 2 get a": "a\n1\n",
+                             "--prefix get make-mirror": "make-mirror\n3\n",
+                             "--consistency l member list": self.member.url,
+                             "member --consistency s list": self.member.url,
+                             "--dest-prefix put make-mirror --help": "make-mirror - "}.items():
+            self.assertIn(output, self.cli(*self.on, *line.split()))
+
     def test_a_dial_timeout_of_zero_waits(self):
         member = self.daemon()
         with subprocess.Popen([self.stele, "--endpoints", member.url, "--dial-timeout=0",
