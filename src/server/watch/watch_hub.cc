@@ -266,6 +266,8 @@ void WatchHub::Handle(CreateAsked& asked) {
   watcher->start_revision = request.start_revision();
   watcher->next_revision =
       request.start_revision() != 0 ? request.start_revision() : published_revision_ + 1;
+  watcher->resume_revision =
+      request.start_revision() != 0 ? request.start_revision() : published_revision_;
   watcher->state = watcher->next_revision > published_revision_ ? Watcher::State::kSynced
                                                                 : Watcher::State::kUnsynced;
   watcher->id_field = EncodeWatchId(watcher->id);
@@ -306,6 +308,7 @@ void WatchHub::Handle(ProgressAsked& asked) {
   const bool all_reached = absl::c_all_of(
       stream->watchers, [this](const auto& entry) { return HasReached(*entry.second); });
   if (!all_reached) return;  // the client asks again
+  for (const auto& [id, watcher] : stream->watchers) watcher->resume_revision = published_revision_;
   WriteControl(stream, published_revision_, {.watch_id = kNoWatch});
 }
 
@@ -409,7 +412,9 @@ void WatchHub::TellProgressAfterCompaction() {
   for (const auto& [due, stream_id] : progress_due_) {
     WatchStream* const stream = table_.FindStream(stream_id);
     for (const auto& [id, watcher] : stream->watchers) {
+      if (watcher->resume_revision >= compact_revision_) continue;
       if (watcher->progress_notify && HasReached(*watcher) && HasRoom(stream)) {
+        watcher->resume_revision = published_revision_;
         WriteControl(stream, published_revision_, {.watch_id = id});
       }
     }
@@ -431,6 +436,7 @@ bool WatchHub::TellProgress() {
       if (!watcher->progress_notify) continue;
       wanted = true;
       if (watcher->idle && HasReached(*watcher) && HasRoom(stream)) {
+        watcher->resume_revision = published_revision_;
         WriteControl(stream, published_revision_, {.watch_id = id});
       }
       watcher->idle = true;

@@ -153,6 +153,7 @@ void WatchHub::WritePending(Watcher* watcher, std::int64_t covered_revision) {
   }
   watcher->pending.front() = HeaderOf(covered_revision);
   WriteEvents(watcher, watcher->pending, bytes);
+  watcher->resume_revision = watcher->pending_last_revision + 1;
   watcher->pending.clear();
   if (watcher->pending.capacity() > kPendingKept) watcher->pending.shrink_to_fit();
   watcher->next_revision = covered_revision + 1;
@@ -241,12 +242,14 @@ bool WatchHub::WriteSlice(Watcher* watcher, const HistorySlice& slice, std::int6
   AddLeadParts(*watcher, &parts);
   const std::size_t lead_parts = parts.size();
   std::size_t bytes = 0;
+  std::int64_t last_event = 0;
   for (const HistorySlice::Revision& revision : slice.revisions) {
     if (revision.revision >= end) break;
     if (bytes > options_.response_bytes) {
       if (!HasRoom(watcher->stream)) return false;
       parts.front() = HeaderOf(revision.revision - 1);
       WriteEvents(watcher, parts, bytes);
+      watcher->resume_revision = last_event + 1;
       parts.resize(lead_parts);
       watcher->next_revision = revision.revision;
       bytes = 0;
@@ -255,12 +258,14 @@ bool WatchHub::WriteSlice(Watcher* watcher, const HistorySlice& slice, std::int6
       if (Filters(*watcher, event.is_delete)) continue;
       parts.push_back(event.wire);
       bytes += event.wire->size();
+      last_event = revision.revision;
     }
   }
   if (parts.size() > lead_parts) {
     if (!HasRoom(watcher->stream)) return false;
     parts.front() = HeaderOf(end - 1);
     WriteEvents(watcher, parts, bytes);
+    watcher->resume_revision = last_event + 1;
   }
   watcher->next_revision = end;
   return true;

@@ -156,6 +156,7 @@ void WatchHub::WriteChunks(Watcher* watcher, std::span<const LargeRevision::Chun
     counters_.events_sent += static_cast<std::int64_t>(chunk.events);
   }
   watcher->idle = false;
+  if (!is_fragment) watcher->resume_revision = watcher->next_revision + 1;
   watcher->stream->queued_bytes += TotalSize(parts);
   watcher->stream->call->Write(parts);
 }

@@ -48,6 +48,9 @@ struct Watcher {
   // be. Never falls. While synced the true cursor is max(next_revision, published + 1), so that a
   // publication does not have to touch watchers it does not concern.
   std::int64_t next_revision = 0;
+  // Where the client would resume: after its last event, or at the last revision that it was told
+  // without an event. Older Go clients do not add one to the latter.
+  std::int64_t resume_revision = 0;
   // Nothing was sent since the last progress notification was due.
   bool idle = true;
   // The revision at the cursor is too large to be read in one slice. Only while unsynced.

@@ -101,6 +101,32 @@ TEST_F(WatchProgressTest, IsToldAtEveryIntervalToAnIdleWatch) {
   EXPECT_THAT(TakeLines(*call_), ElementsAre("#0 @3 progress"));
 }
 
+TEST_F(WatchProgressTest, FollowsACompactionOnlyIfTheWatchCouldNotResume) {
+  const auto compact = [this](std::int64_t revision) {
+    call_->Take();
+    store_.Compact(revision);
+    hub_->Publish({}, store_.View());
+    Run();
+    return TakeLines(*call_);
+  };
+  hub_->Create(stream_, WithNotify(Request("b")));
+  Run();
+  Publish({Apply({FakeStore::Put("b", "3")}), Apply({FakeStore::Put("c", "4")})});
+  PutMany("c", 2);
+  hub_->Create(stream_, WithNotify(Request("a", "", 1)));  // its event comes from history
+  hub_->Create(stream_, WithNotify(Request("quiet")));
+  Run();
+  EXPECT_THAT(compact(3), IsEmpty());
+  EXPECT_THAT(compact(4), ElementsAre("#1 @6 progress"));
+  EXPECT_THAT(compact(5), ElementsAre("#0 @6 progress"));
+  EXPECT_THAT(compact(6), IsEmpty());
+  PutMany("c", 2);
+  Ask();
+  EXPECT_THAT(compact(8), IsEmpty());
+  PutMany("c", 1);
+  EXPECT_EQ(compact(9).size(), 3U);
+}
+
 TEST_F(WatchProgressTest, WaitsOneMoreIntervalAfterAnEvent) {
   hub_->Create(stream_, WithNotify(Request("a")));
   Commit({FakeStore::Put("a", "2")});
