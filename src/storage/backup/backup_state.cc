@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/api_version.h"
 #include "src/storage/backup/backup_env.h"
 #include "src/storage/backup/backup_file.h"
 #include "src/storage/engine/rocks_engine.h"
@@ -77,6 +78,7 @@ absl::StatusOr<BackupState> Look(const std::string& path, const HeaderSink& head
   if (!machine.ok()) return machine.status();
   const std::shared_ptr<const ReadView> view = (*machine)->View();
   BackupState state;
+  state.storage_version = server::kStorageVersion;
   state.revision = view->current_revision();
   if (state.revision != head.header().revision()) {
     return absl::DataLossError("the snapshot's header and its store are of different revisions");

@@ -21,7 +21,7 @@ struct BackupState {
   std::int64_t revision = 0;
   std::uint64_t keys = 0;            // versions of keys, deletions included, as etcd counts
   std::uint64_t bytes = 0;           // without the SHA-256
-  std::string storage_version = {};  // in a database of etcd 3.6 or later
+  std::string storage_version = {};  // empty for a database of etcd before 3.6
 };
 
 // What BackupState::keys counts. etcdutl has counted the live keys since 3.6.

@@ -100,9 +100,9 @@ class OutputTest(CommandCase):
         self.assertTrue(self.stele("endpoint", "hashkv").endswith(", 5\n"))
         self.assertIn("Server version 3.", self.stele("snapshot", "save", self.root / "own"))
         self.stele("snapshot", "export", self.root / "own", self.root / "etcd")
-        for name in "own", "etcd":
+        for name, version in ("own", "3.7.0"), ("etcd", ""):
             status = json.loads(self.stele("snapshot", "status", self.root / name, "-wjson"))
-            self.assertEqual((status["totalKey"], status["version"]), (1, ""))
+            self.assertEqual((status["totalKey"], status["version"]), (1, version))
         for release, corner in ("3.6", "+-"), ("3.7", "┌─"):
             self.environment["STELE_ETCDCTL_OUTPUT"] = release
             self.assertEqual(self.stele("member", "list", "-wtable")[:2], corner)
