@@ -40,7 +40,7 @@ void AddServer(const MetricValues& values, Families* families) {
   families->Gauge("etcd_server_version", "The etcd release whose API is served.", 1,
                   {{"server_version", kApiVersion}});
   families->Gauge("etcd_cluster_version", "The etcd release whose API the cluster serves.", 1,
-                  {{"cluster_version", kClusterVersion}});
+                  {{"cluster_version", kApiMinorVersion}});
   families->Gauge("etcd_server_id", "This member.", 1,
                   {{"server_id", fmt::format("{:x}", values.node.member_id)}});
   families->Begin(MetricType::Gauge, "etcd_server_feature_enabled",

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <sstream>
 #include <string>
 #include <system_error>
 
@@ -63,6 +64,24 @@ double StartSeconds() {
   return static_cast<double>(now.tv_sec - up.tv_sec) + started;
 }
 
+// In this file, each line of names is followed by a line of their values.
+void AddNetworkBytes(Families* families) {
+  std::ifstream netstat("/proc/self/net/netstat");
+  for (std::string head, row; std::getline(netstat, head) && std::getline(netstat, row);) {
+    std::istringstream names(head);
+    std::istringstream values(row);
+    for (std::string name, value; names >> name && values >> value;) {
+      if (name == "InOctets") {
+        families->Counter("process_network_receive_bytes_total",
+                          "Bytes received in the network namespace.", std::stod(value));
+      } else if (name == "OutOctets") {
+        families->Counter("process_network_transmit_bytes_total",
+                          "Bytes sent in the network namespace.", std::stod(value));
+      }
+    }
+  }
+}
+
 }  // namespace
 
 void AddProcessMetrics(Families* families) {
@@ -74,6 +93,7 @@ void AddProcessMetrics(Families* families) {
   families->Gauge("os_fd_limit", "Maximum number of open file descriptors.", open_max);
   families->Counter("process_cpu_seconds_total", "User and system CPU time.", CpuSeconds());
   families->Gauge("process_max_fds", "Maximum number of open file descriptors.", open_max);
+  AddNetworkBytes(families);
   families->Gauge("process_open_fds", "Open file descriptors.", open);
   families->Gauge("process_resident_memory_bytes", "Resident memory.", memory.resident);
   families->Gauge("process_start_time_seconds", "Start time of the process in Unix time.", started);

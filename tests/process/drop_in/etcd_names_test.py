@@ -64,6 +64,9 @@ class EtcdNamesTest(DropInTest):
         page = scrape(member.address)
         self.assertGreater(page.value("etcd_server_apply_duration_seconds_count"), 0)
         self.assertIn("etcd_snap_db_save_total_duration_seconds_count", page.names())
+        self.assertEqual(page.value("etcd_cluster_version", cluster_version="3.7"), 1)
+        for direction in "receive", "transmit":
+            self.assertGreater(page.value(f"process_network_{direction}_bytes_total"), 0)
 
 
 if __name__ == "__main__":
