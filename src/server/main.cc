@@ -25,6 +25,7 @@
 #include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/flags/srv_discovery.h"
+#include "src/server/front/grpc_headers.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/node/node.h"
 #include "src/server/recovery/etcd_origin.h"
@@ -117,6 +118,16 @@ std::string Describe(const stele::server::Options& options, const absl::Status& 
   return stele::server::WithOrigin(options, std::string(status.message()));
 }
 
+// Replaces the URLs of local files with their paths.
+std::vector<std::string> WithoutFileUrls(std::vector<std::string> outputs) {
+  for (std::string& output : outputs) {
+    if (output.starts_with("file:///") || output.starts_with("file://localhost/")) {
+      output = stele::server::PercentDecode(output.substr(output.find('/', output.find("//") + 2)));
+    }
+  }
+  return outputs;
+}
+
 absl::Status BeginLog(const stele::server::CommandLine& command_line) {
   const stele::server::Options& options = command_line.options;
   std::optional<stele::server::LogRotation> rotation;
@@ -124,11 +135,13 @@ absl::Status BeginLog(const stele::server::CommandLine& command_line) {
     rotation = stele::server::ParseLogRotation(options.log_rotation_config_json)
                    .value_or(stele::server::LogRotation());
   }
-  absl::Status status = stele::server::StartLogging({.level = options.log_level,
-                                                     .format = options.log_format,
-                                                     .format_given = options.Given("log-format"),
-                                                     .outputs = options.log_outputs,
-                                                     .rotation = rotation});
+  absl::Status status =
+      stele::server::StartLogging({.level = options.log_level,
+                                   .format = options.log_format,
+                                   .format_given = options.Given("log-format"),
+                                   .outputs = WithoutFileUrls(options.log_outputs),
+                                   .rotation = rotation,
+                                   .as_etcd = options.has_etcd_name});
   if (!status.ok()) {
     return absl::FailedPreconditionError(options.Origin("log-outputs") + ": " +
                                          std::string(status.message()));

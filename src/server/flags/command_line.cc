@@ -143,6 +143,7 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
     return result;
   }
   result.options = StandardOptions();
+  result.options.has_etcd_name = &behavior == &kUnderEtcdName;
   result.options.removed_exit_code = behavior.removed_exit_code;
   result.options.force_new_cluster_at_every_start = behavior.force_new_cluster_at_every_start;
   result.options.data_dir_suffix = behavior.data_dir_suffix;

@@ -22,8 +22,9 @@ namespace stele::server {
 // value.
 struct Options {
   std::string name;
-  std::string data_dir;  // default: <name>.stele
-  std::string wal_dir;   // empty: the WAL is in the data directory
+  std::string data_dir;        // default: <name>.stele
+  std::string wal_dir;         // empty: the WAL is in the data directory
+  bool has_etcd_name = false;  // the program was started as `etcd`
   bool import_etcd_data = false;
   std::vector<std::string> import_etcd_without;  // names or IDs of members
   bool import_etcd_drop_v2_keys = false;

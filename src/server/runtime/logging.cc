@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 
+#include "absl/time/time.h"
 #include "google/protobuf/stubs/logging.h"
 #include "spdlog/async.h"
 #include "spdlog/pattern_formatter.h"
@@ -75,11 +76,36 @@ class JsonMessageFlag final : public spdlog::custom_flag_formatter {
   }
 };
 
-std::unique_ptr<spdlog::formatter> MakeFormatter(bool plain) {
+// Writes the fields "level" and "ts" as etcd does.
+class EtcdFieldsFlag final : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, const std::tm& /*time*/,
+              spdlog::memory_buf_t& out) override {
+    spdlog::string_view_t level = spdlog::level::to_string_view(message.level);
+    if (message.level == spdlog::level::warn) level = "warn";
+    if (message.level == spdlog::level::critical) level = "fatal";
+    const absl::Time time = absl::FromChrono(message.time);
+    const char* const layout =
+        zone_.At(time).offset == 0 ? "%Y-%m-%dT%H:%M:%E6SZ" : "%Y-%m-%dT%H:%M:%E6S%z";
+    fmt::format_to(std::back_inserter(out), R"("level":"{}","ts":"{}")", level,
+                   absl::FormatTime(layout, time, zone_));
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override {
+    return std::make_unique<EtcdFieldsFlag>();
+  }
+
+ private:
+  absl::TimeZone zone_ = absl::LocalTimeZone();
+};
+
+std::unique_ptr<spdlog::formatter> MakeFormatter(bool plain, bool as_etcd) {
   auto formatter = std::make_unique<spdlog::pattern_formatter>();
   formatter->add_flag<LauncherFieldsFlag>('~', plain);
   if (plain) {
     formatter->set_pattern("%H:%M:%S.%e %^%-5l%$ %v%~");
+  } else if (as_etcd) {
+    formatter->add_flag<EtcdFieldsFlag>('&').add_flag<JsonMessageFlag>('*').set_pattern(
+        R"({%&,"msg":"%*"%~})");
   } else {
     formatter->add_flag<JsonMessageFlag>('*').set_pattern(
         R"({"level":"%l","ts":"%Y-%m-%dT%H:%M:%S.%e%z","msg":"%*"%~})");
@@ -131,7 +157,7 @@ absl::Status StartLogging(const LogOptions& options) {
   for (const std::string& output : options.outputs) {
     absl::StatusOr<spdlog::sink_ptr> sink = MakeSink(options, output);
     if (!sink.ok()) return sink.status();
-    (*sink)->set_formatter(MakeFormatter(IsPlain(options, output)));
+    (*sink)->set_formatter(MakeFormatter(IsPlain(options, output), options.as_etcd));
     sinks.push_back(*std::move(sink));
   }
   spdlog::init_thread_pool(kQueuedLines, 1);

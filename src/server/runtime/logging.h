@@ -20,6 +20,7 @@ struct LogOptions {
   // "default" and "stderr" (also "systemd/journal", which reads it), "stdout", or paths of files.
   std::vector<std::string> outputs = {"default"};
   std::optional<LogRotation> rotation = {};  // of the files among the outputs
+  bool as_etcd = false;                      // JSON lines have etcd's levels and time format
 };
 
 // The error is one line that names the file that cannot be opened. REQUIRES: once a process.

@@ -115,7 +115,8 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Attempt(const std::function<bool()>&
   const StartPlan plan = PlanStart({.discovery = context_.discovery,
                                     .is_first = OwnOrdinal(options_) == 0U,
                                     .recorded = recorded.answer,
-                                    .others = survey.answer});
+                                    .others = survey.answer,
+                                    .has_etcd_name = options_.has_etcd_name});
   if (plan.step == StartStep::kJoin) return Join(survey);
   if (plan.step == StartStep::kRepair) {
     context_.boot->set_cluster_id(survey.cluster.cluster_id());
@@ -130,7 +131,7 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Attempt(const std::function<bool()>&
                         fmt::format("{:x}", context_.host->RandomId()), "");
   }
   if (plan.obstacle == StartObstacle::kOtherCluster) {
-    record.Write(survey);
+    if (survey.details != recorded.details) record.Write(survey);
     survey.Add(recorded);
   } else if (plan.obstacle == StartObstacle::kNotAdded && survey.answer <= PeerAnswer::kSilent) {
     survey.details = "--initial-cluster: cannot fetch cluster info from peer urls: " +

@@ -40,8 +40,9 @@ StartPlan PlanWithoutData(const StartFacts& facts) {
   if (facts.discovery == Discovery::kNewList) {
     // As in etcd, it need not hear from all. It serves only with a majority of the list.
     if (!KnowsOtherCluster(facts)) return {StartStep::kFound};
-    return {facts.others == PeerAnswer::kSilent ? StartStep::kWait : StartStep::kRefuse,
-            StartObstacle::kOtherCluster};
+    // Tools that are written for etcd replace a cluster host by host, and restart nobody.
+    const bool waits = facts.others == PeerAnswer::kSilent || facts.has_etcd_name;
+    return {waits ? StartStep::kWait : StartStep::kRefuse, StartObstacle::kOtherCluster};
   }
   if (facts.others == PeerAnswer::kLeader) return {StartStep::kJoin};
   if (facts.discovery == Discovery::kExistingList) {

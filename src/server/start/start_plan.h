@@ -44,6 +44,7 @@ struct StartFacts {
   Quorum quorum = Quorum::kNone;
   PeerAnswer recorded = PeerAnswer::kEmpty;  // the answer for which an earlier start was refused
   PeerAnswer others = PeerAnswer::kSilent;
+  bool has_etcd_name = false;
 };
 
 enum class StartStep : std::uint8_t {

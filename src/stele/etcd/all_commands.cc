@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "src/base/api_version.h"
 #include "src/base/version.h"
 #include "src/stele/etcd/completion.h"
@@ -39,7 +40,8 @@ std::vector<std::string> FlagWords(const FlagSet& set) {
 using CompletionScript = std::string (*)(const std::vector<CompletionEntry>&,
                                          const std::vector<std::string>&);
 
-absl::Status PrintCompletion(CompletionScript script, CommandSource extensions) {
+absl::Status PrintCompletion(const Session& session, CompletionScript script,
+                             CommandSource extensions) {
   std::vector<CompletionEntry> entries;
   for (const Command& command : AllCommands(extensions)) {
     FlagSet own;
@@ -51,7 +53,11 @@ absl::Status PrintCompletion(CompletionScript script, CommandSource extensions) 
   global_flags.Register(global);
   bool help = false;
   global.Add("help", &help, "");
-  Session::Write(script(entries, FlagWords(global)));
+  const std::string name =
+      &session.behavior() == &server::kUnderEtcdName ? session.program_name() : "stele";
+  Session::Write(absl::StrReplaceAll(
+      script(entries, FlagWords(global)),
+      {{" stele", " " + name}, {"(stele", "(" + name}, {"_stele", "_" + name}}));
   return absl::OkStatus();
 }
 
@@ -62,8 +68,8 @@ Command CompletionCommand(const std::string& shell, const std::string& how, Comp
           absl::StrCat("Prints the completion script for ", shell),
           absl::StrCat("  ", how, "\n"),
           [script, extensions](FlagSet&) -> Runner {
-            return [script, extensions](Session&, const std::vector<std::string>&) {
-              return PrintCompletion(script, extensions);
+            return [script, extensions](Session& session, const std::vector<std::string>&) {
+              return PrintCompletion(session, script, extensions);
             };
           },
           /*is_local=*/true};

@@ -1,6 +1,8 @@
 """The programs behind links named etcd, etcdctl and etcdutl, and what launchers wait for."""
 
 import json
+import os
+from unittest import mock
 
 from drop_in_case import DropInTest, main
 from metrics_page import scrape
@@ -50,6 +52,47 @@ class EtcdNamesTest(DropInTest):
         for member, code in ((members[1], 0), (members[2], 3)):
             self.cli(*on_first, "remove", ids[member.peer_url])
             self.assertEqual(member.exit_code(), code)
+
+    def test_the_levels_and_times_of_the_log(self):
+        for program, zone, level, end in ((self.link("etcd"), "UTC", "warn", r"\d{6}Z"),
+                                          (self.link("etcd"), "Asia/Tokyo", "warn", r"\d{6}\+0900"),
+                                          (self.steled, "UTC", "warning", r"\d{3}\+00:00")):
+            with mock.patch.dict(os.environ, TZ=zone):
+                member = self.daemon().start(program, unsafe_no_fsync="true").wait_for_log()
+            member.stop()
+            lines = [json.loads(line) for line in member.log().splitlines()]
+            self.assertEqual({line["level"] for line in lines}, {"info", level})
+            for line in lines:
+                self.assertRegex(line["ts"], rf"^[-\d]{{10}}T[:\d]{{8}}\.{end}$")
+
+    def test_completions_are_for_the_name_of_the_link(self):
+        for name in "etcdctl", "etcdutl":
+            script = self.cli("completion", "bash", program=self.link(name)) + f"""
+                read -r _ _ function _ < <(complete -p {name})
+                COMP_WORDS=({name} snaps) COMP_CWORD=1; $function; echo $COMPREPLY"""
+            self.assertEqual(self.cli(program="bash", stdin=script), "snapshot\n")
+            for shell, line in ("zsh", f"#compdef {name}\n"), ("fish", f"complete -c {name} -f"):
+                self.assertIn(line, self.cli("completion", shell, program=self.link(name)))
+
+    def test_a_cluster_is_replaced_host_by_host(self):
+        members = [self.daemon(name) for name in "abc"]
+
+        def start(member, token):
+            member.start(self.link("etcd"), data_dir=f"{token}-{member.name}",
+                         initial_cluster=",".join(f"{m.name}={m.peer_url}" for m in members),
+                         initial_cluster_token=token)
+        for member in members:
+            start(member, "old")
+        for member in members:
+            member.wait_for_log()
+        self.expect_put(members[2].url)
+        for member in members:
+            member.kill()
+            start(member, "new")
+            if member is not members[2]:
+                self.assertFalse(member.wait_for_log("belongs to another cluster").is_ready())
+        for member in members:
+            self.assertEqual(self.cli("--endpoints", member.wait_for_log().url, "get", "k"), "")
 
     def test_the_serving_line(self):
         member = self.serving()

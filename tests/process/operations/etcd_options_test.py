@@ -53,6 +53,12 @@ class ServerTest(MembersTest):
         self.assertEqual(rotated.stat().st_mode & 0o777, 0o640)
         self.assertIn("ready to serve", log.read_text())
 
+    def test_a_log_file_may_be_given_as_a_url(self):
+        urls = f"file://{self.root}/a%20b,file://localhost{self.root}/c"
+        self.bootstrap(1, [f"--log-outputs={urls},stderr"])
+        for name in "a b", "c":
+            self.assertIn("ready to serve", (self.root / name).read_text())
+
     def test_rotation_creates_the_directory_of_the_log(self):
         log = self.root / "new/etcd.log"
         self.bootstrap(1, [f"--log-outputs={log},stderr", "--enable-log-rotation"])

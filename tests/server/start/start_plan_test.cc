@@ -87,9 +87,11 @@ int CountBreaches(bool (*holds)(const StartFacts&, const StartPlan&)) {
   };
   using enum Discovery;
   for (const Discovery discovery : {kNewList, kExistingList, kPods, kJoinList, kEnrolled}) {
-    for (unsigned number = 0; number < 512; ++number) {
-      const std::bitset<9> is(number);
-      start({discovery, is[0], is[1], is[2], is[3], is[4], is[5], is[6], is[7], is[8]}, 3);
+    for (unsigned number = 0; number < 1024; ++number) {
+      const std::bitset<10> is(number);
+      StartFacts facts = {discovery, is[0], is[1], is[2], is[3], is[4], is[5], is[6], is[7], is[8]};
+      facts.has_etcd_name = is[9];
+      start(facts, 3);
     }
   }
   return breaches;
