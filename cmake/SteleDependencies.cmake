@@ -21,6 +21,7 @@ pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2>=1.52)
 pkg_check_modules(DEFLATE REQUIRED IMPORTED_TARGET libdeflate>=1.14)
 find_library(ISAL_LIBRARY isal REQUIRED)
 find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
+find_library(WSLAY_LIBRARY wslay REQUIRED)
 
 # Given a version, find_package would accept only RocksDB releases with the same major number.
 find_package(RocksDB REQUIRED)

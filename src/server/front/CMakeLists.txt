@@ -30,11 +30,13 @@ stele_library(stele_front
     session_memory.cc
     socket_stream.cc
     stream_output.cc
+    websocket_exchange.cc
+    websocket_handshake.cc
   LIBS
     stele_base
     stele_metrics
     stele_runtime
     absl::any_invocable absl::btree absl::cleanup absl::function_ref absl::inlined_vector
     absl::status absl::statusor absl::strings absl::time
-    PkgConfig::DEFLATE PkgConfig::NGHTTP2 Threads::Threads)
+    PkgConfig::DEFLATE PkgConfig::NGHTTP2 Threads::Threads ${WSLAY_LIBRARY})
 stele_unity_group(grpc_client_callbacks.cc listener.cc request_head.cc)

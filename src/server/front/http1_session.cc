@@ -1,12 +1,14 @@
 #include "src/server/front/http1_session.h"
 
 #include <algorithm>
+#include <limits>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/base/absl_view.h"
 #include "src/server/front/http_reason.h"
+#include "src/server/front/websocket_handshake.h"
 
 namespace stele::server {
 namespace {
@@ -93,7 +95,8 @@ bool Http1Session::CheckTimeouts(std::int64_t now_ns, std::int64_t output_stalle
     return false;
   }
   if (waiting_) {
-    const bool owes_body = exchange_ != nullptr && !body_.done();
+    const bool owes_body =
+        websocket_ != nullptr ? !websocket_->has_request() : exchange_ != nullptr && !body_.done();
     if (owes_body && !patient && passed(last_input_ns_, options.receive_stall_timeout)) {
       options.hits->Note(Limit::kStalledRequest);
       exchange_->Abort(absl::DeadlineExceededError("timed out waiting for the request"));
@@ -210,8 +213,10 @@ void Http1Session::AskRoutes() {
 
 void Http1Session::OpenExchange() {
   HttpResponse refusal;
-  exchange_ =
-      state_->options.service->Open(request_.head, host_->peer(), &state_->loop, this, &refusal);
+  exchange_ = AsksForWebSocket(request_.head)
+                  ? OpenWebSocket(&refusal)
+                  : state_->options.service->Open(request_.head, host_->peer(), &state_->loop, this,
+                                                  &refusal);
   if (exchange_ == nullptr) {
     const bool small = request_.content_length <= state_->options.max_http_body_bytes;
     if (!small || request_.expects_continue) request_.keep_alive = false;
@@ -227,8 +232,24 @@ void Http1Session::OpenExchange() {
   if (waiting_ && body_.done()) exchange_->OnBodyEnd();
 }
 
+std::shared_ptr<HttpExchange> Http1Session::OpenWebSocket(HttpResponse* refusal) {
+  const FrontOptions& options = state_->options;
+  std::optional<WebSocketHandshake> handshake =
+      AcceptWebSocket(request_, options.access, host_->peer()->secure, refusal);
+  if (!handshake) return nullptr;
+  auto websocket =
+      std::make_shared<WebSocketExchange>(this, state_, std::move(handshake->response));
+  if (!websocket->Open(handshake->request, host_->peer(), refusal)) return nullptr;
+  // The frames are a request body without an end, and a response without chunks.
+  body_.Begin(std::numeric_limits<std::uint64_t>::max(), /*chunked=*/false);
+  request_.chunks_answers = false;
+  websocket_ = websocket.get();
+  return websocket;
+}
+
 void Http1Session::EndExchange() {
   if (exchange_ == nullptr) return;
+  websocket_ = nullptr;
   const std::shared_ptr<HttpExchange> ended = std::exchange(exchange_, nullptr);
   CountPartial();
   ended->OnGone();

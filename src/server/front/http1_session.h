@@ -17,6 +17,7 @@
 #include "src/server/front/http_response_slot.h"
 #include "src/server/front/http_service.h"
 #include "src/server/front/stream_output.h"
+#include "src/server/front/websocket_exchange.h"
 
 namespace stele::server {
 
@@ -54,6 +55,8 @@ class Http1Session final : public ConnectionProtocol, public HttpResponder {
   void StartRequest();
   void AskRoutes();
   void OpenExchange();
+  // Null: the upgrade is refused with *refusal.
+  std::shared_ptr<HttpExchange> OpenWebSocket(HttpResponse* refusal);
   void EndExchange();
   void CountPartial();
   void CountUnread();
@@ -75,12 +78,13 @@ class Http1Session final : public ConnectionProtocol, public HttpResponder {
   bool input_ended_ = false;
   std::shared_ptr<HttpResponseSlot> slot_;
   std::shared_ptr<HttpExchange> exchange_;
-  std::size_t output_before_ = 0;    // of output_, what is not the exchange's
-  std::size_t counted_partial_ = 0;  // our share of state_->partial_request_bytes
-  std::size_t counted_unread_ = 0;   // our share of state_->unread_bytes
-  Backlog unread_;                   // answers that the client has not taken
-  Backlog unfinished_;               // of the request
-  std::int64_t request_since_ns_;    // when the current head began or an answer last moved
+  const WebSocketExchange* websocket_ = nullptr;  // exchange_, after an upgrade
+  std::size_t output_before_ = 0;                 // of output_, what is not the exchange's
+  std::size_t counted_partial_ = 0;               // our share of state_->partial_request_bytes
+  std::size_t counted_unread_ = 0;                // our share of state_->unread_bytes
+  Backlog unread_;                                // answers that the client has not taken
+  Backlog unfinished_;                            // of the request
+  std::int64_t request_since_ns_;  // when the current head began or an answer last moved
   std::int64_t last_input_ns_;
   bool head_begun_ = false;
   bool first_request_ = true;

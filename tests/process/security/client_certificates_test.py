@@ -16,6 +16,7 @@ import struct
 import sys
 import unittest
 
+import websocket
 from etcdctl_cluster import PATIENCE_S, free_ports
 from gateway_client import b64
 from secure_clients import SecureClientsTest, tls_flags
@@ -299,6 +300,19 @@ class ConnectionTest(SecureClientsTest):
                 (app, {**page, "Authorization": token}, 200)]:
             self.assertEqual(self.post(files, "kv/put", {"key": b64("k")}, headers)[0], status,
                              (files, headers))
+
+    def test_a_websocket_takes_no_browsers_certificate(self):
+        url = f"wss://{self.init().address}/v3/kv/put"
+        self.stele("user", "add", "app:secret")
+        app = self.issue("app", "app")
+        files = {"ca_certs": app / "ca.crt", "certfile": app / "client.crt",
+                 "keyfile": app / "client.key"}
+        for is_page, text in (False, "revision"), (True, "user name is empty"):
+            put = websocket.create_connection(url, PATIENCE_S, sslopt=files,
+                                              suppress_origin=not is_page)
+            self.addCleanup(put.shutdown)
+            put.send(json.dumps({"key": b64("k")}))
+            self.assertIn(text, put.recv())
 
     def test_a_starved_client_may_take_seconds_for_its_handshake(self):
         with socket.create_connection(self.init().address.split(":")) as connection:

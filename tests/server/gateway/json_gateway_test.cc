@@ -246,6 +246,54 @@ TEST_F(JsonGatewayTest, ASlowReaderHoldsTheSenderBack) {
   EXPECT_LE(service_.queued_bytes_max(), 330U * 1024);
 }
 
+std::string Upgrade(const std::string& path) {
+  return "GET " + path +
+         " HTTP/1.1\r\nHost: a\r\nConnection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\n"
+         "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
+}
+
+// A short, final frame with a mask of zeros. The type 1 is text, 8 closes, and 9 is a ping.
+std::string ClientFrame(int type, const std::string& text) {
+  return std::string{
+             static_cast<char>(128 + type), static_cast<char>(128 + text.size()), 0, 0, 0, 0} +
+         text;
+}
+
+TEST_F(JsonGatewayTest, AWebSocketTimesOutOnlyWhileItOwesItsRequest) {
+  RawSocket watch(port());
+  RawSocket lock(port());
+  EXPECT_TRUE(watch.Send(Upgrade("/v3/watch")));
+  EXPECT_TRUE(lock.Send(Upgrade("/v3/lock/lock") + ClientFrame(1, "{}")));
+  EXPECT_TRUE(Eventually([this] { return service_.handlers_alive() == 2; }));
+  EXPECT_THAT(Exchange(Upgrade("/v3/kv/put")), HasSubstr("timed out waiting for the request"));
+  EXPECT_EQ(service_.cancelled(), 0);
+  EXPECT_TRUE(lock.Send(ClientFrame(8, "")));
+  watch.ShutdownWrite();
+  EXPECT_TRUE(lock.ClosedByServer());
+  EXPECT_TRUE(Eventually([this] { return service_.cancelled() == 2; }));
+}
+
+TEST_F(JsonGatewayTest, ASlowWebSocketHoldsTheSenderBack) {
+  RawSocket socket(port());
+  EXPECT_TRUE(socket.Send(Upgrade("/v3/maintenance/snapshot") + ClientFrame(1, "")));
+  EXPECT_TRUE(Eventually([this] { return service_.queued_bytes_max() >= 256U * 1024; }));
+  EXPECT_TRUE(socket.Send(ClientFrame(9, "ping")));
+  bool timed_out = false;
+  const std::string answer = socket.ReadToEnd(&timed_out);
+  ASSERT_GT(answer.size(), 300U * 64 * 1024 / 3 * 4);
+  EXPECT_THAT(answer.substr(answer.size() - 300), HasSubstr("that was all"));
+  EXPECT_LE(service_.queued_bytes_max(), 330U * 1024);
+}
+
+TEST_F(JsonGatewayTest, AMalformedFrameClosesTheWebSocket) {
+  for (const std::string& frame :
+       {std::string("\x81\x02{}"), ClientFrame(0, "{}"), ClientFrame(3, "{}"),
+        ClientFrame(1, "{\"\xff\":1}"), std::string("\x89\xff")}) {
+    EXPECT_THAT(Exchange(Upgrade("/v3/watch") + frame), HasSubstr("\r\n\r\n\x88"));
+  }
+  EXPECT_TRUE(Eventually([this] { return service_.handlers_alive() == 0; }));
+}
+
 TEST_F(JsonGatewayTest, FieldsBecomeMetadata) {
   EXPECT_THAT(Exchange(Post("/v3/kv/put", "{}", "Grpc-Metadata-X: seen\r\nConnection: close\r\n")),
               HasSubstr(absl::Base64Escape("seen")));
