@@ -53,9 +53,10 @@ class GatewayClient:
         self.port = int(port)
         self.address = address
         self.fields = {}  # of every request
+        self.timeout_s = PATIENCE_S  # of a request that is no stream
 
     def request(self, method, path, body=None, fields=()):
-        connection = http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE_S)
+        connection = http.client.HTTPConnection(self.host, self.port, timeout=self.timeout_s)
         try:
             if body is not None and not isinstance(body, (str, bytes)):
                 body = json.dumps(body)

@@ -46,6 +46,7 @@ class WireClient:
         self.channel = grpc.insecure_channel(
             address, options=[("grpc.max_receive_message_length", -1)])
         self.metadata = ()  # of every call
+        self.timeout_s = PATIENCE_S  # of a unary call
 
     def close(self):
         self.channel.close()
@@ -59,7 +60,7 @@ class WireClient:
         """A unary call under way: a future that can be cancelled."""
         path, request, response = self._method(service, method)
         call = self.channel.unary_unary(path, request.SerializeToString, response.FromString)
-        return call.future(request(**fields), timeout=PATIENCE_S, wait_for_ready=True,
+        return call.future(request(**fields), timeout=self.timeout_s, wait_for_ready=True,
                            metadata=self.metadata)
 
     def call(self, service, method, **fields):
