@@ -317,14 +317,19 @@ class RocksEngine : public Engine {
     return std::make_shared<const RocksSnapshot>(db_.get(), handles_, &cache_, damaged_);
   }
 
-  // RocksDB 9.10 can return from an atomic flush while it is still writing the newest memtables,
-  // if an earlier flush was under way. Asking again once a second reports a failure meanwhile.
+  // Since RocksDB 7.10, DBImpl::AtomicFlushMemTables takes the memtable IDs that it waits for from
+  // an unordered map, so a family can get another family's ID. If an earlier flush is under way and
+  // only some families have newer data, the call then returns with that earlier flush. So this
+  // polls until the writes before the call are durable, however many flushes follow. Asking again
+  // once a second reports a failure meanwhile.
   absl::Status Flush() override {
     constexpr bool kMayReturnEarly = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR > 708;
+    const rocksdb::SequenceNumber written = db_->GetLatestSequenceNumber();
     absl::Status status = FlushFamilies(/*wait=*/true);
-    for (int polls = 1; kMayReturnEarly && status.ok() && IsFlushing(); ++polls) {
-      absl::SleepFor(absl::Milliseconds(1));
-      if (polls % 1000 == 0) status = FlushFamilies(/*wait=*/true);
+    for (int polls = 1; kMayReturnEarly && status.ok() && IsFlushing() && !HasFileFrom(written);
+         ++polls) {
+      absl::SleepFor(absl::Milliseconds(10));
+      if (polls % 100 == 0) status = FlushFamilies(/*wait=*/true);
     }
     return status;
   }
@@ -438,6 +443,15 @@ class RocksEngine : public Engine {
     std::uint64_t files = 0;
     db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &files);
     if (files > slow_writes_from_bytes_) absl::SleepFor(std::min(pause, absl::Milliseconds(500)));
+  }
+
+  // Flushes are atomic and take effect in order, so a file with this write or a later one proves
+  // that all writes up to it are durable. If a compaction erases the proof, the next flush has one.
+  bool HasFileFrom(rocksdb::SequenceNumber write) {
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    db_->GetLiveFilesMetaData(&tables);
+    return std::ranges::any_of(tables,
+                               [write](const auto& table) { return table.largest_seqno >= write; });
   }
 
   absl::Status FlushFamilies(bool wait) {
