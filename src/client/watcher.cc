@@ -143,7 +143,7 @@ class Watcher::Stream {
     return open_ != nullptr && open_->monitor ? &*open_->monitor : nullptr;
   }
 
-  // REQUIRES: the stream has finished
+  // REQUIRES: the stream is broken or cancelled, and the watcher has no operation under way
   void DrainMonitor() {
     if (monitor() == nullptr) return;
     monitor()->Cancel();
@@ -261,12 +261,12 @@ class Watcher::Stream {
   }
 
   void Finish() {
+    DrainMonitor();  // gRPC forbids Finish while a write is outstanding
     operation_ = Operation::kFinish;
     open_->wire->Finish(&open_->ending, Tag());
   }
 
   void Finished() {
-    DrainMonitor();
     absl::Status status = ToStatus(open_->ending, open_->connection.endpoint);
     connections_->MarkFailed(open_->connection, status);
     cursor_.ForgetFragments();
