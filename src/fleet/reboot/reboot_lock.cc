@@ -36,7 +36,11 @@ absl::StatusOr<std::optional<Refusal>> RebootLock::AttemptLock(const std::string
   if (!stored.ok()) return stored.status();
   const Group* group = stored->state.Find(name);
   if (group == nullptr) return UnknownGroup(name);
-  if (group->IsHeldBy(claim.id)) return std::nullopt;
+  if (group->IsHeldBy(claim.id)) {
+    // An unlock that has timed out may still be under way. This write makes its guard fail.
+    if (absl::Status saved = Save(*stored); !saved.ok()) return saved;
+    return std::nullopt;
+  }
   if (auto refusal = CheckGroup(*group, absl::Now()); !refusal.ok() || *refusal) return refusal;
 
   absl::StatusOr<Voters> voters = ListVoters(client_);

@@ -12,6 +12,7 @@ import sys
 import unittest
 
 from etcdctl_cluster import PATIENCE_S, dying_with_parent
+from gateway_client import b64
 from members import MembersTest
 from tls_certificates import Authority
 
@@ -72,6 +73,18 @@ class RebootLockTest(MembersTest):
 
 
 class OneMemberTest(RebootLockTest):
+    def test_a_late_unlock_spares_the_next_grant(self):
+        self.start_store(1)
+        self.cli("lock", "a")
+        key = b64("/stele/fleet/reboot/lock")
+        read = self.members[0].call("kv/range", key=key)["kvs"][0]
+        self.cli("lock", "a")
+        # This is the guard of an unlock that began in between.
+        self.members[0].call(
+            "kv/txn", compare=[{"key": key, "target": "MOD", "mod_revision": read["mod_revision"]}],
+            success=[{"request_delete_range": {"key": key}}])
+        self.assertEqual(self.holders(), ["a"])
+
     def test_a_group_is_a_semaphore_that_its_holder_can_take_again(self):
         self.start_store(1)
         self.cli("lock", "a")
