@@ -12,6 +12,12 @@ namespace {
 
 constexpr int kSearchedLeasesMax = 5000;
 
+// The elections of npm's etcd3 have the lease's ID in decimal.
+std::optional<std::string> ListedNameOf(const std::string& key, std::int64_t lease) {
+  if (lease != 0 && key.ends_with(absl::StrCat("/", lease))) return key.substr(0, key.rfind('/'));
+  return QueueNameOf(key, lease);
+}
+
 absl::StatusOr<std::set<std::string>> NamesByLease(const client::Caller& caller) {
   const auto leases = caller.client->LeaseList(caller.options);
   if (!leases.ok()) return leases.status();
@@ -24,7 +30,9 @@ absl::StatusOr<std::set<std::string>> NamesByLease(const client::Caller& caller)
     const auto found = caller.client->LeaseTimeToLive(lease.id(), /*keys=*/true, caller.options);
     if (!found.ok()) return found.status();
     for (const std::string& key : found->keys()) {
-      if (const std::optional<std::string> name = QueueNameOf(key, lease.id())) names.insert(*name);
+      if (const std::optional<std::string> name = ListedNameOf(key, lease.id())) {
+        names.insert(*name);
+      }
     }
   }
   return names;
@@ -36,7 +44,7 @@ absl::StatusOr<std::set<std::string>> NamesUnder(const client::Caller& caller,
   client::RangeReader reader(caller, client::KeyRange::Prefix(prefix), 0, /*keys_only=*/true);
   for (const mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr;
        reader.Next(), kv = reader.Peek()) {
-    if (const std::optional<std::string> name = QueueNameOf(kv->key(), kv->lease())) {
+    if (const std::optional<std::string> name = ListedNameOf(kv->key(), kv->lease())) {
       names.insert(*name);
     }
   }
@@ -61,13 +69,19 @@ absl::StatusOr<std::vector<Queue>> FindQueues(const client::Caller& caller,
   for (const std::string& name : *names) {
     Queue queue;
     queue.name = name;
+    std::int64_t last_entered = 0;
     client::RangeReader reader(caller, client::KeyRange::Prefix(name + "/"), 0);
     for (mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr; reader.Next(), kv = reader.Peek()) {
-      if (QueueNameOf(kv->key(), kv->lease()) != name) continue;
-      queue.is_election |= !kv->value().empty();
+      if (ListedNameOf(kv->key(), kv->lease()) == name) {
+        queue.is_election |= !kv->value().empty();
+        last_entered = std::max(last_entered, kv->create_revision());
+      }
       queue.keys.push_back(std::move(*kv));
     }
     if (!reader.status().ok()) return reader.status();
+    // A candidate waits for every older key under the name. Newer keys of other forms are just
+    // data.
+    std::erase_if(queue.keys, [&](const auto& kv) { return kv.create_revision() > last_entered; });
     std::ranges::sort(queue.keys, {}, &mvccpb::KeyValue::create_revision);
     if (!queue.keys.empty()) queues.push_back(std::move(queue));
   }

@@ -90,6 +90,21 @@ class ActivityTest(CommandCase):
         self.assertEqual(json.loads(self.stele("locks", "dep", "-w", "json")), listed[1:])
         self.assertGreater(listed[1]["since_ms"], 0)
 
+    def test_the_oldest_key_leads_whatever_its_suffix(self):
+        def places(*prefix):
+            return [(each["state"], each["value"])
+                    for each in json.loads(self.stele("locks", *prefix, "-w", "json"))]
+        lease = self.call("lease/grant", TTL=600)["ID"]
+        self.put(f"decimal/{lease}", "first", lease=lease)
+        self.assertEqual(places(), [("leads", "first")])
+        self.put("named/web-1", "first", lease=lease)
+        self.put("unleased/a/b", "first")
+        for name in "decimal", "named", "unleased":
+            self.start("elect", name, "second")
+            self.eventually(lambda: len(self.values(f"{name}/")) == 2)
+            self.put(f"{name}/data", "later")
+            self.assertEqual(places(name), [("leads", "first"), ("waits", "second")])
+
 
 if __name__ == "__main__":
     main()
