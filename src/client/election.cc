@@ -16,10 +16,8 @@ absl::Status Election::Campaign(const std::string& value, absl::Time deadline) {
   if (!first.ok()) return first.status();
   if (!*first) {
     absl::Status waited = place_.WaitForTurn(deadline);
-    if (!waited.ok()) {
-      place_.Leave().IgnoreError();  // what is left of it goes with the session
-      return waited;
-    }
+    // A place that cannot be withdrawn goes with the session.
+    if (!waited.ok() && !place_.Withdraw().value_or(false)) return waited;
   }
   leads_ = true;
   // A candidacy from before may have been with another value.

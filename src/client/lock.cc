@@ -11,10 +11,8 @@ absl::Status Lock::Acquire(absl::Time deadline) {
   if (!first.ok()) return first.status();
   if (!*first) {
     absl::Status waited = place_.WaitForTurn(deadline);
-    if (!waited.ok()) {
-      place_.Leave().IgnoreError();  // what is left of it goes with the session
-      return waited;
-    }
+    // A place that cannot be withdrawn goes with the session.
+    if (!waited.ok() && !place_.Withdraw().value_or(false)) return waited;
   }
   held_ = true;
   return absl::OkStatus();
@@ -23,10 +21,10 @@ absl::Status Lock::Acquire(absl::Time deadline) {
 absl::Status Lock::TryAcquire() {
   auto first = place_.Enter("");
   if (!first.ok()) return first.status();
-  held_ = *first;
-  if (held_) return absl::OkStatus();
-  const absl::Status left = place_.Leave();
-  return left.ok() ? absl::ResourceExhaustedError("another session holds the lock") : left;
+  if (!*first) first = place_.Withdraw();
+  held_ = first.value_or(false);
+  if (held_ || !first.ok()) return first.status();
+  return absl::ResourceExhaustedError("another session holds the lock");
 }
 
 absl::Status Lock::Release() {

@@ -35,25 +35,28 @@ KeyRange QueuePlace::KeysOf(const std::string& name) {
   return KeyRange::Prefix(absl::StrCat(name, "/"));
 }
 
-absl::StatusOr<bool> QueuePlace::Enter(const std::string& value) {
+absl::StatusOr<bool> QueuePlace::Enter(const std::string& value, bool rewrites) {
   if (const absl::Status over = session_.Failure(); !over.ok()) return over;
   const RangeRequest oldest =
       GetOf(queue_, {.limit = 1, .order = RangeRequest::ASCEND, .sort_by = RangeRequest::CREATE});
-  auto answer = TxnBuilder()
-                    .When(CreateRevisionOf(key_) == 0)
-                    .Then(PutOf(key_, value, {.lease = session_.lease_id()}))
-                    .Then(oldest)
-                    .Else(GetOf(KeyRange::One(key_)))
-                    .Else(oldest)
-                    .Commit(session_.client());
+  TxnBuilder entry;
+  entry.When(CreateRevisionOf(key_) == 0)
+      .Then(PutOf(key_, value, {.lease = session_.lease_id()}))
+      .Then(oldest)
+      .Else(GetOf(KeyRange::One(key_)))
+      .Else(oldest);
+  if (rewrites) {
+    entry.Else(PutOf(key_, value, {.lease = session_.lease_id(), .ignore_value = value.empty()}));
+  }
+  auto answer = entry.Commit(session_.client());
   if (!answer.ok()) return Explained(answer.status());
-  if (answer->succeeded()) {
-    create_revision_ = answer->header().revision();
-    value_in_place_ = value;
-  } else {
+  create_revision_ = mod_revision_ = answer->header().revision();
+  value_in_place_ = value;
+  if (!answer->succeeded()) {
     const mvccpb::KeyValue& own = answer->responses(0).response_range().kvs(0);
     create_revision_ = own.create_revision();
-    value_in_place_ = own.value();
+    if (!rewrites) mod_revision_ = own.mod_revision();
+    if (!rewrites || value.empty()) value_in_place_ = own.value();
   }
   turn_revision_ = answer->header().revision();
   turn_term_ = answer->header().raft_term();
@@ -63,7 +66,7 @@ absl::StatusOr<bool> QueuePlace::Enter(const std::string& value) {
 
 absl::StatusOr<bool> QueuePlace::Adopt(const std::string& value) {
   return ReadDespiteOutage(session_, TimeLimit(absl::InfiniteDuration()),
-                           [&] { return Enter(value); });
+                           [&] { return Enter(value, /*rewrites=*/false); });
 }
 
 absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
@@ -87,12 +90,13 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
   // The wait may have been longer than the lease's life.
   auto own = ReadDespiteOutage(session_, limit,
                                [&] { return session_.client().Get(KeyRange::One(key_)); });
-  if (own.ok() && (own->kvs().empty() || own->kvs(0).create_revision() != create_revision_)) {
+  const absl::StatusOr<bool> is_kept = own.ok() ? Keep(*own) : own.status();
+  if (!is_kept.value_or(true)) {
     create_revision_ = 0;
     return Explained(
         absl::NotFoundError("the key that held this session's place in the queue was deleted"));
   }
-  return Explained(own.status());
+  return Explained(is_kept.status());
 }
 
 absl::Status QueuePlace::WaitUntilLost() {
@@ -102,7 +106,7 @@ absl::Status QueuePlace::WaitUntilLost() {
     const absl::Status waited = WaitForDeletion(key_, revision, absl::Now() + kReadInterval);
     if (absl::Status over = session_.Failure(); !over.ok()) return over;
     const auto own = session_.client().Get(KeyRange::One(key_));
-    if (own.ok() && (own->kvs().empty() || own->kvs(0).create_revision() != create_revision_)) {
+    if (own.ok() && !IsIn(*own)) {
       return absl::NotFoundError("the key of this session was deleted");
     }
     if (own.ok()) revision = own->header().revision();
@@ -128,12 +132,57 @@ absl::Status QueuePlace::WaitForDeletion(const std::string& key, int64_t revisio
 }
 
 absl::Status QueuePlace::Leave() {
-  if (create_revision_ == 0) return absl::OkStatus();
-  // Only the place that was taken: another owner of the lease may have made a new one since.
-  const auto left =
-      TxnBuilder().When(StillThere()).Then(DeleteOf(KeyRange::One(key_))).Commit(session_.client());
-  if (left.ok()) create_revision_ = 0;
-  return left.status();
+  while (create_revision_ != 0) {
+    const auto left = Removal().Else(GetOf(KeyRange::One(key_))).Commit(session_.client());
+    if (!left.ok()) return left.status();
+    if (left->succeeded() || !IsIn(left->responses(0).response_range())) break;
+    mod_revision_ = left->responses(0).response_range().kvs(0).mod_revision();
+  }
+  create_revision_ = 0;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> QueuePlace::Withdraw() {
+  if (create_revision_ == 0) return false;
+  const auto answer =
+      TxnBuilder()
+          .When(Operand(etcdserverpb::Compare::CREATE, queue_) > create_revision_ - 1)
+          .Then(GetOf(KeyRange::One(key_)))
+          .Else(Removal().request())
+          .Commit(session_.client());
+  if (!answer.ok()) return answer.status();
+  if (!answer->succeeded() || !IsIn(answer->responses(0).response_range())) {
+    create_revision_ = 0;
+    return false;
+  }
+  if (absl::Status over = session_.Failure(); !over.ok()) return over;
+  turn_revision_ = answer->header().revision();
+  turn_term_ = answer->header().raft_term();
+  return Keep(answer->responses(0).response_range());
+}
+
+absl::StatusOr<bool> QueuePlace::Keep(const etcdserverpb::RangeResponse& own) {
+  if (!IsIn(own)) return false;
+  value_in_place_ = own.kvs(0).value();
+  if (own.kvs(0).mod_revision() == mod_revision_) return true;
+  const auto kept = TxnBuilder()
+                        .When(StillThere())
+                        .Then(PutOf(key_, "", {.ignore_value = true, .ignore_lease = true}))
+                        .Commit(session_.client());
+  if (!kept.ok()) return kept.status();
+  mod_revision_ = kept->header().revision();
+  return kept->succeeded();
+}
+
+TxnBuilder QueuePlace::Removal() const {
+  return TxnBuilder()
+      .When(StillThere())
+      .When(ModRevisionOf(key_) == mod_revision_)
+      .Then(DeleteOf(KeyRange::One(key_)));
+}
+
+bool QueuePlace::IsIn(const etcdserverpb::RangeResponse& own) const {
+  return !own.kvs().empty() && own.kvs(0).create_revision() == create_revision_;
 }
 
 etcdserverpb::Compare QueuePlace::StillThere() const {

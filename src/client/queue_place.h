@@ -19,13 +19,17 @@
 
 namespace stele::client {
 
+class TxnBuilder;
+
 class QueuePlace {
  public:
   QueuePlace(Session& session, const std::string& name);
 
   // Takes a place at the end of the queue with `value` in it, or keeps the place that this session
   // has already; see `value_in_place`. Answers whether the turn has come.
-  absl::StatusOr<bool> Enter(const std::string& value);
+  // It rewrites a key that is there, so that a removal by an earlier call, which may still be under
+  // way, has no effect. Only a caller whose lease no other call has used can do without that.
+  absl::StatusOr<bool> Enter(const std::string& value, bool rewrites = true);
   // The same after the caller has written key(). That only reads, so it outlasts an outage.
   absl::StatusOr<bool> Adopt(const std::string& value);
 
@@ -39,6 +43,11 @@ class QueuePlace {
 
   // Gives the place back; no error when it is gone.
   absl::Status Leave();
+
+  // Gives up a wait, and leaves the key to a later call that has entered with the same lease.
+  // Returns true, and keeps the place, if the turn has come meanwhile: another call with this lease
+  // may have been granted it.
+  absl::StatusOr<bool> Withdraw();
 
   const std::string& key() const { return key_; }
   int64_t create_revision() const { return create_revision_; }  // 0 without a place
@@ -54,6 +63,13 @@ class QueuePlace {
   static KeyRange KeysOf(const std::string& name);
 
  private:
+  // Deletes the key unless it was written after `mod_revision_`.
+  TxnBuilder Removal() const;
+  // Whether a read of the key has found this place.
+  bool IsIn(const etcdserverpb::RangeResponse& own) const;
+  // The same when the turn has come. If another call has written the key since this one, it is
+  // rewritten, so that a removal by that call has no effect.
+  absl::StatusOr<bool> Keep(const etcdserverpb::RangeResponse& own);
   // Waits until `key`, which existed at `revision`, may have been deleted.
   absl::Status WaitForDeletion(const std::string& key, int64_t revision, absl::Time deadline);
   // The reason of a wait's end, when that is the session's.
@@ -63,6 +79,7 @@ class QueuePlace {
   const KeyRange queue_;
   const std::string key_;
   int64_t create_revision_ = 0;
+  int64_t mod_revision_ = 0;
   uint64_t turn_term_ = 0;
   int64_t turn_revision_ = 0;
   std::string value_in_place_;

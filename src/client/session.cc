@@ -22,17 +22,19 @@ int RenewalsPerTtl(const SessionOptions& options) {
 absl::StatusOr<std::unique_ptr<Session>> Session::Create(Client& client, SessionOptions options) {
   // Counted from before the question: the server's clock for the lease starts later.
   const absl::Duration asked_at = BootTime();
-  if (options.lease_id == 0) {
+  const bool is_lease_given = options.lease_id != 0;
+  if (!is_lease_given) {
     auto granted = client.LeaseGrant(options.ttl_seconds);
     if (!granted.ok()) return granted.status();
     options.lease_id = granted->id();
     options.ttl_seconds = granted->ttl();
   }
-  return std::unique_ptr<Session>(new Session(client, options, asked_at));
+  return std::unique_ptr<Session>(new Session(client, options, asked_at, is_lease_given));
 }
 
-Session::Session(Client& client, const SessionOptions& granted, absl::Duration granted_at)
-    : client_(client), lease_id_(granted.lease_id) {
+Session::Session(Client& client, const SessionOptions& granted, absl::Duration granted_at,
+                 bool is_lease_given)
+    : client_(client), lease_id_(granted.lease_id), is_lease_given_(is_lease_given) {
   KeepAliveOptions options;
   options.certain_until = granted_at + absl::Seconds(granted.ttl_seconds);
   options.renewals_per_ttl = RenewalsPerTtl(granted);
@@ -72,6 +74,11 @@ absl::Status Session::Close() {
     absl::MutexLock lock(&keep_alive_mutex_);
     if (keep_alive_ == nullptr) return absl::OkStatus();
     keep_alive_.reset();
+  }
+  // The ID of a lost lease may have been granted again, and a revocation names only the ID.
+  if (const absl::Status end = Failure();
+      absl::IsNotFound(end) || (is_lease_given_ && !absl::IsCancelled(end))) {
+    return absl::OkStatus();
   }
   const absl::Status revoked = client_.LeaseRevoke(lease_id_).status();
   return !first || absl::IsNotFound(revoked) ? absl::OkStatus() : revoked;

@@ -63,7 +63,8 @@ class Session {
 
   // Revokes the lease, which deletes what hangs on it. Whoever waits with this session for a lock
   // or an election gets Cancelled. The status is that of the revocation; NotFound, when the lease
-  // was gone before, is OK. Later calls do nothing.
+  // was gone before, is OK. Later calls do nothing. A session that has failed leaves a lease from
+  // SessionOptions to its TTL, because that ID may be somebody else's by now.
   absl::Status Close();
 
   // Stops keeping the lease alive and leaves it to its TTL, with everything that hangs on it.
@@ -84,13 +85,15 @@ class Session {
   };
 
  private:
-  Session(Client& client, const SessionOptions& granted, absl::Duration granted_at);
+  Session(Client& client, const SessionOptions& granted, absl::Duration granted_at,
+          bool is_lease_given);
 
   // The first reason stays. False when there was one before.
   bool End(const absl::Status& reason);
 
   Client& client_;
   const int64_t lease_id_;
+  const bool is_lease_given_;
   mutable absl::Mutex mutex_;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
   absl::Duration certain_until_ ABSL_GUARDED_BY(mutex_);

@@ -25,7 +25,11 @@ stele_test(stele_client_coordination_test
   SOURCES coordination_test.cc
   LIBS stele_client_servers TIMEOUT 120 WHOLE SCHEDULE SHARDS 4
   SHORT_ARGS --gtest_filter=-SessionWithoutServer.IsOverAfterATtlOfSilence)
+stele_test(stele_client_late_calls_test
+  SOURCES late_calls_test.cc
+  LIBS stele_client_servers TIMEOUT 120 WHOLE)
 if(TARGET steled)
+  add_dependencies(stele_client_late_calls_test steled)
   add_dependencies(stele_client_keys_test steled)
   add_dependencies(stele_client_coordination_test steled)
 endif()

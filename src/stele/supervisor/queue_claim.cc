@@ -110,7 +110,7 @@ absl::Status QueueClaim::Hold() {
   const bool has_key =
       client::Commit({&client_}, entry.request(), status::kHostNote + HostName()).ok();
   const absl::StatusOr<bool> is_first =
-      has_key ? place.Adopt(options_.value) : place.Enter(options_.value);
+      has_key ? place.Adopt(options_.value) : place.Enter(options_.value, /*rewrites=*/false);
   if (!is_first.value_or(true)) {
     if (options_.gives_up) return absl::AlreadyExistsError(DescribeHolder(client_, options_.name));
     if (options_.logs_wait) Log("waiting, because " + DescribeHolder(client_, options_.name));
