@@ -34,6 +34,7 @@ struct HolderFlags {
     set.Add("program-check", &options.program_check,
             "The same for the program itself, which starts without it");
     options.Register(set);
+    options.RegisterInput(set);
   }
 
   const FlagSet* flags = nullptr;
@@ -97,6 +98,12 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
     const supervisor::QueueClaim::Turn turn = claim.turn();
     absl::Status printed = has_program ? absl::OkStatus() : PrintHeld(session, **client, turn.key);
     if (!printed.ok()) return printed;
+    if (!turn.foreign_lock.empty()) {
+      Warn(absl::StrCat("another program may hold ", Quote(name), " too: the key ",
+                        Quote(turn.foreign_lock),
+                        " looks like a lock of npm's etcd3 or python3-etcd3, "
+                        "which this command cannot exclude"));
+    }
     return text::Words{"ETCD_LOCK_KEY=" + turn.key, absl::StrCat("ETCD_LOCK_REV=", turn.revision),
                        absl::StrCat("STELE_FENCING_TOKEN=", turn.fencing_token)};
   };

@@ -31,6 +31,7 @@ struct LockFlags {
   Claim claim;
   std::string wait;
   bool keep = false;
+  supervisor::Options program = {.policy = {.role = supervisor::Role::kTask}};
   std::string time_zone = "UTC";
   FleetLockOptions server;
   Words members;
@@ -195,8 +196,8 @@ absl::Status RunLocked(const Invocation& call) {
   if (claim.id.empty()) claim.id = OwnHostName();
   if (claim.addresses.empty()) claim.addresses = OwnAddresses();
   if (absl::Status acquired = Acquire(call, claim); !acquired.ok()) return acquired;
-  const supervisor::Options options = {.policy = {.role = supervisor::Role::kTask},
-                                       .command = call.arguments};
+  supervisor::Options options = call.flags.program;
+  options.command = call.arguments;
   const auto outcome = supervisor::Supervisor(options, call.wakeups, nullptr).Run();
   absl::Status end = outcome.cause == supervisor::Cause::kCancelled
                          ? cli::Failure(cli::kExitInterrupted, "interrupted before the command ran")
@@ -258,6 +259,7 @@ void AddRunFlags(cli::FlagSet& set, LockFlags& flags) {
   AddLockFlags(set, flags);
   set.Add("id", &flags.claim.id, "ID of the holder; the host name if empty");
   set.Add("keep", &flags.keep, "Keep the lock after the command, for a command that reboots");
+  flags.program.RegisterInput(set);
 }
 
 void AddWindowFlags(cli::FlagSet& set, LockFlags& flags) {

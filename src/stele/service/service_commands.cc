@@ -276,6 +276,7 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(con
       set.Add("check", &flags->options.program_check,
               "A URL (http, https, tcp) or command; the record exists only while it passes");
       flags->options.Register(set);
+      flags->options.RegisterInput(set);
     }
     return [run, flags](cli::Session& session, const Words& arguments) {
       const absl::Status valid = ValidateDnsName(flags->domain);

@@ -41,6 +41,17 @@ std::string DescribeHolder(client::Client& client, const std::string& name) {
   return absl::StrCat(held, " by lease ", absl::Hex(kv.lease()));
 }
 
+// A lock of npm's etcd3 is one key with a lease, and so is one of python3-etcd3, under /locks/.
+// Each key is read by itself, because the user may lack the permission for either.
+std::string FindForeignLock(client::Client& client, const std::string& name) {
+  for (const std::string& key : {name, "/locks/" + name}) {
+    const auto found = client.Range(
+        client::GetOf(client::KeyRange::One(key), {.serializable = true}), {absl::Seconds(1)});
+    if (found.ok() && !found->kvs().empty() && found->kvs(0).lease() != 0) return key;
+  }
+  return "";
+}
+
 }  // namespace
 
 QueueClaim::QueueClaim(client::Client& client, Options options, const Wakeups& wakeups)
@@ -118,9 +129,10 @@ absl::Status QueueClaim::Hold() {
   absl::Status waited =
       is_first.value_or(true) ? is_first.status() : place.WaitForTurn(absl::InfiniteFuture());
   if (!waited.ok()) return waited;
+  const std::string foreign_lock = FindForeignLock(client_, options_.name);
   {
     const std::lock_guard lock(mutex_);
-    turn_ = {place.key(), place.turn_revision(), place.fencing_token()};
+    turn_ = {place.key(), place.turn_revision(), place.fencing_token(), foreign_lock};
     state_ = ClaimState::kHeld;
   }
   wakeups_.Notify();

@@ -28,6 +28,7 @@ class QueueClaim final : public Claim {
     std::string key;
     std::int64_t revision = 0;  // of the store when the turn came
     std::int64_t fencing_token = 0;
+    std::string foreign_lock;  // a key by which a library may hold the same name outside the queue
   };
 
   QueueClaim(client::Client& client, Options options, const Wakeups& wakeups);

@@ -1,6 +1,7 @@
 #include "src/stele/supervisor/supervisor.h"
 
 #include <fcntl.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -42,6 +43,12 @@ bool HasControllingTerminal() {
   return Descriptor(open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)).get() >= 0;
 }
 
+// An empty pipe does not count, because cron and ssh give one to every command.
+bool HasRedirectedInput() {
+  int bytes = 0;
+  return isatty(STDIN_FILENO) == 0 && ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0;
+}
+
 }  // namespace
 
 void Options::Register(cli::FlagSet& flags) {
@@ -52,6 +59,10 @@ void Options::Register(cli::FlagSet& flags) {
   flags.Add("pass-credentials", &passes_credentials,
             "Leave this command's password or token in the program's environment");
   timing.Register(flags);
+}
+
+void Options::RegisterInput(cli::FlagSet& flags) {
+  flags.Add("pass-stdin", &passes_input, "Let the program read this command's standard input");
 }
 
 absl::Status Options::Validate() const {
@@ -66,6 +77,7 @@ Supervisor::Supervisor(Options options, const Wakeups& wakeups, Claim* claim)
       claim_(claim),
       // Only the foreground group may read a terminal.
       has_own_group_(options_.policy.role == Role::kExec && isatty(STDIN_FILENO) == 0),
+      passes_input_(options_.policy.role == Role::kExec || options_.passes_input),
       decisions_(options_.policy) {
   if (!options_.precondition.empty()) {
     precondition_.emplace(options_.precondition, options_.timing, wakeups).Start();
@@ -110,6 +122,7 @@ Outcome Supervisor::Run(const Hooks& hooks) {
     }
     if (claim_ != nullptr) claim_->Want(orders_.wants_claim);
     LogChecks();
+    WarnOfUnreadInput();
     if (orders_.finished) Finish(*orders_.finished);
     if (!orders_.starts) continue;
     const absl::StatusOr<text::Words> variables = hooks.prepare();
@@ -165,8 +178,7 @@ void Supervisor::Start(const text::Words& variables) {
       .command = options_.command,
       .variables = variables,
       .withheld = options_.passes_credentials ? text::Words() : CredentialVariables(),
-      .options = {.keeps_input = options_.policy.role == Role::kExec,
-                  .has_own_group = has_own_group_},
+      .options = {.keeps_input = passes_input_, .has_own_group = has_own_group_},
       .deadline = orders_.deadline,
       .orphan_timeout = timeout == absl::InfiniteDuration() ? kDefaultStopTimeout : timeout,
       .outlives_supervisor = options_.policy.role == Role::kTask};
@@ -204,6 +216,13 @@ void Supervisor::Finish(Cause cause) {
     ReportToEnclosingRollout("under `elect`, " + reason);
   }
   if (std::exchange(logged_end_, reason) != reason) Log(reason + "; trying again");
+}
+
+void Supervisor::WarnOfUnreadInput() {
+  if (passes_input_ || !has_run_ || has_warned_of_input_ || !HasRedirectedInput()) return;
+  has_warned_of_input_ = true;
+  Log(options_.command[0] +
+      " does not get the standard input; if it needs that, add --pass-stdin, otherwise </dev/null");
 }
 
 void Supervisor::LogChecks() {

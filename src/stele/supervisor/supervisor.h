@@ -20,9 +20,13 @@ struct Options {
   CheckTiming timing = {};
   // Existing scripts call etcdctl and stele with the credentials that they inherit.
   bool passes_credentials = true;
+  // Loops such as `while read` rely on the input being left alone. Role::kExec always passes it.
+  bool passes_input = false;
 
   // The flags that all roles have, with the present values as their defaults.
   void Register(cli::FlagSet& flags);
+  // The flag for `passes_input`, which the other roles must offer.
+  void RegisterInput(cli::FlagSet& flags);
   absl::Status Validate() const;
 };
 
@@ -60,11 +64,13 @@ class Supervisor {
   void Start(const text::Words& variables);
   void Finish(Cause cause);
   void LogChecks();
+  void WarnOfUnreadInput();
 
   const Options options_;
   const Wakeups& wakeups_;
   Claim* const claim_;
   const bool has_own_group_;
+  const bool passes_input_;
   Decisions decisions_;
   Orders orders_;
   std::optional<HealthMonitor> precondition_;
@@ -73,6 +79,7 @@ class Supervisor {
   std::optional<InnerFailures> inner_;
   bool wants_restart_ = false;
   bool has_run_ = false;
+  bool has_warned_of_input_ = false;
   std::string crash_;
   std::string complaint_;  // of the checks at present
   std::string last_complaint_;

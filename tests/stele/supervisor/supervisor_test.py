@@ -10,6 +10,7 @@ import subprocess
 import sys
 import unittest
 
+from build_options import HAS_FLEET
 from command_case import SERVER
 from delivery_case import PATIENCE_S, DeliveryCase, main
 from etcdctl_cluster import dying_with_parent, free_ports
@@ -105,6 +106,39 @@ class SupervisorTest(DeliveryCase):
         self.assertEqual(len(self.values("l/")), 1)
         self.follow("lock", "l", "true")
         self.wait_for(f"waiting, because {held}")
+
+    def test_the_lock_of_a_library_is_reported_to_those_who_may_read_it(self):
+        lease = self.call("lease/grant", TTL=600)["ID"]
+        self.put("l", "data")
+        self.assertEqual(self.stele("lock", "l", "true"), "")
+        for key in "/locks/l", "l":
+            self.put(key, "", lease=lease)
+            self.assertIn(f'the key "{key}" looks like a lock', self.stele("lock", "l", "true"))
+        for line in ("user add root:pw", "user grant-role root root", "user add app:pw",
+                     "role add app", "user grant-role app app",
+                     "role grant-permission app readwrite l/ --prefix", "auth enable"):
+            self.stele(*line.split())
+        self.assertEqual(self.stele("--user=app:pw", "lock", "l", "echo", "ran"), "ran\n")
+        self.stele("--user=root:pw", "role", "grant-permission", "app", "read", "/locks/l")
+        self.follow("--user=app:pw", "lock", "l")
+        self.wait_for('the key "/locks/l"')
+        self.assertRegex(self.read("log"), "^l/")
+
+    def test_the_input_is_passed_on_request_and_otherwise_left_with_a_warning(self):
+        def run(script, *words):
+            return self.launch("sh", "-c", script, "sh", SERVER.parent / "stele", *words, "--",
+                               "sed", "s/^/got /", stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                               text=True).communicate(timeout=PATIENCE_S)
+        (self.directory / "input").write_text("line\n")
+        from_file, from_pipe = '("$@" && cat) <input', 'echo line | ("$@" && cat)'
+        wrappers = [WRAPPERS[name] for name in ("lock", "elect", "register")]
+        for words in wrappers + [["reboot-lock", "run", "--member=none"]] * HAS_FLEET:
+            self.assertEqual(run(from_file, *words, "--pass-stdin"), ("got line\n", ""))
+            self.assertEqual(run('true | "$@"', *words), ("", ""))
+            for script in from_file, from_pipe:
+                output, errors = run(script, *words)
+                self.assertEqual((output, errors.count("--pass-stdin")), ("line\n", 1))
+        self.assertEqual(run(from_file, *WRAPPERS["exec"], "--once"), ("got line\n", ""))
 
     def test_the_recipe_for_cron_runs_a_job_once_in_each_period(self):
         self.environment["PATH"] = f"{SERVER.parent}:{self.environment['PATH']}"
