@@ -8,6 +8,7 @@ STELE_PROCESS_SCALE above 1 runs `etcdctl check perf` as well, which takes a min
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import subprocess
@@ -25,9 +26,9 @@ SERVER = sys.argv[sys.argv.index("--server") + 1]
 IS_STELE = SERVER.endswith("steled")
 
 
-def start(endpoints, *words):
+def start(endpoints, *words, program="etcdctl"):
     return subprocess.Popen(
-        dying_with_parent(["etcdctl", *words]), env=etcdctl_environment(endpoints), text=True,
+        dying_with_parent([program, *words]), env=etcdctl_environment(endpoints), text=True,
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
@@ -58,8 +59,8 @@ class EtcdctlTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
-    def start(self, endpoints, *words):
-        process = start(endpoints, *words)
+    def start(self, endpoints, *words, **more):
+        process = start(endpoints, *words, **more)
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         return process
@@ -93,6 +94,20 @@ class LockTest(EtcdctlTest):
         interrupt(first)
         self.assertNotEqual(second.stdout.readline().strip(), key)
         interrupt(second)
+
+    @unittest.skipUnless(IS_STELE, "needs stele")
+    def test_stele_and_etcdctl_take_turns(self):
+        for words in ["lock", "shared"], ["elect", "shared", "proposal"]:
+            queue = []
+            for program in "etcdctl", os.path.join(os.path.dirname(SERVER), "stele"), "etcdctl":
+                queue.append(self.start(self.endpoints, *words, program=program))
+                eventually(lambda: len(queue) == len(
+                    self.etcdctl("get", "shared/", "--prefix", "--keys-only").split()))
+            while queue:
+                holder = queue.pop(0)
+                self.assertRegex(holder.stdout.readline(), "^shared/")
+                self.assertEqual(select.select([each.stdout for each in queue], [], [], 0.2)[0], [])
+                interrupt(holder)
 
     def test_a_killed_holder_loses_it(self):
         first = self.start(self.endpoints, "lock", "killed", "--ttl=2")

@@ -69,6 +69,7 @@ def main():
     if shutil.which("go") is None or not CLIENT.is_dir():
         print("skipped: Go or its etcd client is missing; run ./dev test --long clients")
         sys.exit(77)
+    os.environ["STELE"] = str(pathlib.Path(wanted.server).with_name("stele"))
     program = build(wanted.directory)
     with tempfile.TemporaryDirectory(prefix="stele-go-") as directory:
         reference, ours = (play(program, server, f"{directory}/{name}", wanted.scene)
@@ -77,7 +78,7 @@ def main():
     differences = list(difflib.unified_diff(reference, ours, "etcd", "stele", n=2))
     print("".join(differences))
     print(f"{len(ours)} lines, {'different' if differences else 'the same'}")
-    sys.exit(bool(differences))
+    sys.exit(bool(differences) or ours[-1] != "ended with 0\n")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,9 @@
 // usage: node npm_etcd3_calls.js ADDRESS... (npm_etcd3_test.py starts it)
 'use strict';
 const assert = require('assert');
+const {execFile} = require('child_process');
 const readline = require('readline');
+const {promisify} = require('util');
 const {Etcd3, EtcdLockFailedError, EtcdLeaseInvalidError} = require('etcd3');
 
 const PATIENCE_MS = 30000;
@@ -197,6 +199,40 @@ async function elections(client, other) {
   assert.strictEqual(await client.election('chief', 30).leader(), undefined);
 }
 
+// Elections compete with `stele elect`. Locks do not compete with `stele lock`, which says so.
+async function besideStele(client) {
+  const stele = (...words) => promisify(execFile)(
+      process.env.STELE, ['--endpoints', addresses[0], ...words], {timeout: PATIENCE_MS});
+  const locked = await client.lock('shared').do(() => stele('lock', 'shared', 'true'));
+  assert.match(locked.stderr, /the key "shared" looks like a lock/);
+
+  const leaders = [];
+  const campaign = (value) =>
+    client.election('shared', 30).campaign(value).on('elected', () => leaders.push(value));
+  const expectQueue = async (...values) => {
+    await eventually(async () => {
+      const places = JSON.parse((await stele('locks', 'election/shared', '-wjson')).stdout);
+      return leaders.length > 0 && places.map((place) => place.value).join() === values.join();
+    }, 'the queue ' + values);
+    await sleep(200);
+    assert.deepStrictEqual(leaders, [values[0]]);
+  };
+  const first = campaign('one');
+  await expectQueue('one');
+  const second = stele('elect', 'election/shared', 'two');
+  second.child.stdout.once('data', () => leaders.push('two'));
+  await expectQueue('one', 'two');
+  const third = campaign('three');
+  leaders.pop();
+  await first.resign();
+  await expectQueue('two', 'three');
+  leaders.pop();
+  second.child.kill('SIGINT');
+  await second;
+  await expectQueue('three');
+  await third.resign();
+}
+
 async function otherServices(client) {
   const status = await client.maintenance.status();
   assert(/^3\.\d+\.\d+/.test(status.version), status.version);
@@ -242,7 +278,7 @@ async function main() {
   const clients = hosts.map((host) => new Etcd3({hosts: host, dialTimeout: PATIENCE_MS}));
   const client = new Etcd3({hosts});
   const parts = {keysAndValues, ranges, transactions, softwareTransactions, watches, leases, locks,
-    elections, otherServices, aMemberDies};
+    elections, besideStele, otherServices, aMemberDies};
   for (const [name, part] of Object.entries(parts)) {
     const start = Date.now();
     const takes = {softwareTransactions: [clients], aMemberDies: [client]}[name] ||

@@ -54,7 +54,8 @@ def main():
         calls = subprocess.Popen(
             dying_with_parent(["timeout", str(CALLS_S), "node", str(script), *cluster.clients]),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-            env={**os.environ, "NODE_PATH": str(modules / "node_modules")})
+            env={**os.environ, "NODE_PATH": str(modules / "node_modules"),
+                 "STELE": str(pathlib.Path(server).with_name("stele"))})
         for line in calls.stdout:
             if not answer(cluster, line):
                 print(line, end="", flush=True)

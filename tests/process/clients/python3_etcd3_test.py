@@ -6,6 +6,8 @@ Ends with 77 where the client is not installed.
 
 import faulthandler
 import io
+import pathlib
+import subprocess
 import sys
 import tempfile
 import threading
@@ -251,6 +253,14 @@ class LeaseTest(ClientTest):
         with self.clients[2].lock(self.key("another")) as third:
             self.assertTrue(third.is_acquired())
         self.assertFalse(third.is_acquired())
+
+    @unittest.skipUnless(IS_STELE, "needs stele")
+    def test_stele_lock_does_not_compete_and_says_so(self):
+        command = [pathlib.Path(SERVER).with_name("stele"), "--endpoints", self.cluster.clients[0],
+                   "lock", "shared", "--nonblock", "true"]
+        with self.client.lock("shared"):
+            done = subprocess.run(command, capture_output=True, timeout=PATIENCE_S, check=True)
+        self.assertIn(b'the key "/locks/shared" looks like a lock', done.stderr)
 
 
 class MaintenanceTest(ClientTest):

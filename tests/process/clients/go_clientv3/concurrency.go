@@ -1,8 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"sort"
 	"strconv"
 	"sync"
@@ -125,6 +128,45 @@ func playElection(s *scene) {
 	s.say("resign: %s", fault(follower.Resign(ctx)))
 	_, err = leader.Leader(ctx)
 	s.say("no leader: %s", fault(err))
+}
+
+// takeTurns panics unless the command in $STELE and this client each wait for the other.
+func (s *scene) takeTurns(take, release func(context.Context) error, words ...string) {
+	must := func(what string, holds bool) {
+		if !holds {
+			panic(words[0] + ": expected that " + what)
+		}
+		s.say("%s: %s", words[0], what)
+	}
+	must("the client holds", take(s.ctx) == nil)
+	command := exec.CommandContext(s.ctx, os.Getenv("STELE"), append(words, "--endpoints", s.endpoints[0])...)
+	output, err := command.StdoutPipe()
+	must("stele starts", err == nil && command.Start() == nil)
+	defer command.Process.Kill()
+	printed := make(chan bool, 1)
+	go func() { printed <- bufio.NewScanner(output).Scan() }()
+	twoInQueue := func() bool {
+		answer, err := s.client.Get(s.ctx, words[1]+"/", clientv3.WithPrefix())
+		time.Sleep(200 * time.Millisecond)
+		return err == nil && answer.Count == 2
+	}
+	must("stele waits", eventually(twoInQueue) && len(printed) == 0)
+	must("stele follows", release(s.ctx) == nil && <-printed)
+	taken := make(chan error, 1)
+	go func() { taken <- take(s.ctx) }()
+	must("the client waits", eventually(twoInQueue) && len(taken) == 0)
+	must("stele ends", command.Process.Signal(os.Interrupt) == nil && command.Wait() == nil)
+	must("the client follows", <-taken == nil)
+}
+
+func playBesideStele(s *scene) {
+	session := s.session()
+	defer session.Close()
+	mutex := concurrency.NewMutex(session, s.key("lock"))
+	s.takeTurns(mutex.Lock, mutex.Unlock, "lock", s.key("lock"))
+	election := concurrency.NewElection(session, s.key("e"))
+	campaign := func(ctx context.Context) error { return election.Campaign(ctx, "go") }
+	s.takeTurns(campaign, election.Resign, "elect", s.key("e"), "stele")
 }
 
 func playStm(s *scene) {

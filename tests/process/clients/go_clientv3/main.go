@@ -51,6 +51,7 @@ var scenes = []struct {
 	{"session", playSession},
 	{"mutex", playMutex},
 	{"election", playElection},
+	{"beside-stele", playBesideStele},
 	{"stm", playStm},
 	{"recipes", playRecipes},
 	{"namespace", playNamespace},
