@@ -18,6 +18,9 @@ std::string FollowFix(const FollowReport& report, const std::string& problem) {
   if (absl::StrContains(problem, "without --follow")) {
     return "restart the member with --follow and the client URLs of the other cluster";
   }
+  if (absl::StrContains(problem, "may have returned")) {
+    return "let this cluster reach etcd; only if no client has moved there: stele follow finish";
+  }
   if (absl::StrContains(problem, "refuses this member")) {
     return "correct the member's --follow-user, --follow-password-file or certificates";
   }

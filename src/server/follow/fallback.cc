@@ -2,21 +2,19 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/server/follow/kept_history.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
-#include "src/server/follow/source_watch.h"
 
 namespace stele::server {
 namespace {
 
 // Longer than an election, and shorter than anyone needs to move clients.
 constexpr absl::Duration kAwayAfter = absl::Seconds(5);
-// The kept etcd may have been shut down, and this cluster must not depend on it.
-constexpr absl::Duration kDoubtMax = absl::Seconds(3);
 
 absl::Status EndWayBack(const FollowMember& member, const stelepb::FollowPlan& plan,
                         const absl::Status& cause) {
@@ -71,6 +69,26 @@ void Fallback::Tick() {
       [this, now = member_.Now()](const absl::StatusOr<Reader::View>& view) {
         if (view.ok()) OnRead(now, **view);
       });
+  std::unique_lock lock(mutex_);
+  const std::vector<std::int64_t> questions = std::exchange(unanswered_, {});
+  lock.unlock();
+  if (IsInDoubt()) return;
+  for (const std::int64_t question : questions) TellMembers(question - 1);
+}
+
+void Fallback::NoteForwarded(const std::vector<std::int64_t>& revisions) {
+  const std::lock_guard lock(mutex_);
+  for (const std::int64_t number : revisions) {
+    if (number == question_ - 1) in_doubt_since_.reset();
+    if (number < 0 && number % 2 == 0) unanswered_.push_back(number);
+  }
+}
+
+void Fallback::TellMembers(std::int64_t number) const {
+  stelepb::Command command;
+  command.mutable_caller()->set_server(true);
+  command.mutable_follow()->mutable_forwarded()->add_revisions(number);
+  member_.replica.proposer->Propose(&command, [](const storage::CommandResult&) {});
 }
 
 void Fallback::OnRead(absl::Duration asked_at, const storage::ReadView& view) {
@@ -82,7 +100,7 @@ void Fallback::OnRead(absl::Duration asked_at, const storage::ReadView& view) {
     away_revision_ = -1;
   } else if (now - served_at_ > kAwayAfter) {
     in_doubt_since_ = now;
-    gives_up_at_ = now + kDoubtMax;
+    question_ = 0;
     away_revision_ = view.current_revision();
   } else if (now >= apart_at_) {
     apart_at_ = absl::InfiniteDuration();
@@ -98,14 +116,22 @@ absl::Status Fallback::Run() {
   if (!since && !(member_.Leads() && WasAway())) return absl::OkStatus();
   absl::Status status = Settle().status();
   lock.lock();
-  if (!since || since != in_doubt_since_) return status;
-  if (absl::IsCancelled(status)) {
-    // The leader may need this long to come to the same verdict.
-    gives_up_at_ = member_.Now() + kFirstResponseMax + kDoubtMax;
-  } else if (status.ok() || member_.Now() > gives_up_at_) {
+  if (!since || since != in_doubt_since_ || absl::IsCancelled(status)) return status;
+  // An operator who has removed --follow has decided against etcd.
+  if (status.ok() || member_.source->endpoints().empty()) {
     in_doubt_since_.reset();
+    return status;
   }
-  return status;
+  if (question_ == 0) {
+    question_ = -2 - 2 * static_cast<std::int64_t>(member_.replica.host->RandomId() >> 8U);
+  }
+  const std::int64_t question = question_;
+  lock.unlock();
+  TellMembers(question);
+  return absl::UnavailableError(absl::StrCat(
+      "requests are refused, because clients may have returned to etcd while this cluster was "
+      "away. If they have not, `stele follow finish` ends that. The cause: ",
+      status.message()));
 }
 
 // This cluster's own streams are short, so only those count that several looks have seen.

@@ -6,10 +6,13 @@
 #include <cstdint>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 #include "src/server/follow/follow_member.h"
 
 namespace stele::server {
+
+inline constexpr char kFallbackTask[] = "cannot look at the former source";
 
 // etcd's history is no longer this cluster's.
 absl::Status OwnWriteError(std::int64_t revision);
@@ -27,6 +30,9 @@ class Fallback {
   // A few times a second. Returns at once.
   void Tick();
   void NotePut(std::int64_t revision) { put_revision_ = revision; }
+  // A member that cannot look at etcd asks whether another one is serving. The question is a random
+  // negative even number among the forwarded revisions, and the answer is that number minus one.
+  void NoteForwarded(const std::vector<std::int64_t>& revisions);
   // A few times a second; settles if there is a reason. Blocks.
   absl::Status Run();
   // Returns etcd's revision if it can be kept current. Otherwise the leader changes the plan, and
@@ -35,6 +41,7 @@ class Fallback {
 
  private:
   void OnRead(absl::Duration asked_at, const storage::ReadView& view);
+  void TellMembers(std::int64_t number) const;
   bool HasClientStreams() const;
 
   const FollowMember& member_;
@@ -42,7 +49,8 @@ class Fallback {
   mutable std::mutex mutex_;  // guards what follows
   absl::Duration served_at_ = -absl::InfiniteDuration();
   std::optional<absl::Duration> in_doubt_since_;
-  absl::Duration gives_up_at_;                          // from then on, an error ends the doubt
+  std::int64_t question_ = 0;                           // of this doubt, once it was asked
+  std::vector<std::int64_t> unanswered_;                // other members' questions
   absl::Duration apart_at_ = absl::InfiniteDuration();  // unless the source answers before
   std::int64_t away_revision_ = -1;
 };

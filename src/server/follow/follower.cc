@@ -153,6 +153,7 @@ void Follower::OnApplied(const storage::ApplyOutput& output) {
   waits_.Check();
   if (!output.copied_writes.empty() || !output.forwarded_writes.empty()) {
     board_.NoteWrites(output.copied_writes, output.forwarded_writes, output.current_revision);
+    fallback_.NoteForwarded(output.forwarded_writes);
   }
   if (output.source_reached_by != 0) board_.NoteReachedBy(output.source_reached_by);
   if (!output.forwarded_leases.empty()) board_.NoteLeasesUsed(output.forwarded_leases);
@@ -180,7 +181,7 @@ void Follower::OnPlanChanged() {
   // Leases run out, and requests wait, during the pauses of these three.
   StartTask("follow-leases", "cannot keep the leases equal", quick, absl::Seconds(1),
             [this] { return KeepLeases(); });
-  StartTask("follow-fallback", "cannot look at the former source", quick, absl::Seconds(1),
+  StartTask("follow-fallback", kFallbackTask, quick, absl::Seconds(1),
             [this] { return fallback_.Run(); });
   StartTask("follow-switch", "cannot finish the switch", absl::Milliseconds(100), quick,
             [this] { return switchover_.Run(); });
@@ -222,6 +223,9 @@ void Follower::ReportSourceLoss() {
   const std::lock_guard lock(mutex_);
   const Reader::View view = member_.View();
   const stelepb::FollowPlan& plan = view->follow().plan();
+  if (ShipsToSource(plan)) {
+    return set_source_lost_(fallback_.IsInDoubt() && board_.IsFailing(kFallbackTask));
+  }
   set_source_lost_(!storage::ServesAlone(plan) && !HoldsRequests(plan) &&
                    (!storage::TakesCopies(plan) || plan.is_source_frozen_by_other() ||
                     plan.is_source_silent() || board_.IsFailing(kReachTask)));

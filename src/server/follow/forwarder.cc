@@ -123,12 +123,10 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
     version_ = state.version();
     promotions_ = state.plan().promotions();
     revision_ = (*view)->current_revision();
-    if (storage::ServesAlone(state.plan())) {
-      return forwarder_.ServesHere(**view) ? RunHere(*view) : Retry();
-    }
-    MayForward(state) && around_.facts->service().outage != Outage::kNoSource
-        ? RunAtSource(*view)
-        : Fail(storage::NotServingError());
+    if (forwarder_.ServesHere(**view)) return RunHere(*view);
+    const bool has_source = around_.facts->service().outage != Outage::kNoSource;
+    if (storage::ServesAlone(state.plan()) && has_source) return Retry();
+    MayForward(state) && has_source ? RunAtSource(*view) : Fail(storage::NotServingError());
   }
 
   const absl::Duration began_;

@@ -4,6 +4,7 @@ usage: follow_harm_test.py [--etcd ETCD] --server STELED [TEST...]"""
 
 import datetime
 import os
+import signal
 import subprocess
 import time
 
@@ -202,8 +203,9 @@ class OldDataTest(HarmCase):
 
 
 class FallbackTest(HarmCase):
-    def promote(self, *flags):
-        (self.member,) = self.members = self.follow(self.source)
+    def promote(self, *flags, members=None):
+        self.members = members or self.follow(self.source)
+        self.member = self.members[0]
         self.at(self.members, "follow", "promote", "--keep-source", *flags)
         revision = self.member.put(b"k", b"old")
         self.etcd.wait_until("was current", lambda: self.etcd.revision() == revision)
@@ -243,6 +245,48 @@ class FallbackTest(HarmCase):
         self.etcd.wait_until("was frozen", lambda: is_frozen(self.etcd))
         self.expect_keys(self.member, b"k", b"only in stele")
         self.expect_keys(self.etcd, b"k", b"only in etcd")
+
+    def restart_and_expect_refusals(self):
+        start_steled(self.member).connect()
+        self.await_problem(self.members, "clients may have returned")
+        self.member.keys(serializable=True)  # logs in
+        self.assertEqual(failure_of(lambda: self.member.client.range(b"k")), REFUSED)
+        self.assertEqual(failure_of(lambda: self.member.client.put(b"beat")), REFUSED)
+
+    def test_it_serves_nothing_until_it_has_seen_etcd(self):
+        proxy = self.proxy()
+        self.promote("--ignore-clients", members=self.follow([proxy]))
+        end_all(self.members)
+        proxy.cut()
+        self.etcd.put(b"k", b"new")
+        self.restart_and_expect_refusals()
+        proxy.open()
+        self.assertEqual(self.member.keys()[0].value, b"new")
+        self.assertFalse(is_frozen(self.etcd))
+
+    def test_the_operator_can_forget_an_etcd_that_is_gone(self):
+        enable_auth(self.source)
+        self.promote("--ignore-clients", members=self.follow(self.source, flags=self.login()))
+        end_all([self.member, self.etcd])
+        self.restart_and_expect_refusals()
+        self.member.wait_until("was out of service", lambda: "out of service" in subprocess.run(
+            self.command(self.members, "status"), capture_output=True, text=True, timeout=60,
+            check=False).stdout)
+        self.at(self.members, "follow", "finish")
+        self.member.put(b"k")
+        self.await_status(self.members, "recovered", lambda status: not status["problems"])
+
+    def test_restarts_one_at_a_time_or_without_the_flag_need_no_etcd(self):
+        self.promote("--ignore-clients", members=self.follow(self.source, 3))
+        end_all(self.source)
+        for member in self.members:
+            end_all([member], signal.SIGTERM)
+            start_steled(member).put(b"k")
+        end_all(self.members)
+        for member in self.members:
+            member.flags = [flag for flag in member.flags if not flag.startswith("--follow")]
+            start_steled(member)
+        self.member.put(b"k")
 
     def test_a_job_at_the_kept_etcd_loses_its_lease(self):
         self.promote("--ignore-clients")

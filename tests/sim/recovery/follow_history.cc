@@ -257,7 +257,7 @@ class FollowHistory {
     if (!etcd_.Apply(command).status.ok()) throw Violation("frozen: etcd refuses " + key);
   }
 
-  // The members see that etcd has revisions of its own, but cannot read them for a time.
+  // For a time, the members cannot reach etcd, or cannot read the revisions that it has made.
   void MaybeInterruptHistoryRead() {
     if (interruptions_.Chance(0.5)) return;
     ++tally_["action: interrupt the read of etcd's history"];
@@ -268,12 +268,14 @@ class FollowHistory {
       }
     };
     etcd_.set_breaks_watches(true);
+    if (interruptions_.Chance(0.5)) etcd_.Cut({1, 2, 3});
     Await("the cluster does not start", [this] { return IsCalm(); });
     read_for(2 * kSecond);
     etcd_.SetUp(interruptions_.Chance(0.5));
     read_for(interruptions_.Pick({8, 50}) * kSecond);
     etcd_.SetUp(true);
     etcd_.set_breaks_watches(false);
+    etcd_.Cut({});
   }
 
   // The cluster dies, maybe with writes that etcd lacks, and its clients return to etcd.
