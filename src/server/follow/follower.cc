@@ -329,9 +329,16 @@ absl::Status Follower::Compare() {
   // A new copy has cleared the last result.
   const bool is_unproven = was_decided_ && storage::TakesCopies(before) &&
                            before.equal_revision() == 0 && before.difference().empty();
-  // A kept etcd's compaction must not reach this cluster before the fallback is decided.
-  if (before.keeps_source() && fallback_.IsInDoubt()) return absl::CancelledError();
+  // The look at a kept etcd takes only samples, so all data is compared when contact returns.
+  if (before.keeps_source() && (fallback_.IsInDoubt() || before.is_source_silent())) {
+    comparison_due_ = absl::ZeroDuration();
+    return absl::CancelledError();
+  }
   if (before.has_request() || (member_.Now() < comparison_due_ && !is_unproven)) {
+    return absl::CancelledError();
+  }
+  // A kept etcd's compaction must not reach this cluster before the fallback is decided.
+  if (before.keeps_source() && fallback_.WasAway() && !fallback_.Settle().ok()) {
     return absl::CancelledError();
   }
   const absl::StatusOr<Comparison> comparison = CompareWithSource(member_, check_interval_ / 2);

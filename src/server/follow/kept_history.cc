@@ -11,6 +11,8 @@
 namespace stele::server {
 namespace {
 
+constexpr std::int64_t kRevisionsRead = 1000;
+
 enum class Shared : std::uint8_t { kYes, kNo, kCompacted };
 
 etcdserverpb::RangeRequest KeyAt(const std::string& key, std::int64_t revision) {
@@ -54,6 +56,28 @@ absl::StatusOr<Shared> SharesRevision(const FollowMember& member, const storage:
   return *version == kv.SerializeAsString() ? Shared::kYes : Shared::kCompacted;
 }
 
+// Both sides expire the same leases, so histories that have parted can end alike. Hence this also
+// compares the revisions before `last`, back to a put. Of many deletions, it takes only the newest.
+absl::StatusOr<Shared> SharesHistory(const FollowMember& member, const storage::ReadView& view,
+                                     std::int64_t last) {
+  constexpr std::int64_t kDeletionsCompared = 4;
+  absl::StatusOr<Shared> newest = SharesRevision(member, view, last);
+  if (!newest.ok() || *newest != Shared::kYes) return newest;
+  const std::int64_t known = std::max(
+      {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
+  const std::string_view all("\0", 1);
+  for (std::int64_t revision = last - 1; revision > known; --revision) {
+    const auto part = view.ReadRevisionPart(all, all, {revision, 0}, /*with_prev_kv=*/false, 1);
+    if (!part.ok()) return part.status();
+    const bool is_put = !part->events.empty() && part->events.front().type == mvccpb::Event::PUT;
+    if (!is_put && last - revision > kDeletionsCompared) continue;
+    absl::StatusOr<Shared> earlier = SharesRevision(member, view, revision);
+    if (!earlier.ok() || *earlier == Shared::kNo) return earlier;
+    if (is_put) break;
+  }
+  return newest;
+}
+
 // Tells the writes of etcd's clients from this cluster's writes and from expiries, in etcd's order.
 class ClientWriteFinder {
  public:
@@ -77,7 +101,6 @@ class ClientWriteFinder {
 // Reads no more revisions than etcd sends in one response.
 absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::ReadView& view,
                                      std::int64_t last, absl::Duration end) {
-  constexpr std::int64_t kRevisionsRead = 1000;
   const std::int64_t known = std::max(
       {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
   if (known == view.compact_revision()) {
@@ -108,7 +131,7 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
 absl::Status ExamineOwnRevisions(const FollowMember& member, const storage::ReadView& view,
                                  std::int64_t last, absl::Duration end, KeptSigns* signs) {
   if (last > view.current_revision()) {
-    const absl::StatusOr<Shared> ours = SharesRevision(member, view, view.current_revision());
+    const absl::StatusOr<Shared> ours = SharesHistory(member, view, view.current_revision());
     if (!ours.ok()) return ours.status();
     signs->lacks_nothing = *ours == Shared::kYes;
   }
@@ -122,7 +145,7 @@ absl::Status ExamineOwnRevisions(const FollowMember& member, const storage::Read
 absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             const storage::ReadView& view,
                                             std::int64_t source_revision, bool must_decide) {
-  const absl::StatusOr<Shared> newest = SharesRevision(member, view, source_revision);
+  const absl::StatusOr<Shared> newest = SharesHistory(member, view, source_revision);
   if (!newest.ok()) return newest.status();
   if (*newest != Shared::kNo) {
     return KeptSigns{.lacks_nothing = source_revision == view.current_revision()};

@@ -288,6 +288,36 @@ class FallbackTest(HarmCase):
             start_steled(member)
         self.member.put(b"k")
 
+    def part_and_end_alike(self, change):
+        """Each side takes one write of its own, and then the same changes."""
+        proxy = self.proxy()
+        members = self.follow([proxy], flags=["--follow-check-interval=1h"])
+        for lease in range(1, 9):
+            members[0].call("Lease", "LeaseGrant", ID=lease, TTL=600)
+            members[0].put(b"worker%d" % lease, lease=lease)
+        self.promote("--ignore-clients", members=members)
+        proxy.cut()
+        self.await_problem(members, "cannot reach the source")
+        for side in self.member, self.etcd:
+            side.put(side.name.encode())
+            for number in range(1, 9):
+                change(side, number)
+        return proxy
+
+    def test_leases_that_end_on_both_sides_hide_no_write(self):
+        proxy = self.part_and_end_alike(
+            lambda side, lease: side.call("Lease", "LeaseRevoke", ID=lease))
+        end_all(self.members)
+        proxy.open()
+        client = start_steled(self.member).connect()
+        self.assertEqual(failure_of(lambda: client.range(b"k")), REFUSED)
+        self.await_problem(self.members, "clients have returned")
+        self.assertFalse(is_frozen(self.etcd))
+
+    def test_all_data_is_compared_when_etcd_answers_again(self):
+        self.part_and_end_alike(lambda side, _: side.put(b"beat")).open()
+        self.await_problem(self.members, "differs from this cluster")
+
     def test_a_job_at_the_kept_etcd_loses_its_lease(self):
         self.promote("--ignore-clients")
 
