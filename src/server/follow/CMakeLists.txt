@@ -7,7 +7,7 @@ stele_library(stele_follow
           access_guard.cc fallback.cc kept_history.cc source_gate.cc source_metrics.cc
           source_rules.cc source_watch.cc
           etcd_copy.cc grpc_source.cc snapshot_download.cc source_link.cc store_copy.cc
-  LIBS stele_archive stele_backup_state stele_curl stele_enrolment)
+  LIBS stele_archive stele_backup_state stele_curl stele_enrolment stele_text_files)
 stele_unity_group(forwarder.cc forwarded_call.cc follow_method.cc switch_rules.cc view_waits.cc)
 stele_unity_group(grpc_source.cc etcd_copy.cc snapshot_download.cc source_link.cc store_copy.cc)
 stele_optimize(1 stele_follow)

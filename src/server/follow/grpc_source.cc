@@ -17,7 +17,9 @@
 #include "src/server/follow/snapshot_download.h"
 #include "src/server/follow/source_link.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/tls/pem_files.h"
 #include "src/server/tls/tls_layer.h"
+#include "src/text/text_file.h"
 
 namespace stele::server {
 namespace {
@@ -135,6 +137,14 @@ class GrpcSource final : public Source {
   GrpcSource& operator=(const GrpcSource&) = delete;
 
   const std::vector<std::string>& endpoints() const override { return options_.follow; }
+
+  SourceLogin Login() const override {
+    if (!options_.follow_user.empty()) {
+      return {options_.follow_user, ReadPasswordFile(options_.follow_password_file).value_or("")};
+    }
+    const auto chain = ParseCertificates(text::ReadTextFile(options_.follow_cert).value_or(""));
+    return {chain.ok() ? CommonNameOf(chain->front().get()) : "", std::nullopt};
+  }
 
   void Call(SourceCall call, Done done) override {
     if (loop_ == nullptr) return done(UnreachableError("this member was started without --follow"));

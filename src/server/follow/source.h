@@ -82,6 +82,12 @@ class SourceStream {
   virtual absl::StatusOr<std::optional<std::string>> Next(absl::Duration patience) = 0;
 };
 
+// As whom a member calls the source.
+struct SourceLogin {
+  std::string user;                     // empty: as nobody
+  std::optional<std::string> password;  // nothing if a certificate names the user
+};
+
 // Any thread. Only members of the expected cluster are called.
 class Source {
  public:
@@ -92,6 +98,8 @@ class Source {
   virtual ~Source() = default;
 
   virtual const std::vector<std::string>& endpoints() const = 0;
+  // Reads the files of the flags.
+  virtual SourceLogin Login() const { return {}; }
   // `done` is called once, maybe at once, and must not block.
   virtual void Call(SourceCall call, Done done) = 0;
   // Watch.Watch with this first request.

@@ -15,6 +15,10 @@ void SourceGate::Call(SourceCall call, Done done) {
   const stelepb::FollowPlan& plan = view->follow().plan();
   const bool is_stele = plan.phase() != stelepb::FollowPlan::ALONE && !FollowsEtcd(plan);
   if (IsAllowedCall(call, RelationOf(plan, is_read_only_), is_stele)) {
+    if (call.is_for_client && !IsAboutData(call.path) && !endpoints().empty()) {
+      const absl::Status kept = CheckKeepsLogin(call, Login(), view->auth());
+      if (!kept.ok()) return done(kept);
+    }
     return source_.Call(std::move(call), std::move(done));
   }
   done(is_read_only_ ? ReadOnlyFollowerError()

@@ -28,6 +28,7 @@ class SourceGate final : public Source {
 
   // These only read.
   const std::vector<std::string>& endpoints() const override { return source_.endpoints(); }
+  SourceLogin Login() const override { return source_.Login(); }
   std::unique_ptr<SourceStream> Watch(std::string request) override {
     return source_.Watch(std::move(request));
   }

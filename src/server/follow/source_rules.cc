@@ -102,6 +102,35 @@ bool IsAllowedCall(const SourceCall& call, Relation relation, bool is_source_ste
          ((call.is_for_client ? rule->for_client : rule->by_itself) & While(relation)) != 0;
 }
 
+absl::Status CheckKeepsLogin(const SourceCall& call, const SourceLogin& login,
+                             const storage::AuthState& auth) {
+  const auto has_root_role = [&auth](std::string_view name) {
+    const authpb::User* const user = auth.FindUser(name);
+    return user != nullptr && storage::AuthState::HasRole(*user, storage::kRootName);
+  };
+  // The source has its own errors for changes that leave it without the user root.
+  const bool may_lose_role = login.user != storage::kRootName;
+  bool locks_out = false;
+  const char* remedy =
+      "restart the members here with a --follow-user or --follow-cert that will have the root role";
+  if (!auth.enabled()) {
+    locks_out = call.path.ends_with("/AuthEnable") && has_root_role(storage::kRootName) &&
+                !has_root_role(login.user);
+  } else if (call.path.ends_with("/UserDelete") && may_lose_role) {
+    locks_out = RequestIn<etcdserverpb::AuthUserDeleteRequest>(call).name() == login.user;
+  } else if (call.path.ends_with("/UserRevokeRole") && may_lose_role) {
+    const auto request = RequestIn<etcdserverpb::AuthUserRevokeRoleRequest>(call);
+    locks_out = request.name() == login.user && request.role() == storage::kRootName;
+  } else if (call.path.ends_with("/UserChangePassword") && login.password) {
+    const auto request = RequestIn<etcdserverpb::AuthUserChangePasswordRequest>(call);
+    locks_out = request.name() == login.user && request.password() != *login.password;
+    remedy = "write the new password to the --follow-password-file of every member here";
+  }
+  if (!locks_out) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("stele: this change would lock this cluster out of its source; first ", remedy));
+}
+
 absl::Duration SnapshotBudget::Delay(absl::Duration now) const {
   return std::max(paid_at_ - 2 * last_price_ - now, absl::ZeroDuration());
 }

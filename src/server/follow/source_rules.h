@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "src/server/follow/source.h"
+#include "src/storage/auth/auth_state.h"
 
 namespace stele::server {
 
@@ -20,6 +21,11 @@ Relation RelationOf(const stelepb::FollowPlan& plan, bool is_read_only);
 
 // The table of docs/internals/follow.md.
 bool IsAllowedCall(const SourceCall& call, Relation relation, bool is_source_stele);
+
+// Refuses a change of users after which the source would refuse this member, and so all its
+// clients.
+absl::Status CheckKeepsLogin(const SourceCall& call, const SourceLogin& login,
+                             const storage::AuthState& auth);
 
 // Allows three snapshots in a row, and then 2 MB a second on average.
 class SnapshotBudget {

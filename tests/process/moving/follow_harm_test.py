@@ -110,6 +110,32 @@ class CallsTest(HarmCase):
         self.assertIn("in the source too", stele("cert", "issue", "alice").stderr)
 
 
+class UsersTest(HarmCase):
+    def expect_kept_login(self, member, method, **fields):
+        self.assertIn("would lock this cluster out",
+                      str(failure_of(lambda: member.call("Auth", method, **fields))))
+        member.put(b"k")
+
+    def test_no_change_through_the_follower_locks_it_out(self):
+        enable_auth(self.source)
+        self.etcd.call("Auth", "UserGrantRole", user="alice", role="root")
+        (member,) = self.follow(self.source,
+                                flags=[*self.login("alice's password"), "--follow-user=alice"])
+        self.expect_kept_login(member, "UserChangePassword", name="alice", password="new")
+        self.expect_kept_login(member, "UserDelete", name="alice")
+        self.expect_kept_login(member, "UserRevokeRole", name="alice", role="root")
+        member.call("Auth", "UserRevokeRole", name="alice", role="alice")
+        self.login("new")
+        member.call("Auth", "UserChangePassword", name="alice", password="new")
+        member.put(b"k")
+
+    def test_a_follower_without_a_user_does_not_turn_authentication_on(self):
+        (member,) = self.follow(self.source)
+        member.call("Auth", "UserAdd", name="root", password="secret", options={})
+        member.call("Auth", "UserGrantRole", user="root", role="root")
+        self.expect_kept_login(member, "AuthEnable")
+
+
 class CostTest(HarmCase):
     def test_it_catches_up_from_a_snapshot_with_all_history(self):
         (member,) = members = self.follow(self.source)

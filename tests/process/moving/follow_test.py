@@ -272,6 +272,25 @@ class SecurityTest(FollowTest):
         member.put(b"k")
         self.assertIn("Promoted at revision 2", self.at([member], "follow", "promote"))
 
+    def test_the_user_of_its_certificate_cannot_be_deleted_through_it(self):
+        authority = Authority(self.root, "ca")
+        pair = authority.issue("member", "standby")
+        (etcd,) = self.prepare(1)
+        url = f"https://{etcd.address}"
+        etcd.start_etcd(f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
+                        f"--cert-file={pair.certificate}", f"--key-file={pair.key}",
+                        f"--trusted-ca-file={authority.certificate}", "--client-cert-auth").ready()
+        (member,) = self.prepare(1, [
+            f"--follow={url}", f"--follow-cacert={authority.certificate}", "--follow-admit-anyone",
+            f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}"])
+        start_steled(member).call("Auth", "UserAdd", name="standby", password="unused", options={})
+        member.call("Auth", "UserGrantRole", user="standby", role="root")
+        enable_auth([member])
+        member.call("Auth", "UserChangePassword", name="standby", password="still unused")
+        self.assertIn("would lock this cluster out",
+                      str(failure_of(lambda: member.call("Auth", "UserDelete", name="standby"))))
+        member.put(b"k")
+
     def test_it_stops_when_the_source_begins_to_require_certificates(self):
         authority = Authority(self.root, "ca")
         pair = authority.issue("member", "root")
