@@ -38,6 +38,8 @@ constexpr auto kCallRules = std::to_array<CallRule>({
     {"LeaseTimeToLive", kInEveryState, kInEveryState},
     {"Authenticate", kInEveryState},
     {"ListSettings", kInEveryState},
+    {"UserGet", kInEveryState},
+    {"RoleGet", kInEveryState},
     {"Put", 0, kWhileForwarding},
     {"DeleteRange", 0, kWhileForwarding},
     {"Txn", kWhileKeeping, kWhileForwarding},

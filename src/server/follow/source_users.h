@@ -39,7 +39,11 @@ class UsersUpkeep {
   absl::Status Run(const FollowMember& member);
 
  private:
+  absl::Status WithdrawIfLarge(const FollowMember& member);
+
+  bool is_copy_due_ = false;
   absl::Duration blind_copy_due_;
+  absl::Duration rights_due_;
   // The source's version and the revision here after the last copy. etcd's members can disagree on
   // the revision, and that must not lead to one snapshot after another.
   std::tuple<bool, std::uint64_t, std::uint64_t> copied_;

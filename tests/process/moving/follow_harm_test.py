@@ -14,7 +14,7 @@ from moving_case import EVERYTHING, Programs, enable_auth, end_all, main
 from recording_proxy import RecordingProxy
 from secure_members import Repeater, SecureMember, variables_in
 from waiting import eventually
-from wire_client import failure_of
+from wire_client import WireClient, failure_of
 
 # The table of docs/internals/follow.md.
 READS = {"read", "Status", "MemberList", "HashKV", "LeaseLeases", "LeaseTimeToLive", "Watch",
@@ -128,6 +128,34 @@ class UsersTest(HarmCase):
         self.login("new")
         member.call("Auth", "UserChangePassword", name="alice", password="new")
         member.put(b"k")
+
+    def test_rights_end_without_metrics_and_without_a_snapshot(self):
+        for number in range(4):
+            self.etcd.put(b"%d" % number, os.urandom(1_000_000))
+        enable_auth(self.source)
+        for name in "bob", "carol":
+            self.etcd.call("Auth", "UserAdd", name=name, password=f"{name}'s password", options={})
+            self.etcd.call("Auth", "UserGrantRole", user=name, role="alice")
+        proxy = self.proxy()
+        (member,) = self.follow([proxy], flags=self.login())
+        proxy.refused.add("Snapshot")
+        for name, method, fields in (
+                ("bob", "UserDelete", {"name": "bob"}),
+                ("carol", "UserRevokeRole", {"name": "carol", "role": "alice"}),
+                ("alice", "RoleRevokePermission",
+                 {"role": "alice", "key": b"a/", "range_end": b"a0"})):
+            client = WireClient(member.address)
+            self.addCleanup(client.close)
+            client.login(name, f"{name}'s password")
+            client.put(b"a/1")
+            watch = client.watch_many([{"key": b"a/2"}], timeout=120)
+            next(watch)
+            self.etcd.call("Auth", method, **fields)
+            member.wait_until(f"refused {name}",
+                              lambda: failure_of(lambda: client.range(b"a/1", serializable=True)))
+            self.assertTrue(failure_of(lambda: client.put(b"a/1")))
+            member.put(b"a/2")
+            self.assertTrue(next(watch).canceled)
 
     def test_a_follower_without_a_user_does_not_turn_authentication_on(self):
         (member,) = self.follow(self.source)

@@ -24,6 +24,7 @@ def action_of(method, request):
 class RecordingProxy(grpc.GenericRpcHandler):
     def __init__(self, member):
         self.calls, self.credentials = [], member.credentials
+        self.refused = set()  # methods
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         self._channel = grpc.insecure_channel(member.address,
                                               [("grpc.max_receive_message_length", -1)])
@@ -46,6 +47,8 @@ class RecordingProxy(grpc.GenericRpcHandler):
         def relay(requests, context):
             first = next(requests)
             self.calls.append(action_of(details.method.rpartition("/")[2], first))
+            if details.method.rpartition("/")[2] in self.refused:
+                context.abort(grpc.StatusCode.UNAVAILABLE, "refused by the test")
             token = [each for each in context.invocation_metadata() if each.key == "token"]
             responses = self._channel.stream_stream(details.method)(iter([first]), metadata=token)
             context.add_callback(responses.cancel)
