@@ -142,6 +142,13 @@ class PromoteCommand {
     const absl::StatusOr<FollowPlan> plan = Request(session, caller, request);
     if (!plan.ok()) return plan.status();
     PrintOutcome(session, *plan, Outcome(*plan));
+    // The API does not tell whether the source has that flag.
+    if (session.format() == cli::Format::kJson) return absl::OkStatus();
+    std::fputs(
+        "Automatic compaction ends with the source. If it has --auto-compaction-retention, "
+        "give the members here that flag and its mode too, or the history grows until the quota is "
+        "full.\n",
+        stderr);
     return absl::OkStatus();
   }
 

@@ -270,7 +270,9 @@ class SecurityTest(FollowTest):
         etcd.process.send_signal(signal.SIGCONT)
         start_steled(member, "--follow-admit-anyone")
         member.put(b"k")
-        self.assertIn("Promoted at revision 2", self.at([member], "follow", "promote"))
+        said = self.at([member], "follow", "promote")
+        self.assertIn("Promoted at revision 2", said)
+        self.assertIn("--auto-compaction-retention", said)
 
     def test_the_user_of_its_certificate_cannot_be_deleted_through_it(self):
         authority = Authority(self.root, "ca")
