@@ -77,7 +77,7 @@ run_tests() {
   # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
   "${runner[@]}" --test-dir "build/$preset" -j$((3 * $(tools/job_count --cpus) + 2)) \
     -LE "$excluded" --output-on-failure --output-junit "$report" --test-output-truncation middle \
-    --test-output-size-passed 1000000 "${arguments[@]}" || code=$?
+    --test-output-size-passed 1000000 "${arguments[@]}" </dev/null || code=$?
   if [[ $preset == tsan ]]; then preset=release build && sanitizer_part tsan || code=$?; fi
   say "Tested in $((SECONDS - start)) s"
   [[ -s $report ]] || fail "the test tool left no report"

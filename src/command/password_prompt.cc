@@ -3,6 +3,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <iostream>
@@ -16,9 +17,20 @@ namespace stele::cli {
 
 namespace {
 
+// Whether a stream has read ahead, as std::cin has after the text of a transaction.
+struct ReadAhead : std::streambuf {
+  static bool In(const std::streambuf& buffer) {
+    return (buffer.*&ReadAhead::gptr)() != (buffer.*&ReadAhead::egptr)();
+  }
+};
+
+// Reads no further, because the rest may be the input of a supervised program.
 std::string ReadLine() {
   std::string line;
-  std::getline(std::cin, line);
+  if (ReadAhead::In(*std::cin.rdbuf()) && std::getline(std::cin, line)) return line;
+  for (char byte = 0; TEMP_FAILURE_RETRY(read(STDIN_FILENO, &byte, 1)) == 1 && byte != '\n';) {
+    line += byte;
+  }
   return line;
 }
 

@@ -2,12 +2,14 @@
 
 #include <fcntl.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -47,6 +49,17 @@ bool HasControllingTerminal() {
 bool HasRedirectedInput() {
   int bytes = 0;
   return isatty(STDIN_FILENO) == 0 && ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0;
+}
+
+// Whether the input is the standard output of another process, which may be slow to begin.
+bool IsInPipeline() {
+  struct stat input = {};
+  if (fstat(STDIN_FILENO, &input) != 0 || !S_ISFIFO(input.st_mode)) return false;
+  const std::string name = absl::StrCat("pipe:[", input.st_ino, "]");
+  return std::ranges::any_of(NumberedEntries("/proc"), [&name](int pid) {
+    std::error_code ignored;
+    return std::filesystem::read_symlink(absl::StrCat("/proc/", pid, "/fd/1"), ignored) == name;
+  });
 }
 
 }  // namespace
@@ -97,16 +110,21 @@ Outcome Supervisor::Run(const Hooks& hooks) {
       (options_.policy.repeats || options_.policy.role == Role::kElect) && !IgnoresHangup() &&
       HasControllingTerminal();
   bool is_sparing = false;
+  int second_signal = 0;
+  absl::Duration gives_up_at = absl::InfiniteDuration();
   for (orders_.wake_at = absl::ZeroDuration(); !orders_.exits;) {
-    Wakeups::Signal signal =
-        wakeups_.Next(std::min(orders_.wake_at - client::BootTime(), absl::Seconds(1)));
+    Wakeups::Signal signal = wakeups_.Next(
+        std::min(std::min(orders_.wake_at, gives_up_at) - client::BootTime(), absl::Seconds(1)));
     if (signal.number == SIGHUP && ends_with_terminal && !HasControllingTerminal()) {
       signal = {SIGTERM, false};
     }
-    // A second signal does not wait for a store that is away. The lease then expires.
+    // A second signal does not wait for a store that is away. The lease then expires. timeout(1)
+    // signals twice at once, so a store that answers gets time for the revocation.
     if (IsStopSignal(signal.number) && decisions_.is_interrupted() && !has_run_) {
-      _exit(cli::ExitCodeOf(cli::StatusOfEnd(signal.number)));
+      second_signal = signal.number;
+      gives_up_at = std::min(gives_up_at, client::BootTime() + absl::Seconds(1));
     }
+    if (client::BootTime() >= gives_up_at) _exit(cli::ExitCodeOf(cli::StatusOfEnd(second_signal)));
     if (!decisions_.is_last_run()) hooks.on_wakeup();
     const bool was_killing = orders_.tree_signal == SIGKILL;
     is_sparing |= orders_.spares_leftovers;
@@ -219,7 +237,9 @@ void Supervisor::Finish(Cause cause) {
 }
 
 void Supervisor::WarnOfUnreadInput() {
-  if (passes_input_ || !has_run_ || has_warned_of_input_ || !HasRedirectedInput()) return;
+  if (passes_input_ || !has_run_ || has_warned_of_input_) return;
+  const bool is_first_look = !std::exchange(has_looked_at_input_, true);
+  if (!(is_first_look && IsInPipeline()) && !HasRedirectedInput()) return;
   has_warned_of_input_ = true;
   Log(options_.command[0] +
       " does not get the standard input; if it needs that, add --pass-stdin, otherwise </dev/null");

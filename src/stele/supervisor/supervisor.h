@@ -79,6 +79,7 @@ class Supervisor {
   std::optional<InnerFailures> inner_;
   bool wants_restart_ = false;
   bool has_run_ = false;
+  bool has_looked_at_input_ = false;
   bool has_warned_of_input_ = false;
   std::string crash_;
   std::string complaint_;  // of the checks at present

@@ -134,11 +134,24 @@ class SupervisorTest(DeliveryCase):
         wrappers = [WRAPPERS[name] for name in ("lock", "elect", "register")]
         for words in wrappers + [["reboot-lock", "run", "--member=none"]] * HAS_FLEET:
             self.assertEqual(run(from_file, *words, "--pass-stdin"), ("got line\n", ""))
-            self.assertEqual(run('true | "$@"', *words), ("", ""))
+            self.assertEqual(run('true | (cat; "$@")', *words), ("", ""))
             for script in from_file, from_pipe:
                 output, errors = run(script, *words)
                 self.assertEqual((output, errors.count("--pass-stdin")), ("line\n", 1))
         self.assertEqual(run(from_file, *WRAPPERS["exec"], "--once"), ("got line\n", ""))
+        slow = 'mkfifo ended; cat ended | ("$@"; echo >ended)'
+        self.assertIn("--pass-stdin", run(slow, "lock", "l")[1])
+        output, _ = run('(echo password; cat input) >both; "$@" <both',
+                        "lock", "l", "--user=app", "--pass-stdin")
+        self.assertEqual(output, "got line\n")
+
+    def test_a_waiter_that_is_signalled_twice_leaves_the_queue(self):
+        self.put("l/holder", "")
+        waiter = self.follow("lock", "l", "--ttl=600", "true")
+        self.wait_for("waiting, because")
+        for number in signal.SIGSTOP, signal.SIGINT, signal.SIGTERM, signal.SIGCONT:
+            waiter.send_signal(number)
+        self.eventually(lambda: len(self.values("l/")) == 1)
 
     def test_the_recipe_for_cron_runs_a_job_once_in_each_period(self):
         self.environment["PATH"] = f"{SERVER.parent}:{self.environment['PATH']}"
