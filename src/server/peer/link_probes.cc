@@ -100,7 +100,7 @@ LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, 
     link.set_worst_us(absl::ToInt64Microseconds(quality.worst));
     link.set_is_steady(quality.is_steady);
     // The leader needs this long to act on a cut that has made the member unready.
-    link.set_is_to_laggard(now - peer.ready_at > cut_after_);
+    link.set_is_to_laggard(now - peer.ready_at > kSteadyAfter + cut_after_);
   }
   round.links[self_] = std::move(own);
   for (auto& [id, peer] : peers_) {
