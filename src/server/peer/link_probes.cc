@@ -99,8 +99,10 @@ LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, 
     link.set_usual_us(absl::ToInt64Microseconds(quality.usual));
     link.set_worst_us(absl::ToInt64Microseconds(quality.worst));
     link.set_is_steady(quality.is_steady);
-    // The leader needs this long to act on a cut that has made the member unready.
-    link.set_is_to_laggard(now - peer.ready_at > kSteadyAfter + cut_after_);
+    // The leader needs time to act on a cut that has made the member unready, and begins only when
+    // this link is steady.
+    const bool is_new = now - peer.works_since < kSteadyAfter + 2 * cut_after_;
+    link.set_is_to_laggard(peer.ready_at < (is_new ? peer.works_since : now - cut_after_));
   }
   round.links[self_] = std::move(own);
   for (auto& [id, peer] : peers_) {

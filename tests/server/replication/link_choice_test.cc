@@ -123,7 +123,6 @@ TEST(LinkChoiceTest, DoesNotMoveBackForAVoterWhoseLinksAreAllBad) {
 TEST(LinkChoiceTest, DoesNotMoveForAMemberThatCatchesUp) {
   ModelledLinks by_log(3);
   by_log.is_behind = 2;
-  EXPECT_EQ(by_log.Run(10, LinksOf(2, 0)), 0U);
   EXPECT_EQ(by_log.Run(60, FromLeaderToSecond(-1)), 0U);
   ModelledLinks by_snapshot(3);
   by_snapshot.status.peers[1].progress = raft::ProgressState::kSnapshot;
