@@ -99,8 +99,9 @@ void Daemon::Main() {
   }
   const bool serves = is_ready_ && client_methods_ != nullptr;
   const std::string url = ClientUrlOf(around_.machine);
-  if (serves)
+  if (serves) {
     around_.switchboard->Listen(url, {around_.machine, scheduler_, client_methods_.get()});
+  }
   while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
   const auto close_client_port = [&] {
     is_ready_ = false;

@@ -55,8 +55,9 @@ class LinkHistory {
 
   void Commit(const stelepb::Command& command) {
     const absl::Status status = site_.Propose(Leader(), command);
-    if (!status.ok())
+    if (!status.ok()) {
       throw Violation("stuck: a write at the leader ends with " + status.ToString());
+    }
   }
 
   void Write(Micros pause = 500 * kMillisecond) {
@@ -113,8 +114,9 @@ class LinkHistory {
         random_.Between(5, 20) * kValueBytes;
     follower->Start();
     AwaitAll(90 * kSecond);
-    if (Leader() != leader)
+    if (Leader() != leader) {
       throw Violation("moved: leadership has moved for a member that is behind");
+    }
   }
 
   RandomStream& random_;
