@@ -151,7 +151,8 @@ class CallHistory {
   void PutBackImage() {
     AwaitService();
     std::vector<Machine*> machines = site_.machines();
-    std::ranges::rotate(machines, machines.begin() + random_.Between(0, std::ssize(machines) - 1));
+    std::rotate(machines.begin(), machines.begin() + random_.Between(0, std::ssize(machines) - 1),
+                machines.end());
     Machine* const imaged = machines.back();
     machines.resize(machines.size() / 2);
     const std::unique_ptr<SimFileSystem> image = imaged->CopyDisk();
