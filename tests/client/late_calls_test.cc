@@ -189,8 +189,10 @@ TEST_P(LateCallsTest, LostSessionSparesTheNextLeaseWithItsId) {
   }
 }
 
-TEST_P(LateCallsTest, WatchFinishesOnlyAfterItsRequestForProgress) {
-  if (GetParam() == "etcd") GTEST_SKIP() << "an old etcd is not asked for progress";
+// The library does not ask an old etcd for progress.
+class LateProgressTest : public LateCallsTest {};
+
+TEST_P(LateProgressTest, WatchFinishesOnlyAfterItsRequestForProgress) {
   Watcher watcher(*client_, WatchOf(KeyRange::One(name_)));
   ASSERT_TRUE(watcher.WaitUntilCreated(Soon()).ok());
   std::atomic<bool> is_writing = false;
@@ -203,7 +205,7 @@ TEST_P(LateCallsTest, WatchFinishesOnlyAfterItsRequestForProgress) {
     is_writing = true;
     write = std::async(std::launch::async, [&, batch] {
       watcher.Cancel();
-      absl::SleepFor(absl::Milliseconds(300));
+      absl::SleepFor(absl::Milliseconds(300));  // time for a finish that must not come
       is_writing = false;
       batch->Proceed();
     });
@@ -212,6 +214,7 @@ TEST_P(LateCallsTest, WatchFinishesOnlyAfterItsRequestForProgress) {
   OwnInterference() = {};
 }
 
+INSTANTIATE_TEST_SUITE_P(Servers, LateProgressTest, ::testing::Values("steled"));
 INSTANTIATE_TEST_SUITE_P(Servers, LateCallsTest, ::testing::ValuesIn(ServerKinds()),
                          [](const auto& server) { return server.param; });
 

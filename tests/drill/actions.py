@@ -182,6 +182,7 @@ def start_a_clone(drill, site):
 @action
 def put_back_an_image_while_a_voter_is_down(drill, site):
     imaged, resting = site.with_role("follower")[:2]
+    (leader,) = site.with_role("leader")
     image = site.root / "image"
     imaged.process.send_signal(signal.SIGSTOP)
     shutil.copytree(imaged.data_dir, image, symlinks=True)
@@ -190,7 +191,8 @@ def put_back_an_image_while_a_voter_is_down(drill, site):
     wait_until("a write succeeds", drill.load.write)
     imaged.wipe()
     shutil.move(image, imaged.data_dir)
-    time.sleep(3)  # the leader steps down
+    wait_until("the leader steps down", lambda: not json.loads(site.admin(
+        "endpoint", "status", "-w", "json", members=[leader]))[0]["Status"].get("leader"))
     imaged.start()
     resting.start()
 

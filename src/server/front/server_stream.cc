@@ -15,8 +15,6 @@ namespace {
 
 constexpr std::size_t kUsualHeaderBytes = std::size_t{2} << 10U;
 
-absl::Status DeadlineError() { return absl::DeadlineExceededError("context deadline exceeded"); }
-
 }  // namespace
 
 ServerStream::~ServerStream() {
@@ -187,7 +185,7 @@ void ServerStream::OnRequestEnd() {
   }
   // A timer of a nanosecond would come after the answer; a client that does not wait is not served.
   if (deadline_timer_ != EventLoop::TimerId() && MonotonicNow() >= call_->deadline()) {
-    return AbortCall(DeadlineError());
+    return AbortCall(CallOverError());
   }
   const std::string request = std::exchange(request_, std::string());
   CountPartial();
@@ -232,7 +230,7 @@ void ServerStream::StartCall() {
   if (has_deadline) {
     deadline_timer_ = state_->loop.SetTimer(timeout, [this] {
       deadline_timer_ = EventLoop::TimerId();
-      AbortCall(DeadlineError());
+      AbortCall(CallOverError());
     });
   }
   if (method_->kind == MethodKind::kBidiStream) handler_ = method_->on_stream(call_);

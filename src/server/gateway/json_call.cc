@@ -51,7 +51,7 @@ JsonCall::JsonCall(Settings settings, EventLoop* loop, HttpResponder* responder,
   if (has_deadline) {
     deadline_timer_ = loop->SetTimer(timeout, [this] {
       deadline_timer_ = EventLoop::TimerId();
-      Abort(absl::DeadlineExceededError("context deadline exceeded"));
+      Abort(CallOverError());
     });
   }
 }

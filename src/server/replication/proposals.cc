@@ -168,14 +168,15 @@ bool Proposals::IsAwaited(std::uint64_t request_id) const {
 }
 
 bool Proposals::Take(std::uint64_t request_id, absl::Duration now, const raft::RaftLog& log) {
-  {
-    const std::lock_guard lock(mutex_);
-    const auto waiter = waiters_.find(request_id);
-    if (waiter == waiters_.end()) return false;
-    waiter->second.queued_for = now - waiter->second.proposed_at;
-    const auto& [call, on_log] = waiter->second.conditions;
-    if ((call == nullptr || !call->IsOver()) && (!on_log || on_log(log))) return true;
-  }
+  std::unique_lock lock(mutex_);
+  const auto waiter = waiters_.find(request_id);
+  if (waiter == waiters_.end()) return false;
+  waiter->second.queued_for = now - waiter->second.proposed_at;
+  const Conditions& conditions = waiter->second.conditions;
+  const bool is_over = conditions.call != nullptr && conditions.call->IsOver();
+  const auto on_log = conditions.on_log;
+  lock.unlock();  // `on_log` may read many entries
+  if (!is_over && (!on_log || on_log(log))) return true;
   Refuse(request_id, CallOverError());
   return false;
 }

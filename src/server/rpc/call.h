@@ -37,7 +37,7 @@ inline absl::Status MessageTooLargeError() {
       "grpc: trying to send message larger than max (2147483647 bytes)");
 }
 
-// Ends a call that IsOver with the words that the transport would use.
+// Ends a call whose deadline has passed, or that IsOver for another reason.
 inline absl::Status CallOverError() {
   return absl::DeadlineExceededError("context deadline exceeded");
 }
