@@ -20,9 +20,10 @@ bool Votes(const Survey& survey, const MemberState& member) {
   return !member.report->in_quarantine() && (member.report->leader() != 0 || !survey.has_quorum);
 }
 
-// Whether the member is known to vote, to have caught up and to be able to write.
+// The member decides that itself, by ServiceState::counts. Of an older release, only the outage and
+// the level of the disk are known.
 bool Counts(const Survey& survey, const MemberState& member) {
-  return member.report && Votes(survey, member) &&
+  return member.report && !member.report->does_not_count() && Votes(survey, member) &&
          member.report->disk_level() == stelepb::ReportResponse::ENOUGH;
 }
 

@@ -143,7 +143,7 @@ std::string HealthChecks::NotReadyReason() const {
   const Outage cause = state.not_ready;
   // etcd's own words describe these two.
   const bool needs_leader = cause == Outage::kNoLeader || cause == Outage::kBehind;
-  if (state.counts() || (needs_leader && !facts_->has_leader())) return "";
+  if (state.is_ready() || (needs_leader && !facts_->has_leader())) return "";
   return absl::StrCat("stele: ", OutageText(cause));
 }
 

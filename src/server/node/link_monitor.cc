@@ -31,7 +31,7 @@ void LinkMonitor::Tick() {
   if (replica_.raft_loop().meters().wal_job.Pending(now) > election_timeout_) {
     slow_until_ = now + absl::Seconds(30);
   }
-  const bool is_fit = now >= slow_until_ && replica_.service().counts() &&
+  const bool is_fit = now >= slow_until_ && replica_.service().is_ready() &&
                       storage_.disk_space()->level() == DiskSpace::Level::kEnough;
   LinkProbes::Round round =
       probes_.NextRound(peers, {{}, is_fit, now < resigned_until_}, now, replica_.readiness());

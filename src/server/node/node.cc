@@ -211,7 +211,7 @@ MetricValues Node::Metrics() const {
   values.state_checks_agreed = member_->maintenance().state_watch().agreed();
   values.unconfirmed_checks = member_->maintenance().state_watch().unconfirmed();
   values.failing_tasks = common_.host.task_failures().Lasting();
-  values.outage = replica.service().outage;
+  values.service = replica.service();
   member_->Report(&values);
   values.scrub_rounds = member_->maintenance().scrub().rounds();
   values.scrub_bytes = member_->maintenance().scrub().bytes();

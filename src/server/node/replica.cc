@@ -179,9 +179,7 @@ void Replica::MakeStage(LeaseForwarder* forwarder) {
 }
 
 Readiness Replica::readiness() const {
-  // A lost source does not keep a member from taking entries.
-  const ServiceState state = service();
-  return {.counts = state.counts() || state.not_ready == Outage::kNoSource,
+  return {.counts = service().counts(),
           .is_behind = is_falling_behind_ || !serves_clients(),
           .has_room = !is_learner_ && disk_level() == DiskSpace::Level::kEnough};
 }

@@ -70,7 +70,7 @@ ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs
   ServiceState state{
       outage, cause,
       outage != Outage::kNone || signs.no_leader >= kStreamsEndAfterTimeouts * election_timeout};
-  if (signs.disk_is_short && state.counts()) state.not_ready = Outage::kNoSpace;
+  if (signs.disk_is_short && state.is_ready()) state.not_ready = Outage::kNoSpace;
   if (signs.apply_blocked > absl::ZeroDuration()) state.not_ready = Outage::kApply;
   if (signs.wal_is_behind) state.not_ready = Outage::kWal;
   return state;

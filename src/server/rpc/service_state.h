@@ -20,8 +20,11 @@ struct alignas(4) ServiceState {
   Outage not_ready = Outage::kNone;
   bool ends_leader_streams = false;
 
-  // The member has caught up and can write. /readyz, spares and the removal of members rely on it.
-  bool counts() const { return not_ready == Outage::kNone; }
+  // The member has caught up and can write entries. "Can lose N", spares and the removal of members
+  // rely on it.
+  bool counts() const { return is_ready() || not_ready == Outage::kNoSource; }
+  // For /readyz: it counts and, if it follows another cluster, reaches that.
+  bool is_ready() const { return not_ready == Outage::kNone; }
   // Without a source, only the requests that would be forwarded are refused.
   bool refuses_requests() const { return outage != Outage::kNone && outage != Outage::kNoSource; }
   friend bool operator==(const ServiceState&, const ServiceState&) = default;

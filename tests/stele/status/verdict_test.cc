@@ -61,6 +61,11 @@ TEST_F(VerdictTest, AMemberThatCannotVoteDoesNotCount) {
   Expect("degraded, cannot lose a member", "repaired");
 }
 
+TEST_F(VerdictTest, AMemberThatIsNotReadyDoesNotCountEvenWhileItServes) {
+  Second().set_does_not_count(true);
+  EXPECT_EQ(Judge(survey_, now_).can_lose, 0);
+}
+
 TEST_F(VerdictTest, NamesTheMemberWithoutSpace) {
   Second().set_store_bytes(900);
   Expect("degraded, can lose 1 member", "m2 uses 900 B of its quota");
