@@ -70,24 +70,27 @@ void Fallback::Tick() {
         if (view.ok()) OnRead(now, **view);
       });
   std::unique_lock lock(mutex_);
-  const std::vector<std::int64_t> questions = std::exchange(unanswered_, {});
+  const std::vector<std::uint64_t> questions = std::exchange(unanswered_, {});
   lock.unlock();
   if (IsInDoubt()) return;
-  for (const std::int64_t question : questions) TellMembers(question - 1);
+  for (const std::uint64_t id : questions) TellMembers(/*question=*/0, /*answer=*/id);
 }
 
-void Fallback::NoteForwarded(const std::vector<std::int64_t>& revisions) {
+void Fallback::NoteQuestion(std::uint64_t id) {
   const std::lock_guard lock(mutex_);
-  for (const std::int64_t number : revisions) {
-    if (number == question_ - 1) in_doubt_since_.reset();
-    if (number < 0 && number % 2 == 0) unanswered_.push_back(number);
-  }
+  unanswered_.push_back(id);
 }
 
-void Fallback::TellMembers(std::int64_t number) const {
+void Fallback::NoteAnswer(std::uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  if (id == question_) in_doubt_since_.reset();
+}
+
+void Fallback::TellMembers(std::uint64_t question, std::uint64_t answer) const {
   stelepb::Command command;
   command.mutable_caller()->set_server(true);
-  command.mutable_follow()->mutable_forwarded()->add_revisions(number);
+  command.mutable_follow()->mutable_forwarded()->set_question(question);
+  command.mutable_follow()->mutable_forwarded()->set_answer(answer);
   member_.replica.proposer->Propose(&command, [](const storage::CommandResult&) {});
 }
 
@@ -122,12 +125,10 @@ absl::Status Fallback::Run() {
     in_doubt_since_.reset();
     return status;
   }
-  if (question_ == 0) {
-    question_ = -2 - 2 * static_cast<std::int64_t>(member_.replica.host->RandomId() >> 8U);
-  }
-  const std::int64_t question = question_;
+  if (question_ == 0) question_ = member_.replica.host->RandomId();
+  const std::uint64_t question = question_;
   lock.unlock();
-  TellMembers(question);
+  TellMembers(question, /*answer=*/0);
   return absl::UnavailableError(absl::StrCat(
       "requests are refused, because clients may have returned to etcd while this cluster was "
       "away. If they have not, `stele follow finish` ends that. The cause: ",

@@ -30,9 +30,9 @@ class Fallback {
   // A few times a second. Returns at once.
   void Tick();
   void NotePut(std::int64_t revision) { put_revision_ = revision; }
-  // A member that cannot look at etcd asks whether another one is serving. The question is a random
-  // negative even number among the forwarded revisions, and the answer is that number minus one.
-  void NoteForwarded(const std::vector<std::int64_t>& revisions);
+  // A member that cannot look at etcd asks whether another one is serving.
+  void NoteQuestion(std::uint64_t id);
+  void NoteAnswer(std::uint64_t id);
   // A few times a second; settles if there is a reason. Blocks.
   absl::Status Run();
   // Returns etcd's revision if it can be kept current. Otherwise the leader changes the plan, and
@@ -41,7 +41,7 @@ class Fallback {
 
  private:
   void OnRead(absl::Duration asked_at, const storage::ReadView& view);
-  void TellMembers(std::int64_t number) const;
+  void TellMembers(std::uint64_t question, std::uint64_t answer) const;
   bool HasClientStreams() const;
 
   const FollowMember& member_;
@@ -49,8 +49,8 @@ class Fallback {
   mutable std::mutex mutex_;  // guards what follows
   absl::Duration served_at_ = -absl::InfiniteDuration();
   std::optional<absl::Duration> in_doubt_since_;
-  std::int64_t question_ = 0;                           // of this doubt, once it was asked
-  std::vector<std::int64_t> unanswered_;                // other members' questions
+  std::uint64_t question_ = 0;                          // of this doubt, once it was asked
+  std::vector<std::uint64_t> unanswered_;               // other members' questions
   absl::Duration apart_at_ = absl::InfiniteDuration();  // unless the source answers before
   std::int64_t away_revision_ = -1;
 };

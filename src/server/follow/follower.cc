@@ -153,8 +153,9 @@ void Follower::OnApplied(const storage::ApplyOutput& output) {
   waits_.Check();
   if (!output.copied_writes.empty() || !output.forwarded_writes.empty()) {
     board_.NoteWrites(output.copied_writes, output.forwarded_writes, output.current_revision);
-    fallback_.NoteForwarded(output.forwarded_writes);
   }
+  for (const std::uint64_t id : output.follow_questions) fallback_.NoteQuestion(id);
+  for (const std::uint64_t id : output.follow_answers) fallback_.NoteAnswer(id);
   if (output.source_reached_by != 0) board_.NoteReachedBy(output.source_reached_by);
   if (!output.forwarded_leases.empty()) board_.NoteLeasesUsed(output.forwarded_leases);
   if (storage::TakesCopies(member_.View()->follow().plan())) {

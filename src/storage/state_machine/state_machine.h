@@ -159,6 +159,9 @@ struct ApplyOutput {
   std::vector<std::int64_t> forwarded_writes;
   std::vector<std::int64_t> forwarded_leases;
   std::uint64_t source_reached_by = 0;
+  // See FollowCommand.Forwarded.
+  std::vector<std::uint64_t> follow_questions;
+  std::vector<std::uint64_t> follow_answers;
   // An entry took several engine batches. Until the next flush, a crash repeats all of its work.
   bool spilled = false;
   std::vector<StateCheckResult> state_checks;
