@@ -46,7 +46,7 @@ class Login : public std::enable_shared_from_this<Login> {
       if (!view.ok()) return self->call_->Finish(view.status());
       if (!(*view)->auth().enabled()) return self->call_->Finish(storage::AuthNotEnabledError());
       const bool taken =
-          self->limits_.in_hash_pool([self, view = *std::move(view)] { self->Look(*view); });
+          self->limits_.in_hash_pool([self, view = *std::move(view)] { self->Look(view); });
       if (!taken) self->Refuse();
     });
   }
@@ -58,16 +58,25 @@ class Login : public std::enable_shared_from_this<Login> {
   }
 
   // In the hash pool.
-  void Look(const storage::ReadView& view) {
+  void Look(const Reader::View& view) {
     if (call_->ended()) return;
-    const authpb::User* user = view.auth().FindUser(user_);
+    const authpb::User* user = view->auth().FindUser(user_);
     const bool has_password = user != nullptr && !user->options().no_password();
     const std::string hash = has_password ? user->password() : std::string();
     if (!limits_.passwords->Matches(password_, hash, limits_.bcrypt_cost, ports_.now())) {
-      limits_.failures->OnFailure(user_, call_->peer(), ports_.now());
-      return call_->Finish(storage::AuthFailedError());
+      return Fail(storage::AuthFailedError());
     }
-    limits_.signer != nullptr ? Sign(view) : Grant(view.auth().revision());
+    ports_.confirm_login(user_, password_,
+                         [self = shared_from_this(), view](const absl::Status& status) {
+                           if (!status.ok()) return self->Fail(status);
+                           self->limits_.signer != nullptr ? self->Sign(*view)
+                                                           : self->Grant(view->auth().revision());
+                         });
+  }
+
+  void Fail(const absl::Status& status) {
+    limits_.failures->OnFailure(user_, call_->peer(), ports_.now());
+    call_->Finish(status);
   }
 
   void Sign(const storage::ReadView& view) {

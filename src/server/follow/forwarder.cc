@@ -343,6 +343,26 @@ Reader::View Forwarder::LinearizableNow() {
   return view != nullptr && ServesHere(*view) ? view : nullptr;
 }
 
+void Forwarder::ConfirmLogin(const std::string& user, const std::string& password,
+                             const ClientPorts::LoginDone& done) {
+  const View view = Serializable();
+  if (!MayForward(view->follow()) || view->follow().plan().awaits_users() ||
+      around_.facts->service().outage == Outage::kNoSource) {
+    return done(absl::OkStatus());
+  }
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(user);
+  request.set_password(password);
+  around_.source->Call(
+      {"/etcdserverpb.Auth/Authenticate", request.SerializeAsString(), kRepeatableTimeout},
+      [done](const absl::StatusOr<std::string>& response) {
+        const absl::Status wrong = storage::AuthFailedError();
+        const bool is_wrong =
+            response.status().message() == wrong.message() && !IsRefusal(response.status());
+        done(is_wrong ? wrong : absl::OkStatus());
+      });
+}
+
 void Forwarder::Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) {
   if (is_plain_) return around_.leases->Ask(lease_id, renew, std::move(done));
   const auto question = std::make_shared<LeaseQuestion>(this, lease_id, renew, std::move(done));

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 #include "src/server/follow/fallback.h"
@@ -57,6 +58,11 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
 
   void Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) override;
   void List(ListDone done) override { around_.leases->List(std::move(done)); }
+
+  // See ClientPorts::confirm_login. The source's password hashes arrive only with its snapshots.
+  // If it does not answer, the login succeeds, because an operator must be able to promote.
+  void ConfirmLogin(const std::string& user, const std::string& password,
+                    const ClientPorts::LoginDone& done);
 
  private:
   class RoutedRequest;

@@ -84,6 +84,7 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   ports.key_reader = around.forwarder;
   ports.compaction = &around.replica->apply_loop();
   ports.lease_clock = around.forwarder;
+  ports.confirm_login = std::bind_front(&Forwarder::ConfirmLogin, around.forwarder);
   ports.members = around.members;
   ports.watches = internal_watches_.get();
   ports.guard = around.security->gate_keeper();

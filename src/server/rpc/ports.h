@@ -226,6 +226,12 @@ struct ClientPorts {
   // For Stele.Follow. The header has only the revision.
   std::function<void(const stelepb::FollowRequest&, FollowDone)> follow =
       [](const stelepb::FollowRequest&, FollowDone done) { done(stelepb::FollowResponse()); };
+  // Asked after a password has matched. Fails if the followed cluster no longer accepts it.
+  using LoginDone = std::function<void(const absl::Status&)>;
+  std::function<void(const std::string& user, const std::string& password, const LoginDone&)>
+      confirm_login = [](const std::string&, const std::string&, const LoginDone& done) {
+        done(absl::OkStatus());
+      };
   using WatchersListed = std::function<void(stelepb::WatchersResponse*)>;
   std::function<void(std::size_t limit, WatchersListed)> list_watchers;
 };

@@ -157,6 +157,19 @@ class UsersTest(HarmCase):
             member.put(b"a/2")
             self.assertTrue(next(watch).canceled)
 
+    def test_an_old_password_ends_without_a_snapshot(self):
+        enable_auth(self.source)
+        self.etcd.call("Auth", "UserChangePassword", name="alice", password="old")
+        proxy = self.proxy()
+        (member,) = self.follow([proxy], flags=self.login())
+        proxy.refused.add("Snapshot")
+        client = WireClient(member.address)
+        self.addCleanup(client.close)
+        client.login("alice", "old")
+        self.etcd.call("Auth", "UserChangePassword", name="alice", password="new")
+        self.assertIn("authentication failed",
+                      str(failure_of(lambda: client.login("alice", "old"))))
+
     def test_a_follower_without_a_user_does_not_turn_authentication_on(self):
         (member,) = self.follow(self.source)
         member.call("Auth", "UserAdd", name="root", password="secret", options={})
