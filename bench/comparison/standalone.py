@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import signal
-import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator
 from typing import Any
@@ -15,6 +14,7 @@ from typing import Any
 from . import accounting, report, results
 from .load import LoadFailed
 from .member import StartFailed
+from .references import refuse_unfair, version_of as version_of  # noqa: F401
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 Record = dict[str, Any]
@@ -50,11 +50,6 @@ def rounds_by(records: Iterable[Record], *fields: str) -> dict[tuple[str, ...], 
     return rounds
 
 
-def version_of(program: pathlib.Path) -> str:
-    output = subprocess.check_output([program, "--version"], text=True, timeout=60)
-    return output.partition("\n")[0].replace(" Version:", "")
-
-
 def check_programs(*programs: pathlib.Path) -> None:
     for program in programs:
         if not os.access(program, os.X_OK):
@@ -64,7 +59,10 @@ def check_programs(*programs: pathlib.Path) -> None:
 @contextlib.contextmanager
 def work_directory(options: argparse.Namespace, servers: Iterable[pathlib.Path]) -> Iterator[str]:
     """Checks the programs first, and turns a failed or interrupted run into a message."""
-    check_programs(options.load, *servers)
+    check_programs(options.load)
+    for server in servers:
+        check_programs(server)
+        refuse_unfair(server)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with tempfile.TemporaryDirectory(prefix="bench-", dir=options.work_dir) as directory:

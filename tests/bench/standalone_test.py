@@ -75,6 +75,17 @@ class Comparisons(unittest.TestCase):
                                                     "add", "delete", "compact", "defragment"])
         self.assertEqual({row[-1] for row in rows}, {"2"})
 
+    def test_an_etcd_whose_compaction_blocks_is_refused(self):
+        etcd = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "etcd")
+        etcd.write_text("#!/bin/sh\necho 'etcd Version: 3.5.16'\n")
+        etcd.chmod(0o755)
+        for script, *words in (["sustained", "etcd:100"], ["large_store"], ["side_by_side"]):
+            done = subprocess.run(
+                [BENCH / "comparison" / script, *words, f"--load={LOAD}", f"--steled={STELED}",
+                 f"--reference={etcd}"], text=True, capture_output=True, timeout=60)
+            self.assertEqual(done.returncode, 1, script)
+            self.assertIn("3.5.19 or later", done.stderr)
+
     def test_two_builds_has_two_figures_for_each_load(self):
         self.assertEqual(len(self.rows_of("two_builds", "--rounds=1", "--members=1")), 4)
 
