@@ -74,6 +74,9 @@ def run_nodes(generator: Any, work_dir: str, server: pathlib.Path, members: int,
         except LoadFailed as error:
             return {"x": nodes, "error": str(error)}
         return {**generator.figures(result), "x": nodes, "cpu_s": result["server_cpu_s"],
+                "generator_cpu_s": result["own_cpu_s"],
+                "thread_us": {name: round(each) for name, each
+                              in result["thread_cpu_us_per_operation"].items() if each >= 1},
                 "elapsed_s": result["elapsed_s"],
                 "watch_p99_us": result["operations"]["watch"]["p99_us"],
                 "watch_max_us": result["operations"]["watch"]["max_us"],

@@ -21,9 +21,10 @@ constexpr std::array<KindShape, 4> kShapes = {{{"leases", 870, 1.0 / 10, 1},
                                                {"pods", 10'000, kNewPodsPerNode* kPodWrites, 3},
                                                {"events", 700, kNewPodsPerNode * 3, 0}}};
 
-// Each period of a value has these random bytes, and then text that repeats.
+// Each period of a value has these random bytes, and then text that repeats. LZ4 then shrinks it
+// by a factor of 1.8, as it does a Pod or a Node that kube-apiserver has stored.
 constexpr std::size_t kPeriodBytes = 256;
-constexpr std::size_t kRandomBytes = 32;
+constexpr std::size_t kRandomBytes = 136;
 
 const KindShape& ShapeOf(ObjectKind kind) { return kShapes.at(static_cast<std::size_t>(kind)); }
 

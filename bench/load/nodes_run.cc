@@ -86,6 +86,7 @@ class NodesRun {
   void Measure() {
     const CpuTime own_before = OwnCpu();
     const absl::Duration server_before = CpuOf(options_.server_pids);
+    const ThreadCpu threads_before = CpuOfThreads(options_.server_pids);
     const std::int64_t began_ns = began_ns_ = MonotonicNs();
     const std::int64_t end_ns = began_ns + absl::ToInt64Nanoseconds(options_.duration);
     std::int64_t list_at_ns = (began_ns + end_ns) / 2;
@@ -116,6 +117,7 @@ class NodesRun {
     Await("draining", [&] { return servers_.calls_in_flight() == 0 && missing() == 0; });
     result_.elapsed = absl::Nanoseconds(MonotonicNs() - began_ns);
     result_.server_cpu = CpuOf(options_.server_pids) - server_before;
+    result_.thread_cpu = CpuOfThreads(options_.server_pids, threads_before);
     result_.own_cpu = {OwnCpu().user - own_before.user, OwnCpu().system - own_before.system};
     if (servers_.calls_in_flight() > 0) {
       result_.errors.Count("unanswered", servers_.calls_in_flight());

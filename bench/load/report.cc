@@ -72,6 +72,16 @@ std::string TableRow(const OperationResult& operation, absl::Duration elapsed) {
                      quantile(0.999), FormatLatency(static_cast<double>(latency.max_ns())));
 }
 
+// Of threads with the same name, as in several members, the busiest counts.
+std::map<std::string, double> BusiestThreads(const RunResult& result) {
+  std::map<std::string, double> busiest;
+  for (const auto& [thread, time] : result.thread_cpu) {
+    double& most = busiest[thread.first];
+    most = std::max(most, UsPerOperation(time, result));
+  }
+  return busiest;
+}
+
 }  // namespace
 
 std::string FormatLatency(double nanoseconds) {
@@ -165,6 +175,7 @@ std::string FormatJson(const Options& options, const RunResult& result) {
       {"own_cpu_us_per_operation", UsPerOperation(result.own_cpu.total(), result)},
       {"server_cpu_s", absl::ToDoubleSeconds(result.server_cpu)},
       {"server_cpu_us_per_operation", UsPerOperation(result.server_cpu, result)},
+      {"thread_cpu_us_per_operation", BusiestThreads(result)},
       {"given_up", result.given_up},
       {"skipped", result.skipped},
       {"operations", std::move(operations)},

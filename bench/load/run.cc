@@ -3,6 +3,8 @@
 #include <sys/resource.h>
 
 #include <ctime>
+#include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include "bench/load/crew.h"
@@ -49,6 +51,25 @@ absl::Duration CpuOf(const std::vector<int>& pids) {
     if (found) sum += absl::DurationFromTimespec(cpu);
   }
   return sum;
+}
+
+ThreadCpu CpuOfThreads(const std::vector<int>& pids, const ThreadCpu& before) {
+  ThreadCpu used;
+  for (const int pid : pids) {
+    std::error_code has_ended;
+    for (const auto& thread :
+         std::filesystem::directory_iterator("/proc/" + std::to_string(pid) + "/task", has_ended)) {
+      std::string name;
+      std::int64_t nanoseconds = 0;
+      std::getline(std::ifstream(thread.path() / "comm"), name);
+      if (!(std::ifstream(thread.path() / "schedstat") >> nanoseconds)) continue;
+      used[{name, thread.path().filename()}] = absl::Nanoseconds(nanoseconds);
+    }
+  }
+  for (auto& [thread, time] : used) {
+    if (before.contains(thread)) time -= before.at(thread);
+  }
+  return used;
 }
 
 std::uint64_t RunResult::succeeded() const {

@@ -4,8 +4,10 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -15,6 +17,11 @@
 #include "bench/load/options.h"
 
 namespace stele::load {
+
+// By the name and the ID of a thread.
+using ThreadCpu = std::map<std::pair<std::string, std::string>, absl::Duration>;
+// What the running threads of these processes have used since `before`.
+ThreadCpu CpuOfThreads(const std::vector<int>& pids, const ThreadCpu& before = {});
 
 // Of operations that ran alone, as one step of a workload.
 struct StepCost {
@@ -46,6 +53,7 @@ struct RunResult {
   absl::Duration elapsed;              // from the start to the end of the last operation
   CpuTime own_cpu;                     // of this process during `elapsed`
   absl::Duration server_cpu;           // of the processes of Options::server_pids, the same
+  ThreadCpu thread_cpu;  // the same for each of their threads; only for the workload `nodes`
   std::vector<OperationResult> operations;
   ErrorCounts errors;
   std::uint64_t response_bytes = 0;

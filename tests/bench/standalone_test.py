@@ -68,6 +68,7 @@ class Comparisons(unittest.TestCase):
         [row] = self.rows_of("sustained", "--seconds=5", "--to-the-end", "stele:200")
         self.assertEqual(row[2:4], ["1", "200"])
         self.assertGreaterEqual(int(row[4]), 5)
+        self.assertGreater(int(row[row.index("raft") + 1]), 0)
 
     def test_large_store_times_every_task_on_both_servers(self):
         rows = [row for row in self.rows_of("large_store", "--gib=0.01") if "GiB" in row]
