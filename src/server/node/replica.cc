@@ -102,6 +102,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
     return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;
   };
   options.another_has_room = [this] { return peer_readiness().AnyHasRoom(); };
+  options.is_behind = [this](raft::NodeId id) { return peer_readiness().IsBehind(id); };
   RaftLoop::Outputs outputs;
   outputs.apply = [this](ApplyWork work, bool here) {
     if (!here || apply_loop().compacting()) return apply_loop().Post(std::move(work));

@@ -101,6 +101,11 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
     return verdict;
   }
   better_since_.clear();
+  // A successor needs synced votes. Without them there would be no leader for reads and renewals.
+  const auto syncing = std::ranges::count_if(status.peers, [&](const raft::Status::Peer& peer) {
+    return !peer.is_learner && LagOf(peer.match_index, now) <= timeout_;
+  });
+  if (2 * syncing <= std::ssize(status.conf_state.voters)) return verdict;
 
   const absl::Duration fast_since =
       now - (is_urgent ? std::max(lag, timeout_) : kFastFor * timeout_);

@@ -16,7 +16,8 @@ namespace stele::server {
 namespace {
 
 // A member whose WAL has not finished a job for so many election timeouts ignores its peers, so
-// that they and its clients treat it as failed.
+// that they and its clients treat it as failed. If the others cannot commit without it, that would
+// only end reads and lease renewals too.
 constexpr int kHungAfterTimeouts = 10;
 
 // Clients behind a pass that stands still for so long may have been told of a timeout.
@@ -185,11 +186,20 @@ bool RaftLoop::IsWalHung() const {
          ticked_ - wal_job_began_ > kHungAfterTimeouts * options_.election_timeout;
 }
 
+bool RaftLoop::IsDispensable() const {
+  const raft::Status status = node_->GetStatus();
+  const std::vector<raft::NodeId>& voters = status.conf_state.voters;
+  const auto others = std::ranges::count_if(
+      voters, [&](raft::NodeId id) { return id != status.id && !options_.is_behind(id); });
+  return 2 * others > std::ssize(voters);
+}
+
 void RaftLoop::WatchPace() {
   const bool is_hung = IsWalHung();
   const bool apply_is_blocked = options_.apply_is_blocked();
   // A leader would send snapshots to a follower that responds and takes no entries.
-  facts_.ignores_peers = is_hung || (apply_is_blocked && HasApplyBacklog() && !node_->IsLeader());
+  facts_.ignores_peers =
+      (is_hung && IsDispensable()) || (apply_is_blocked && HasApplyBacklog() && !node_->IsLeader());
   // Leaders send a follower at most half of the bound before it acknowledges.
   const bool has_backlog = node_->log().unsynced_bytes() >= options_.unsynced_bytes_max / 2;
   facts_.wal_is_behind = is_hung || (has_backlog && wal_.is_busy() &&

@@ -160,6 +160,8 @@ class RaftLoop final : public Pump {
     std::function<bool()> disk_exhausted = {};
     // If so, those refusals send clients to another member.
     std::function<bool()> another_has_room = [] { return false; };
+    // Whether another member has said that it does not keep up.
+    std::function<bool(raft::NodeId)> is_behind = [](raft::NodeId /*id*/) { return false; };
     // With so many bytes of entries unsynced, further ones wait.
     std::uint64_t unsynced_bytes_max = std::uint64_t{64} << 20U;
     // The same for committed entries that wait for apply, because the log keeps them in memory.
@@ -246,6 +248,8 @@ class RaftLoop final : public Pump {
   bool IsFull() const;
   absl::Status FullError() const;
   bool IsWalHung() const;
+  // Whether the other voters might commit without this member.
+  bool IsDispensable() const;
   // At each tick: publishes how the disk keeps up, and hands leadership over if that helps.
   void WatchPace();
 

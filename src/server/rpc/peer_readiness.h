@@ -21,6 +21,7 @@ struct PeerReadiness {
 
   // A silent member is left to Raft's own record of activity.
   bool MayCount(raft::NodeId id) const { return !members.contains(id) || members.at(id).counts; }
+  bool IsBehind(raft::NodeId id) const { return members.contains(id) && members.at(id).is_behind; }
   bool AnyHasRoom() const {
     return std::ranges::any_of(members, [](const auto& each) { return each.second.has_room; });
   }

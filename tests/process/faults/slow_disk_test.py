@@ -270,6 +270,20 @@ class SlowDiskTest(MembersTest):
         hung.wait_until("became ready", lambda: is_ready(hung))
         self.assertEqual(term(hung), before + 1)
 
+    def test_reads_and_renewals_go_on_while_most_disks_hang(self):
+        self.only_in_the_full_form()
+        for count in 3, 2:
+            members = self.cluster()
+            last, before = members[-1], term(members[-1])
+            lease = last.call("lease/grant", TTL=60)["ID"]
+            for member in members[:count]:
+                self.delay(member, HANG_S)
+            for _ in range(3):  # each put waits for 7 s
+                self.assertIsNone(last.try_call("kv/put", key=b64("k/0")))
+                self.assertIsNotNone(last.try_call("kv/range", key=b64("k/0")))
+                self.assertEqual(last.call("lease/keepalive", ID=lease)["result"]["TTL"], "60")
+            self.assertEqual(term(last), before)
+
     def test_without_a_synced_majority_nothing_is_acknowledged_or_revoked(self):
         self.only_in_the_full_form()
         leader, *followers = self.cluster()
