@@ -6,6 +6,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
 namespace {
@@ -145,7 +146,10 @@ void ServiceMonitor::Decide() {
 }
 
 void ServiceMonitor::CarryOut(const ServiceState& before, const ServiceState& state) {
-  replica_.watch_hub().SetLeaderKnown(!state.ends_leader_streams);
+  // etcd exits on a full disk, and its clients then resume their watches at another member.
+  replica_.watch_hub().SetLeaderKnown(!state.ends_leader_streams, state.outage == Outage::kNoSpace
+                                                                      ? storage::NotServingError()
+                                                                      : absl::OkStatus());
   replica_.set_service(state);
   if (state.ends_leader_streams) leader_bound_streams_.End();
   if (state.refuses_requests() && !before.refuses_requests()) {

@@ -133,7 +133,9 @@ void WatchHub::CloseStream(WatchStreamId stream, absl::Status status) {
   inbox_->Post(StreamClosed{stream, std::move(status)});
 }
 
-void WatchHub::SetLeaderKnown(bool known) { inbox_->Post(LeaderKnown{known}); }
+void WatchHub::SetLeaderKnown(bool known, absl::Status refusal) {
+  inbox_->Post(LeaderKnown{known, std::move(refusal)});
+}
 
 void WatchHub::EndAllStreams(absl::Status status) {
   STELE_CHECK(!status.ok());
@@ -215,6 +217,8 @@ void WatchHub::JumpTo(std::int64_t current_revision) {
 void WatchHub::Handle(StreamOpened& opened) {
   if (!ended_.ok()) {
     opened.call->Finish(ended_);
+  } else if (!refusal_.ok()) {
+    opened.call->Finish(refusal_);
   } else if (opened.require_leader && !leader_known_) {
     opened.call->Finish(absl::UnavailableError(kNoLeaderText));
   } else {
@@ -333,6 +337,10 @@ void WatchHub::Handle(StreamDrained& drained) {
 
 void WatchHub::Handle(LeaderKnown& leader) {
   leader_known_ = leader.known;
+  refusal_ = leader.refusal;
+  if (!refusal_.ok()) {
+    for (WatchStream* stream : table_.Streams()) EndStream(stream, refusal_);
+  }
   if (leader_known_) return;
   for (WatchStream* stream : table_.Streams()) {
     if (stream->require_leader) EndStream(stream, absl::UnavailableError(kNoLeaderText));

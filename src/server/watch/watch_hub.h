@@ -128,7 +128,8 @@ class WatchHub : public Pump {
   void CloseStream(WatchStreamId stream, absl::Status status);
   // Streams that require a leader end, and are refused, while there is none. When a missing leader
   // has been missing for long enough is the caller's decision.
-  void SetLeaderKnown(bool known);
+  // While `refusal` is an error, all streams end with it instead.
+  void SetLeaderKnown(bool known, absl::Status refusal = {});
   // Users or roles have changed: watches of ranges that their callers may not read any more end.
   // Called before the events behind that change are published.
   void OnAuthChanged();
@@ -226,6 +227,7 @@ class WatchHub : public Pump {
   // All synced watchers were handed everything up to here.
   std::int64_t published_revision_;
   std::int64_t compact_revision_ = -1;
+  absl::Status refusal_;
   bool leader_known_ = true;
   absl::Status ended_;  // not ok after EndAllStreams
   absl::btree_set<std::pair<absl::Time, WatchStreamId>> progress_due_;

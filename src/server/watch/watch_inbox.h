@@ -75,6 +75,7 @@ struct StreamDrained {
 };
 struct LeaderKnown {
   bool known;
+  absl::Status refusal = {};
 };
 // Runs on the hub's thread.
 struct TableAsked {

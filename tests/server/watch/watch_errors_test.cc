@@ -208,6 +208,20 @@ TEST_F(WatchErrorsTest, ShuttingDownEndsStreamsNowAndLater) {
   EXPECT_EQ(late->finished(), absl::UnavailableError("etcdserver: server stopped"));
 }
 
+TEST_F(WatchErrorsTest, ARefusalEndsAllStreamsUntilItIsLifted) {
+  const absl::Status refusal = absl::UnavailableError("use another member");
+  const auto during = std::make_shared<FakeCall>();
+  const auto after = std::make_shared<FakeCall>();
+  hub_->SetLeaderKnown(false, refusal);
+  Open(during);
+  hub_->SetLeaderKnown(true);
+  Open(after);
+  Run();
+  EXPECT_EQ(call_->finished(), refusal);
+  EXPECT_EQ(during->finished(), refusal);
+  EXPECT_EQ(after->finished(), std::nullopt);
+}
+
 TEST_F(WatchErrorsTest, EmptyKeyMeansTheSmallestKey) {
   hub_->Create(stream_, Request("", std::string(1, '\0')));  // everything
   hub_->Create(stream_, Request(""));                        // the key "\0" alone
