@@ -83,6 +83,10 @@ class EngineSnapshot {
   // `upper_bound` (exclusive, may be empty for none) is copied.
   virtual std::unique_ptr<Iterator> NewIterator(Family family,
                                                 std::string_view upper_bound) const = 0;
+  // For one pass over many records. It reads ahead, and displaces nothing in the engine's cache.
+  virtual std::unique_ptr<Iterator> NewScan(Family family, std::string_view upper_bound) const {
+    return NewIterator(family, upper_bound);
+  }
   // One that would rather know nothing than take long: its status is kOutOfRange once it had to
   // step over more than about `removed_max` removed records.
   virtual std::unique_ptr<Iterator> NewBriefIterator(Family family, std::string_view upper_bound,

@@ -127,7 +127,8 @@ class RocksIterator : public Iterator {
   // `removed_max`: see NewBriefIterator; 0 for no limit.
   RocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
                 const rocksdb::Snapshot* snapshot, std::string_view upper_bound,
-                bool counts_removed, std::uint64_t removed_max, DamageListener damaged)
+                bool counts_removed, std::uint64_t removed_max, DamageListener damaged,
+                rocksdb::ReadOptions options = {})
       : damaged_(std::move(damaged)),
         upper_bound_(upper_bound),
         upper_slice_(upper_bound_),
@@ -135,7 +136,6 @@ class RocksIterator : public Iterator {
         removed_max_(removed_max) {
     rocksdb::SetPerfLevel(counts_removed_ ? rocksdb::PerfLevel::kEnableCount
                                           : rocksdb::PerfLevel::kDisable);
-    rocksdb::ReadOptions options;
     options.snapshot = snapshot;
     options.verify_checksums = true;
     // There are none. While RocksDB looks for them, it takes a file that it cannot read for the end
@@ -251,6 +251,15 @@ class RocksSnapshot : public EngineSnapshot {
                                         std::string_view upper_bound) const override {
     return std::make_unique<RocksIterator>(db_, handles_[Slot(family)], snapshot_, upper_bound,
                                            family == Family::kKey, /*removed_max=*/0, damaged_);
+  }
+
+  std::unique_ptr<Iterator> NewScan(Family family, std::string_view upper_bound) const override {
+    rocksdb::ReadOptions options;
+    options.fill_cache = false;
+    options.readahead_size = std::size_t{256} << 10U;
+    return std::make_unique<RocksIterator>(db_, handles_[Slot(family)], snapshot_, upper_bound,
+                                           /*counts_removed=*/false, /*removed_max=*/0, damaged_,
+                                           options);
   }
 
   std::unique_ptr<Iterator> NewBriefIterator(Family family, std::string_view upper_bound,

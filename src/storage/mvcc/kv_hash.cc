@@ -24,7 +24,7 @@ using Visit = std::function<void(const ChangeRecord&)>;
 absl::Status ForEachChange(const EngineSnapshot& snapshot, std::int64_t last, const Visit& visit) {
   std::string bound;
   EncodeRevisionKey(Revision{last + 1, 0}, &bound);
-  const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, bound);
+  const std::unique_ptr<Iterator> iterator = snapshot.NewScan(Family::kRev, bound);
   for (iterator->Seek(""); iterator->Valid(); iterator->Next()) {
     Revision revision;
     ChangeRecord change;
@@ -56,7 +56,7 @@ class ChangeHasher {
       kv_.set_key(change.key.data(), change.key.size());
     } else {
       FillKeyValue(change.key, change.meta, &kv_);
-      kv_.set_value(change.value.data(), change.value.size());
+      kv_.mutable_value()->assign(change.value);
     }
     kv_.AppendToString(&bytes_);
     crc_ = wal::ExtendCrc32c(crc_, bytes_);
