@@ -134,11 +134,15 @@ absl::Status CurrentStore::ReclaimSpace(std::atomic<bool>* given_up) {
   return Hold()->engine->ReclaimSpace(given_up);
 }
 
-void CurrentStore::CheckpointFlushed(std::string dir, absl::AnyInvocable<void(bool)> done) {
-  auto task = [opened = Hold(), dir = std::move(dir), done = std::move(done)]() mutable {
-    done(opened->engine->CheckpointFlushed(dir).ok());
-  };
+void CurrentStore::InBackground(absl::AnyInvocable<void()> job) {
+  auto task = [opened = Hold(), job = std::move(job)]() mutable { job(); };
   background_ ? background_(std::move(task)) : task();
+}
+
+void CurrentStore::CheckpointFlushed(std::string dir, absl::AnyInvocable<void(bool)> done) {
+  InBackground([source = &engine(), dir = std::move(dir), done = std::move(done)]() mutable {
+    done(source->CheckpointFlushed(dir).ok());
+  });
 }
 
 std::vector<storage::StoredFile> CurrentStore::Files() { return Hold()->engine->Files(); }

@@ -47,6 +47,8 @@ class CurrentStore {
   absl::Status ReclaimSpace(std::atomic<bool>* given_up);
   // Of the store in force. Any thread.
   std::vector<storage::StoredFile> Files();
+  // Runs `job` in the background, and keeps the store that is in force open until it has ended.
+  void InBackground(absl::AnyInvocable<void()> job);
   // Runs Engine::CheckpointFlushed in the background, and calls `done` there.
   void CheckpointFlushed(std::string dir, absl::AnyInvocable<void(bool is_made)> done);
   absl::Status RemoveCheckpoint(const std::string& dir) { return fs_->RemoveTree(dir); }

@@ -305,16 +305,27 @@ void ApplyLoop::CountCompaction(absl::Duration step_began, bool more) {
   outputs_.compacted();
 }
 
+// Entries are applied between two steps even without a pause.
+void ApplyLoop::PauseCompaction(absl::Duration work) {
+  const bool is_urgent = compaction_is_behind_ || !compaction_waits_.empty();
+  compact_at_ = clock_->Now() + work * (is_urgent ? 0 : options_.compaction_slowdown());
+}
+
 void ApplyLoop::Compact() {
+  if (std::function<void()> read = store_->state_machine().ReadForCompaction()) {
+    compact_at_ = absl::InfiniteDuration();
+    return store_->InBackground([this, read = std::move(read)] {
+      const absl::Duration began = clock_->Now();
+      read();
+      Ask([this, took = clock_->Now() - began] { PauseCompaction(took); });
+    });
+  }
   const absl::Duration began = clock_->Now();
   absl::StatusOr<bool> more = store_->state_machine().CompactStep();
   if (!more.ok()) return outputs_.fail_stop(more.status());
   CountCompaction(began, *more);
   compacting_ = *more;
-  // At least half of the time is left for requests.
-  const bool is_urgent = compaction_is_behind_ || !compaction_waits_.empty();
-  const absl::Duration now = clock_->Now();
-  compact_at_ = now + (now - began) * (is_urgent ? 1 : options_.compaction_slowdown());
+  PauseCompaction(clock_->Now() - began);
   for (auto wait = compaction_waits_.begin(); wait != compaction_waits_.end();) {
     if (!store_->state_machine().CompactionFinished(wait->revision)) {
       ++wait;

@@ -150,6 +150,7 @@ class ApplyLoop final : public Pump, public CompactionWatch {
   void Count(std::size_t entries, absl::Duration took, const storage::ApplyOutput& output);
   void BeginCompaction();
   void CountCompaction(absl::Duration step_began, bool more);
+  void PauseCompaction(absl::Duration work);
   void Compact();
   void ReleaseLogIfDue();
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "src/raft/check.h"
 #include "src/storage/mutation.h"
@@ -13,8 +14,9 @@ namespace stele::storage {
 
 namespace {
 
-// Bounds the time of a step with large values.
-constexpr std::uint64_t kCompactStepBytesMax = std::uint64_t{4} << 20U;
+// These bound the time and the memory of one read.
+constexpr std::uint64_t kCompactReadBytesMax = std::uint64_t{16} << 20U;
+constexpr std::size_t kCompactStepsMax = 32;
 
 // 0 if an earlier compaction has removed the version.
 absl::StatusOr<std::uint64_t> TakeSize(const EngineSnapshot& snapshot, Revision version,
@@ -27,14 +29,6 @@ absl::StatusOr<std::uint64_t> TakeSize(const EngineSnapshot& snapshot, Revision 
   return record->has_value() ? key.size() + (*record)->size() : 0;
 }
 
-void RemoveVersion(std::string_view key, Revision revision, WriteBatch* batch) {
-  std::string engine_key;
-  EncodeRevisionKey(revision, &engine_key);
-  batch->Delete(Family::kRev, engine_key);
-  EncodeHistoryKey(key, revision, &engine_key);
-  batch->Delete(Family::kHistory, engine_key);
-}
-
 }  // namespace
 
 void RetargetCompaction(std::int64_t old_target, CompactionCursor* cursor) {
@@ -42,52 +36,82 @@ void RetargetCompaction(std::int64_t old_target, CompactionCursor* cursor) {
   if (cursor->next.main == old_target) cursor->next.sub = 0;
 }
 
-absl::Status CompactSome(const EngineSnapshot& snapshot, std::int64_t target,
-                         std::size_t changes_max, CompactionCursor* cursor, VersionSizes* sizes,
-                         absl::FunctionRef<void(Revision, std::uint64_t)> removed,
-                         WriteBatch* batch) {
-  STELE_CHECK(changes_max > 0);
-  if (cursor->finished >= target) return absl::OkStatus();
+void CompactionStep::AddTo(WriteBatch* batch) const {
+  std::string revision_key;
+  for (const Removal& removal : removals) {
+    EncodeRevisionKey(removal.version, &revision_key);
+    batch->Delete(Family::kRev, revision_key);
+    batch->Delete(Family::kHistory, removal.history_key);
+  }
+}
+
+void CompactionWalk::PrepareRead(std::shared_ptr<const EngineSnapshot> snapshot,
+                                 std::int64_t target, const CompactionCursor& cursor) {
+  STELE_CHECK(changes_per_step_ > 0 && needs_read() && snapshot_ == nullptr);
+  snapshot_ = std::move(snapshot);
+  target_ = target;
+  cursor_ = cursor;
+  bytes_read_ = 0;
+}
+
+void CompactionWalk::Read() {
   std::string engine_key;
-  EncodeRevisionKey(Revision{std::max<std::int64_t>(target, 0) + 1, 0}, &engine_key);
-  const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, engine_key);
-  EncodeRevisionKey(cursor->next, &engine_key);
-  iterator->Seek(engine_key);
-  std::uint64_t bytes_read = 0;
+  EncodeRevisionKey(Revision{std::max<std::int64_t>(target_, 0) + 1, 0}, &engine_key);
+  std::unique_ptr<Iterator> changes = snapshot_->NewScan(Family::kRev, engine_key);
+  EncodeRevisionKey(cursor_.next, &engine_key);
+  changes->Seek(engine_key);
+  while (status_.ok() && cursor_.finished < target_ && steps_.size() < kCompactStepsMax &&
+         bytes_read_ < kCompactReadBytesMax) {
+    status_ = ReadStep(changes.get(), &steps_.emplace_back());
+  }
+  changes.reset();
+  snapshot_.reset();
+}
+
+absl::Status CompactionWalk::ReadStep(Iterator* changes, CompactionStep* step) {
   for (std::size_t walked = 0;
-       iterator->Valid() && walked < changes_max && bytes_read < kCompactStepBytesMax; ++walked) {
+       changes->Valid() && walked < changes_per_step_ && bytes_read_ < kCompactReadBytesMax;
+       ++walked) {
     Revision revision;
     ChangeRecord change;
-    if (!DecodeRevisionKey(iterator->key(), &revision) ||
-        !DecodeChange(iterator->value(), revision, &change)) {
+    if (!DecodeRevisionKey(changes->key(), &revision) ||
+        !DecodeChange(changes->value(), revision, &change)) {
       return DamagedRecord("change under compaction");
     }
-    const std::uint64_t bytes = iterator->key().size() + iterator->value().size();
-    sizes->Note(revision, bytes);
-    bytes_read += bytes;
+    const auto remove = [&](Revision version, std::uint64_t freed) {
+      step->removals.push_back({version, freed, {}});
+      EncodeHistoryKey(change.key, version, &step->removals.back().history_key);
+    };
+    const std::uint64_t bytes = changes->key().size() + changes->value().size();
+    if (!change.tombstone) sizes_.Note(revision, bytes);
+    bytes_read_ += bytes;
+    const bool is_before = revision.main < target_ || Planted(Mutation::kTombstoneCompacted);
+    if (change.tombstone && is_before) remove(revision, bytes);
     // A version at the target is still an event that a watcher from there must see.
-    if (!change.prev.IsNone() && change.prev.main < target) {
-      const absl::StatusOr<std::uint64_t> freed = TakeSize(snapshot, change.prev, sizes);
+    if (!change.prev.IsNone() && change.prev.main < target_) {
+      const absl::StatusOr<std::uint64_t> freed = TakeSize(*snapshot_, change.prev, &sizes_);
       if (!freed.ok()) return freed.status();
-      bytes_read += *freed;
-      removed(change.prev, *freed);
-      RemoveVersion(change.key, change.prev, batch);
+      bytes_read_ += *freed;
+      remove(change.prev, *freed);
     }
-    const bool is_before = revision.main < target || Planted(Mutation::kTombstoneCompacted);
-    if (change.tombstone && is_before) {
-      removed(revision, bytes);
-      RemoveVersion(change.key, revision, batch);
-    }
-    cursor->next = Revision{revision.main, revision.sub + 1};
-    iterator->Next();
+    cursor_.next = Revision{revision.main, revision.sub + 1};
+    changes->Next();
   }
-  if (!iterator->status().ok()) return iterator->status();
-  if (!iterator->Valid()) {
-    sizes->Clear();
-    cursor->finished = target;
-    cursor->next = Revision{std::max<std::int64_t>(target, 0), 0};
+  if (!changes->status().ok()) return changes->status();
+  if (!changes->Valid()) {
+    sizes_.Clear();
+    cursor_ = {Revision{std::max<std::int64_t>(target_, 0), 0}, target_};
   }
+  step->cursor = cursor_;
   return absl::OkStatus();
+}
+
+absl::StatusOr<CompactionStep> CompactionWalk::TakeStep(std::int64_t target) {
+  if (!status_.ok()) return status_;
+  CompactionStep step = std::move(steps_.front());
+  steps_.pop_front();
+  if (target > target_) RetargetCompaction(target_, &step.cursor);
+  return step;
 }
 
 }  // namespace stele::storage

@@ -7,9 +7,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/mvcc/revision.h"
 #include "src/storage/mvcc/version_sizes.h"
@@ -29,12 +33,47 @@ struct CompactionCursor {
 // REQUIRES: target > old_target
 void RetargetCompaction(std::int64_t old_target, CompactionCursor* cursor);
 
-// Walks at most `changes_max` changes and adds what is to be removed to `batch`.
-// cursor->finished == target afterwards if nothing is left. `sizes` lives from one call to the
-// next, and `removed` gets each version with the bytes that its removal frees.
-absl::Status CompactSome(const EngineSnapshot& snapshot, std::int64_t target,
-                         std::size_t changes_max, CompactionCursor* cursor, VersionSizes* sizes,
-                         absl::FunctionRef<void(Revision, std::uint64_t)> removed,
-                         WriteBatch* batch);
+// The removals of one engine batch, and the cursor that is stored with them.
+struct CompactionStep {
+  struct Removal {
+    Revision version;
+    std::uint64_t bytes = 0;  // that it frees
+    std::string history_key;
+  };
+
+  void AddTo(WriteBatch* batch) const;
+
+  std::vector<Removal> removals;
+  CompactionCursor cursor;  // finished is the target after the last step
+};
+
+// Reads the next steps ahead, so that the thread that writes them need not read. Records up to a
+// compact revision change only by these steps, so entries may be applied in between.
+// One thread at a time.
+class CompactionWalk {
+ public:
+  CompactionWalk(std::size_t changes_per_step, std::size_t memory_bytes)
+      : changes_per_step_(changes_per_step), sizes_(memory_bytes) {}
+
+  bool needs_read() const { return status_.ok() && steps_.empty(); }
+  // REQUIRES: needs_read(); `snapshot` has all earlier steps; cursor.finished < target
+  void PrepareRead(std::shared_ptr<const EngineSnapshot> snapshot, std::int64_t target,
+                   const CompactionCursor& cursor);
+  void Read();
+  // `target` is the compact revision by now. REQUIRES: !needs_read()
+  absl::StatusOr<CompactionStep> TakeStep(std::int64_t target);
+
+ private:
+  absl::Status ReadStep(Iterator* changes, CompactionStep* step);
+
+  const std::size_t changes_per_step_;
+  VersionSizes sizes_;
+  std::shared_ptr<const EngineSnapshot> snapshot_;  // until Read has ended
+  std::int64_t target_ = 0;
+  CompactionCursor cursor_;
+  std::uint64_t bytes_read_ = 0;
+  absl::Status status_;
+  std::deque<CompactionStep> steps_;
+};
 
 }  // namespace stele::storage

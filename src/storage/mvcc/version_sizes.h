@@ -15,9 +15,12 @@ namespace stele::storage {
 
 class VersionSizes {
  public:
+  explicit VersionSizes(std::size_t memory_bytes)
+      : versions_max_(memory_bytes / sizeof(Size) + 1) {}
+
   void Note(Revision version, std::uint64_t bytes) {
     if (!sizes_.empty() && version <= sizes_.back().first) Clear();  // the walk has gone back
-    if (sizes_.size() == kVersionsMax) sizes_.pop_front();
+    if (sizes_.size() == versions_max_) sizes_.pop_front();
     sizes_.emplace_back(version, bytes);
   }
 
@@ -32,8 +35,8 @@ class VersionSizes {
 
  private:
   using Size = std::pair<Revision, std::uint64_t>;
-  static constexpr std::size_t kVersionsMax = 100'000;
 
+  const std::size_t versions_max_;
   std::deque<Size> sizes_;  // ascending
 };
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -378,6 +379,9 @@ class StateMachine {
   // Removes a bounded number of superseded versions behind the compact revision; returns whether
   // more is left. Invisible to readers and identical in effect on every member.
   virtual absl::StatusOr<bool> CompactStep() = 0;
+  // Null unless the next CompactStep would have to read. Otherwise a job that does so on any
+  // thread, while entries are applied. It must end before the next call of either function.
+  virtual std::function<void()> ReadForCompaction() = 0;
   // Everything that the compaction of `revision` makes superfluous is gone.
   virtual bool CompactionFinished(std::int64_t revision) const = 0;
 

@@ -502,19 +502,25 @@ absl::StatusOr<bool> Store::CountKeysStep() {
 absl::StatusOr<bool> Store::CompactStep() {
   STELE_CHECK(writes_ == nullptr);
   if (CompactionFinished(state_.compact_revision)) return false;
+  if (const std::function<void()> read = ReadForCompaction()) read();
+  const absl::StatusOr<CompactionStep> step = walk_.TakeStep(state_.compact_revision);
+  if (!step.ok()) return step.status();
+  for (const CompactionStep::Removal& removal : step->removals) {
+    kept_bytes_.Remove(removal.version, removal.bytes);
+    if (removal.bytes > 0) ++compacted_versions_;
+  }
+  state_.compaction = step->cursor;
   batch_->Clear();
-  absl::Status status = CompactSome(
-      *snapshot_, state_.compact_revision, options_.compaction_batch, &state_.compaction,
-      &walked_sizes_,
-      [this](Revision version, std::uint64_t bytes) {
-        kept_bytes_.Remove(version, bytes);
-        if (bytes > 0) ++compacted_versions_;
-      },
-      batch_.get());
-  if (status.ok()) status = WriteState(batch_.get());
-  if (!status.ok()) return status;
+  step->AddTo(batch_.get());
+  if (absl::Status status = WriteState(batch_.get()); !status.ok()) return status;
   Publish();
   return !CompactionFinished(state_.compact_revision);
+}
+
+std::function<void()> Store::ReadForCompaction() {
+  if (CompactionFinished(state_.compact_revision) || !walk_.needs_read()) return nullptr;
+  walk_.PrepareRead(snapshot_, state_.compact_revision, state_.compaction);
+  return [this] { walk_.Read(); };
 }
 
 bool Store::CompactionFinished(std::int64_t revision) const {

@@ -31,6 +31,7 @@ class Store : public StateMachine {
     return {kept_bytes_.value(), leases_.size(), kept_bytes_.is_complete()};
   }
   absl::StatusOr<bool> CompactStep() override;
+  std::function<void()> ReadForCompaction() override;
   bool CompactionFinished(std::int64_t revision) const override;
   std::shared_ptr<const ReadView> View() const override;
   raft::Index applied_index() const override { return state_.applied.index; }
@@ -80,7 +81,7 @@ class Store : public StateMachine {
   KeyTotal key_total_;
   KeptBytes kept_bytes_;
   std::uint64_t compacted_versions_ = 0;
-  VersionSizes walked_sizes_;
+  CompactionWalk walk_{options_.compaction_batch, options_.meta_cache_bytes / 4};
   std::shared_ptr<const EngineSnapshot> snapshot_;  // the published one
   const std::shared_ptr<ReadMemory> memory_;        // the views' too
   QuotaTable quotas_{&memory_->written};

@@ -295,6 +295,8 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
     if (random_->OneIn(10)) old_view_ = view;
     if (random_->OneIn(2)) {
       ASSERT_TRUE(store_->CompactStep().ok());
+    } else if (const auto read = store_->ReadForCompaction()) {
+      read();  // entries, a later compaction or a crash may come before its steps
     }
     if (random_->OneIn(20)) {
       ASSERT_TRUE(engine_->engine().Flush().ok());

@@ -250,6 +250,28 @@ TEST_F(StoreTest, CompactionWorksInProportionToNewHistory) {
   EXPECT_LT(engine_.counts.moves[static_cast<int>(Family::kRev)], 10);
 }
 
+TEST_F(StoreTest, CompactionStepsReadNothingAndSurviveALaterCompaction) {
+  PutMany(1000);
+  stelepb::Command remove;
+  remove.mutable_delete_range()->set_key(kAllKeys);
+  remove.mutable_delete_range()->set_range_end(kAllKeys);
+  stelepb::Command compact;
+  compact.mutable_compact()->set_revision(1002);
+  Apply({remove.SerializeAsString(), compact.SerializeAsString()});
+  std::function<void()> read = store_->ReadForCompaction();
+  Put("last", "x");
+  compact.mutable_compact()->set_revision(1003);
+  Apply({compact.SerializeAsString()});
+  for (bool more = true; more; read = store_->ReadForCompaction()) {
+    if (read) read();
+    engine_.Reset();
+    more = *store_->CompactStep();
+    ASSERT_EQ(engine_.counts.moves[static_cast<int>(Family::kRev)], 0);
+    ASSERT_EQ(engine_.counts.gets[static_cast<int>(Family::kRev)], 0);
+  }
+  EXPECT_EQ(store_->View()->compacted_versions(), 2000);
+}
+
 // Behaviour 10: what is stored is the revision, not the newest key.
 TEST_F(StoreTest, RevisionSurvivesTheLossOfEveryKey) {
   PutMany(5);
