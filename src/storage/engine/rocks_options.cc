@@ -15,6 +15,7 @@
 #include "rocksdb/table.h"
 #include "src/raft/check.h"
 #include "src/storage/engine/compaction_pace.h"
+#include "src/storage/engine/memtable_order.h"
 #include "src/storage/engine/table_cuts.h"
 #include "src/storage/transfer_pace.h"
 #include "src/storage/wal/crc32c.h"
@@ -162,6 +163,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
                                                const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::ColumnFamilyOptions result;
   result.write_buffer_size = options.memtable_bytes;
+  result.memtable_factory = BytewiseSkipLists();
   result.max_write_buffer_number = options.memtables_max;
   result.target_file_size_base = options.table_file_bytes;
   // A compaction holds its inputs and its outputs on the disk until it ends.

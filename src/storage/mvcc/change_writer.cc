@@ -24,11 +24,6 @@ std::size_t ChangeWriter::Write(const KeyChange& change, OnAttachment on_attachm
   batch_->Put(Family::kRev, engine_key_, engine_value_);
   const std::size_t bytes = engine_key_.size() + engine_value_.size();
 
-  if (change.before) {
-    EncodeHistoryKey(change.key, change.before->mod, &engine_key_);
-    EncodeHistoryMeta(*change.before, &engine_value_);
-    batch_->Put(Family::kHistory, engine_key_, engine_value_);
-  }
   if (change.after) {
     EncodeKeyMeta(*change.after, &engine_value_);
     batch_->Put(Family::kKey, change.key, engine_value_);
@@ -36,6 +31,12 @@ std::size_t ChangeWriter::Write(const KeyChange& change, OnAttachment on_attachm
     EncodeHistoryKey(change.key, change.revision, &engine_key_);
     batch_->Put(Family::kHistory, engine_key_, kTombstoneMark);
     batch_->Delete(Family::kKey, change.key);
+  }
+  // After the tombstone, so that a range delete inserts in ascending order.
+  if (change.before) {
+    EncodeHistoryKey(change.key, change.before->mod, &engine_key_);
+    EncodeHistoryMeta(*change.before, &engine_value_);
+    batch_->Put(Family::kHistory, engine_key_, engine_value_);
   }
 
   const std::int64_t lease_before = change.before ? change.before->lease : 0;
