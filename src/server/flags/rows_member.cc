@@ -90,7 +90,8 @@ FlagGroup TimingFlags() {
               .Former("experimental-snapshot-catchup-entries,"
                       "experimental-snapshot-catch-up-entries"),
           Works("snapshot-bandwidth", FlagKind::kUint, "67108864", &Options::snapshot_bandwidth,
-                "Bytes per second at which a snapshot is sent to a member. 0: no limit."),
+                "Bytes per second at which a snapshot is sent to a member. 0: no limit. Unless it "
+                "is given, a transfer also uses the bandwidth that is idle."),
           Ignored("pre-vote", FlagKind::kBool, "true", "pre-vote is always enabled"),
           Ignored("initial-election-tick-advance", FlagKind::kBool, "true",
                   "the member with the longest log campaigns immediately after a start"),

@@ -109,7 +109,10 @@ void Peers::MakeSnapshotSender() {
         });
   };
   snapshot_sender_ = std::make_unique<SnapshotSender>(
-      SnapshotSender::Options{storage_.data_dir().store(), options_.snapshot_bandwidth},
+      SnapshotSender::Options{storage_.data_dir().store(), options_.snapshot_bandwidth,
+                              [this, is_limit = options_.Given("snapshot-bandwidth")] {
+                                return !is_limit && storage_.compaction_slowdown() == 1;
+                              }},
       &threads_.peer_loop(), &threads_.files(), storage_.file_system(), identity_,
       std::move(around));
 }

@@ -17,6 +17,9 @@ namespace {
 constexpr std::uint64_t kChunkBytes = std::uint64_t{256} << 10U;
 constexpr absl::Duration kPauseAfterFailure = absl::Seconds(1);
 constexpr int kChunksUnderWay = 8;  // being read, or sent and not acknowledged
+// Beyond the pace. One is read while one is sent and one is written, so little waits in the
+// network.
+constexpr int kHurriedChunks = 3;
 
 using FileList = google::protobuf::RepeatedPtrField<stelepb::SnapshotFile>;
 
@@ -133,7 +136,9 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
         offset_ = 0;
         continue;
       }
-      if (MustWait()) return;
+      const bool hurries = under_way_ < kHurriedChunks && sender_->options_.may_hurry();
+      const bool is_early = MustWait();
+      if (is_early && !hurries) return;
       const std::uint64_t chunk = std::min(kChunkBytes, size - offset_);
       ++under_way_;
       sender_->Work<absl::StatusOr<std::string>>(
@@ -145,7 +150,7 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
             self->EndIfFailed(bytes.ok() ? self->Write(*std::move(bytes)) : bytes.status());
           });
       offset_ += chunk;
-      pace_->OnTaken(chunk);
+      if (!is_early) pace_->OnTaken(chunk);
     }
   }
 

@@ -33,6 +33,8 @@ class SnapshotSender {
   struct Options {
     std::string store_dir;               // checkpoints are made here; the next start removes them
     std::uint64_t bytes_per_second = 0;  // to each member; 0: no bound
+    // Whether a transfer may exceed that now, as far as no queue forms.
+    std::function<bool()> may_hurry = [] { return false; };
   };
   struct Surroundings {
     std::function<PeerLink*(raft::NodeId)> link;
