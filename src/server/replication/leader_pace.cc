@@ -103,7 +103,7 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
   better_since_.clear();
   // A successor needs synced votes. Without them there would be no leader for reads and renewals.
   const auto syncing = std::ranges::count_if(status.peers, [&](const raft::Status::Peer& peer) {
-    return !peer.is_learner && LagOf(peer.match_index, now) <= timeout_;
+    return !peer.is_learner && LagOf(peer.match_index, now) <= std::max(timeout_, lag / 2);
   });
   if (2 * syncing <= std::ssize(status.conf_state.voters)) return verdict;
 

@@ -37,6 +37,7 @@ raft::Index IndexOfStep(int step) { return {static_cast<std::uint64_t>(step)}; }
 raft::Status StatusAt(const PaceCase& each, int step) {
   raft::Status status;
   status.id = {1};
+  status.conf_state.voters = {{1}, {2}, {3}};
   status.last_entry.index = IndexOfStep(step);
   std::array<raft::Index, 3> matches;
   for (std::size_t i = 0; i < matches.size(); ++i) {
@@ -57,6 +58,7 @@ TEST(LeaderPaceTest, TransfersOnlyWhenThatHelps) {
       {"a short stall", {HangsAt(100, 40), FastDisk, FastDisk}, 0},
       {"all are slow", {SyncsIn(40), SyncsIn(15), SyncsIn(15)}, 0},
       {"all hang", {HangsAt(100), HangsAt(100), HangsAt(100)}, 0},
+      {"a majority hangs", {HangsAt(100), HangsAt(100), FastDisk}, 0},
       {"stalls take turns", {HangsAt(300, 60), HangsAt(100, 60), HangsAt(200, 60)}, 0},
       {"it hangs", {HangsAt(100), FastDisk, FastDisk}, 2, 152},
       {"it hangs after the others stalled",
