@@ -8,15 +8,15 @@ from etcdctl_cluster import SANITIZED
 _MOUNTS = pathlib.Path("/sys/fs/cgroup")
 
 
-def _own_cgroup():
-    """The directory of this process's memory cgroup and the name of its limit file."""
+def own_cgroup(controller):
+    """The directory of this process's cgroup, and whether it is of cgroup v1."""
     paths = {}
     for line in pathlib.Path("/proc/self/cgroup").read_text(encoding="utf-8").splitlines():
         _, controllers, path = line.split(":", 2)
-        paths[controllers] = path.lstrip("/")
-    if "memory" in paths:
-        return _MOUNTS / "memory" / paths["memory"], "memory.limit_in_bytes"
-    return _MOUNTS / paths.get("", ""), "memory.max"
+        paths.update(dict.fromkeys(controllers.split(","), path.lstrip("/")))
+    if controller in paths:
+        return _MOUNTS / controller / paths[controller], True
+    return _MOUNTS / paths.get("", ""), False
 
 
 class MemoryCgroup:
@@ -25,7 +25,8 @@ class MemoryCgroup:
     def __init__(self, limit_bytes):
         if SANITIZED:
             raise OSError("a sanitizer's own memory would exceed the limit")
-        parent, limit_file = _own_cgroup()
+        parent, is_v1 = own_cgroup("memory")
+        limit_file = "memory.limit_in_bytes" if is_v1 else "memory.max"
         if not (parent / limit_file).exists():
             raise FileNotFoundError(parent / limit_file)
         self.directory = parent / f"stele-test-{os.getpid()}"

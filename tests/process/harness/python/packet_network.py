@@ -1,9 +1,10 @@
 """Members on hosts whose links delay or lose packets, so that TCP reacts as on a real network.
 
 Each host is a network namespace. Its peer address is on a tun device, whose packets a thread
-carries. Its client address is on a veth pair, which no fault touches. Needs root."""
+carries. Its client address is on a veth pair, which only `unplug` touches. Needs root."""
 
 import fcntl
+import math
 import os
 import random
 import sched
@@ -12,10 +13,20 @@ import subprocess
 import sys
 import threading
 import time
+from typing import NamedTuple
 
 from etcdctl_cluster import dying_with_parent
 from gateway_client import GatewayClient
 from members import as_one_cluster
+
+QUEUE_S = 0.1  # a full link drops the packets that would wait longer
+
+
+class Link(NamedTuple):
+    delay_s: float = 0
+    loss: float = 0
+    largest_packet: float = math.inf  # larger ones vanish without an ICMP error
+    bytes_per_s: float = math.inf
 
 
 def enter_own_network():
@@ -49,12 +60,18 @@ class Host:
         ip([], f"link set peers netns {pid}",
            f"link add {near} type veth peer name clients netns {pid}",
            f"address add 10.1.{number}.1/24 dev {near}", f"link set {near} up")
-        inside = ["nsenter", "--net", f"--target={pid}"]
+        self.inside = inside = ["nsenter", "--net", f"--target={pid}"]
         ip(inside, f"address add 10.1.{number}.2/24 dev clients", "link set clients up",
            f"address add 10.2.0.{number}/24 dev peers", "link set peers up", "link set lo up")
         member.wrap = lambda command: [*inside, *command]
         member.address, member.peer_url = f"10.1.{number}.2:2379", f"http://10.2.0.{number}:2380"
         member.client = GatewayClient(member.address)
+
+    def misdirect_clients(self, action):
+        """Frames to a hardware address that nobody has are lost, and the sender gets no error."""
+        for prefix, end, device in (([], 2, f"host{self.number}"), (self.inside, 1, "clients")):
+            ip(prefix, f"neighbour {action} 10.1.{self.number}.{end} dev {device} "
+                       "lladdr 02:00:00:00:00:01")
 
     def close(self):
         ip([], f"link delete host{self.number}")
@@ -67,22 +84,43 @@ class PacketNetwork:
         """The members are not started yet."""
         self._hosts = {member: Host(number, member) for number, member in enumerate(members, 1)}
         as_one_cluster(members)
-        self._faults = {}
+        self._links = {}
+        self._busy_until = {}
         self._is_open = True
         self._thread = threading.Thread(target=self._carry, daemon=True)
         self._thread.start()
 
-    def set(self, some, others, delay_s=0, loss=0):
+    def set(self, some, others, **link):
         """Changes both directions of the links between two lists of members."""
-        for one in (self._hosts[member].number for member in some):
-            for other in (self._hosts[member].number for member in others):
-                self._faults[one, other] = self._faults[other, one] = delay_s, loss
+        self.set_one_way(some, others, **link)
+        self.set_one_way(others, some, **link)
+
+    def set_one_way(self, senders, receivers, **link):
+        for sender in (self._hosts[member].number for member in senders):
+            for receiver in (self._hosts[member].number for member in receivers):
+                self._links[sender, receiver] = Link(**link)
+
+    def unplug(self, member):
+        """Drops all packets between the member and its clients."""
+        self._hosts[member].misdirect_clients("replace")
+
+    def plug_in(self, member):
+        self._hosts[member].misdirect_clients("delete")
 
     def close(self):
         self._is_open = False
         self._thread.join()
         for host in self._hosts.values():
             host.close()
+
+    def _arrival(self, ends, size):
+        """When a packet that is sent now arrives, or None if it is lost."""
+        link, now = self._links.get(ends, Link()), time.monotonic()
+        turn = max(now, self._busy_until.get(ends, now))
+        if size > link.largest_packet or turn - now > QUEUE_S or random.random() < link.loss:
+            return None
+        self._busy_until[ends] = turn + size / link.bytes_per_s
+        return self._busy_until[ends] + link.delay_s
 
     def _carry(self):
         tuns = {host.number: host.tun for host in self._hosts.values()}
@@ -92,6 +130,7 @@ class PacketNetwork:
             for tun in select.select(tuns.values(), [], [], 0.1 if pause is None else pause)[0]:
                 packet = os.read(tun, 2048)
                 is_ipv4, sender, receiver = packet[0] // 16 == 4, packet[15], packet[19]
-                delay_s, loss = self._faults.get((sender, receiver), (0, 0))
-                if is_ipv4 and receiver in tuns and random.random() >= loss:
-                    deliveries.enter(delay_s, 0, os.write, (tuns[receiver], packet))
+                if not is_ipv4 or receiver not in tuns:
+                    continue
+                if arrival := self._arrival((sender, receiver), len(packet)):
+                    deliveries.enterabs(arrival, 0, os.write, (tuns[receiver], packet))
