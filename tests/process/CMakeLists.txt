@@ -33,6 +33,7 @@ set(previous_release ${CMAKE_SOURCE_DIR}/build/long/release-44ed22e/steled)
 
 add_subdirectory(harness)
 add_subdirectory(faults)
+add_subdirectory(fault_table)
 add_subdirectory(cluster)
 add_subdirectory(backup)
 add_subdirectory(api)

@@ -26,13 +26,13 @@ BUILD_S = 600
 PLAY_S = 200
 
 
-def build(directory):
+def build(directory, source=pathlib.Path(__file__).with_name("go_clientv3")):
     directory.mkdir(parents=True, exist_ok=True)
-    program = directory / "go_clientv3"
+    program = directory / source.name
     environment = {**os.environ, "GO111MODULE": "off", "GOPATH": str(GOPATH), "GOFLAGS": "",
                    "GOCACHE": str(directory / "cache"), "CGO_ENABLED": "0"}
     subprocess.run(["go", "build", "-o", str(program), "."], env=environment, timeout=BUILD_S,
-                   check=True, cwd=pathlib.Path(__file__).with_name("go_clientv3"))
+                   check=True, cwd=source)
     return program
 
 

@@ -4,7 +4,7 @@ import math
 from collections.abc import Mapping, Sequence
 
 REQUESTS = ("go", "grpc-js", "stele")  # how many failed
-VICTIMS = ("demotions", "broken_watches")
+VICTIMS = ("demotions", "broken_watches", "lost_leases")
 TIMES = ("write_gap_s", "dead_lease_s", "return_s")  # None if it never happened
 MEASURES = (*REQUESTS, *VICTIMS, *TIMES)
 DECIDING_ROUNDS = 2  # of at most three
@@ -35,7 +35,9 @@ def worse_measures(rounds: Rounds) -> list[str]:
 
 
 def is_decided(rounds: Rounds) -> bool:
-    """Whether the rest of three rounds could change no verdict."""
+    """A first round without a loss decides. Otherwise, two rounds must agree on each measure."""
+    if len(rounds) == 1:
+        return not worse_measures(rounds)
     losses = (_losses(rounds, measure) for measure in MEASURES)
     return all(max(lost, len(rounds) - lost) >= DECIDING_ROUNDS for lost in losses)
 

@@ -31,10 +31,10 @@ class VerdictTest(unittest.TestCase):
     def test_a_gain_makes_up_for_no_loss(self):
         self.assertEqual(worse_measures([({**CLEAN, "go": 99}, LOSS[1])] * 2), ["demotions"])
 
-    def test_a_third_round_is_needed_if_two_disagree(self):
-        for rounds in ([], [TIE], [LOSS], [TIE, LOSS]):
+    def test_a_loss_is_repeated_until_two_rounds_agree(self):
+        for rounds in ([], [LOSS], [LOSS, TIE]):
             self.assertFalse(is_decided(rounds))
-        for rounds in ([TIE, TIE], [LOSS, LOSS], [TIE, LOSS, TIE]):
+        for rounds in ([TIE], [LOSS, LOSS], [LOSS, TIE, TIE]):
             self.assertTrue(is_decided(rounds))
 
     def test_a_watch_is_late_only_beside_another(self):
