@@ -243,8 +243,9 @@ absl::Status ApplyFollow(ApplyPass& pass, raft::Index index, FollowCommand* comm
       for (const std::int64_t lease : command->forwarded().leases()) {
         pass.output.forwarded_leases.push_back(lease);
       }
-      if (const auto id = command->forwarded().question())
+      if (const auto id = command->forwarded().question()) {
         pass.output.follow_questions.push_back(id);
+      }
       if (const auto id = command->forwarded().answer()) pass.output.follow_answers.push_back(id);
       if (command->forwarded().reached_by() != 0) {
         pass.output.source_reached_by = command->forwarded().reached_by();
