@@ -117,9 +117,9 @@ void QueueEntry::OnWritten(const storage::CommandResult& result, bool is_new) {
 void QueueEntry::Wait() {
   waited_ = true;
   call_->StepAside();
-  std::shared_ptr<QueueWait> wait = QueueWait::Start(
-      ports_.client.reader, ports_.client.watches, prefix_, create_revision_ - 1,
-      [self = shared()](const absl::StatusOr<Reader::View>& view) { self->OnFront(view); });
+  std::shared_ptr<QueueWait> wait =
+      QueueWait::Start(ports_.client.reader, ports_.client.watches, prefix_, create_revision_ - 1,
+                       [self = shared()](const absl::Status& status) { self->OnWaited(status); });
   bool cancelled = false;
   {
     const std::lock_guard lock(mutex_);
@@ -127,6 +127,12 @@ void QueueEntry::Wait() {
     cancelled = cancelled_;
   }
   if (cancelled) wait->Cancel();
+}
+
+void QueueEntry::OnWaited(const absl::Status& status) {
+  if (!status.ok()) return Leave(status);
+  ports_.client.reader->Linearizable(
+      [self = shared()](const absl::StatusOr<Reader::View>& view) { self->OnFront(view); });
 }
 
 // No older key is left. The lease may have ended meanwhile, and another call of the same lease may

@@ -70,6 +70,7 @@ class QueueEntry : public std::enable_shared_from_this<QueueEntry> {
   void TakeOver(bool renews_value);
   void OnWritten(const storage::CommandResult& result, bool is_new);
   void Wait();
+  void OnWaited(const absl::Status& status);
   void OnFront(const absl::StatusOr<Reader::View>& view);
   void Grant(std::int64_t mod_revision, std::int64_t head_revision);
   void OnCancelled();

@@ -38,7 +38,7 @@ void QueueWait::OnView(const absl::StatusOr<Reader::View>& view) {
   pb::RangeResponse found;
   absl::Status read = (*view)->Range(LastCreatedBy(prefix_, create_revision_max_), &found);
   if (!read.ok()) return Finish(read);
-  if (found.kvs().empty()) return Finish(view);
+  if (found.kvs().empty()) return Finish(absl::OkStatus());
   WatchUntilGone(found.kvs(0).key(), found.header().revision());
 }
 
@@ -78,7 +78,7 @@ bool QueueWait::NextStep(std::uint64_t expected_step) {
   return true;
 }
 
-void QueueWait::Finish(const absl::StatusOr<Reader::View>& view) {
+void QueueWait::Finish(const absl::Status& status) {
   Done done;
   std::uint64_t watch = 0;
   {
@@ -89,7 +89,7 @@ void QueueWait::Finish(const absl::StatusOr<Reader::View>& view) {
     watch = std::exchange(watch_, 0);
   }
   if (watch != 0) watches_->End(watch);
-  done(view);
+  done(status);
 }
 
 }  // namespace stele::server

@@ -15,8 +15,8 @@ namespace stele::server {
 
 class QueueWait : public std::enable_shared_from_this<QueueWait> {
  public:
-  // Called once, by any thread: with a linearizable view in which nobody in front is left.
-  using Done = Reader::Done;
+  // Called once, by any thread: ok when nobody in front is left.
+  using Done = absl::AnyInvocable<void(const absl::Status&)>;
 
   // Waits for all keys below `prefix` that were created at `create_revision_max` or before.
   // The reader and the watches outlive this.
@@ -36,7 +36,7 @@ class QueueWait : public std::enable_shared_from_this<QueueWait> {
   void OnResponse(std::uint64_t step, const etcdserverpb::WatchResponse& response);
   // Ends the watch in hand and makes what it still says meaningless. False: all is over.
   bool NextStep(std::uint64_t expected_step);
-  void Finish(const absl::StatusOr<Reader::View>& view);
+  void Finish(const absl::Status& status);
 
   Reader* const reader_;
   WatchSource* const watches_;
