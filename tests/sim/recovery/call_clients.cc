@@ -9,6 +9,7 @@ namespace {
 
 constexpr char kGrantPath[] = "/etcdserverpb.Lease/LeaseGrant";
 constexpr int kTriesMax = 4;
+constexpr std::int64_t kLongTtl = 8;
 
 etcdserverpb::LeaseGrantRequest GrantRequest(std::int64_t lease, std::int64_t ttl) {
   etcdserverpb::LeaseGrantRequest request;
@@ -92,6 +93,7 @@ bool CallClients::Regrant(Caller* caller, std::int64_t lease, std::int64_t ttl) 
     return false;
   }
   ++regrants_;
+  if (ttl == kLongTtl) ++long_regrants_;
   ++tally_["lease IDs used again"];
   promises_.OnLeaseConfirmed(lease, asked + ttl * kSecond);
   return true;
@@ -100,7 +102,7 @@ bool CallClients::Regrant(Caller* caller, std::int64_t lease, std::int64_t ttl) 
 void CallClients::ReuseLease(Caller* caller) {
   const std::int64_t lease = ++last_number_;
   const auto draw_ttl = [this] {
-    return random_.Chance(share_of_long_leases_) ? 8 : random_.Between(1, 2);
+    return random_.Chance(share_of_long_leases_) ? kLongTtl : random_.Between(1, 2);
   };
   std::int64_t ttl = draw_ttl();
   for (bool lives = Grant(caller, lease, ttl); lives && is_running_;) {
@@ -156,10 +158,12 @@ bool CallClients::Lock(Caller* caller, std::int64_t lease) {
   promises_.OnLockGranted(response.key(), lease);
   if (random_.Chance(0.2)) caller->Call("/v3lockpb.Lock/Lock", request).IgnoreError();
   Pause(random_.Pick({200, 1000}) * kMillisecond);
-  promises_.Release(response.key());
+  promises_.OnUnlockBegins(response.key());
   v3lockpb::UnlockRequest unlock;
   unlock.set_key(response.key());
-  return Insist(caller, "/v3lockpb.Lock/Unlock", unlock);
+  const bool is_unlocked = Insist(caller, "/v3lockpb.Lock/Unlock", unlock);
+  promises_.OnUnlockEnds(response.key());
+  return is_unlocked;
 }
 
 bool CallClients::Lead(Caller* caller, std::int64_t lease) {

@@ -21,6 +21,8 @@ class CallClients {
   bool have_stopped() const { return running_ == 0; }
   // How often a lease was granted again directly after its revocation.
   int regrants() const { return regrants_; }
+  // The same for leases that are long enough to be in a checkpoint.
+  int long_regrants() const { return long_regrants_; }
 
  private:
   void Repeat(void (CallClients::*round)(Caller*));
@@ -49,6 +51,7 @@ class CallClients {
   bool is_running_ = true;
   int running_ = 0;
   int regrants_ = 0;
+  int long_regrants_ = 0;
   std::int64_t last_number_ = 0;  // of keys and leases
 };
 

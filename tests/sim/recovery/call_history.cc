@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/lock.pb.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/call_clients.h"
 #include "tests/sim/recovery/client_methods.h"
@@ -14,12 +15,14 @@
 namespace stele::sim {
 namespace {
 
-// A member's client port, which tells Promises what the member applies and which puts are given up.
+// A member's client port, which tells Promises what the member applies, which puts are given up,
+// and when an Unlock arrives.
 class ObservedPort final : public server::MethodTable {
  public:
   ObservedPort(Daemon* daemon, Promises* promises)
       : methods_(&daemon->member(), &daemon->host()),
-        put_(*methods_.table()->Find("/etcdserverpb.KV/Put")) {
+        put_(*methods_.table()->Find("/etcdserverpb.KV/Put")),
+        unlock_(*methods_.table()->Find("/v3lockpb.Lock/Unlock")) {
     server::Replica* const replica = &daemon->member().replica();
     daemon->member().Attach({.applied = [=](const storage::ApplyOutput& output) {
       promises->OnApplied(output, *replica->View());
@@ -35,9 +38,17 @@ class ObservedPort final : public server::MethodTable {
       });
       serve(call, bytes);
     };
+    unlock_.on_request = [promises, serve = unlock_.on_request](
+                             const std::shared_ptr<server::Call>& call, std::string_view bytes) {
+      v3lockpb::UnlockRequest request;
+      request.ParseFromString(std::string(bytes));
+      promises->OnUnlockArrives(request.key());
+      serve(call, bytes);
+    };
   }
 
   const server::Method* Find(std::string_view path) const override {
+    if (path == unlock_.path) return &unlock_;
     return path == put_.path ? &put_ : methods_.table()->Find(path);
   }
   bool HasService(std::string_view /*service*/) const override { return true; }
@@ -45,6 +56,7 @@ class ObservedPort final : public server::MethodTable {
  private:
   ClientMethods methods_;
   server::Method put_;
+  server::Method unlock_;
 };
 
 class CallHistory {
@@ -56,10 +68,10 @@ class CallHistory {
         tally_(*tally),
         clients_(seed, site, promises, tally) {}
 
-  void Play() {
+  void Play(bool has_checkpoints) {
     for (std::int64_t faults = random_.Between(2, 6); faults > 0; --faults) {
       Pass(2 * kSecond);
-      Strike();
+      has_checkpoints&& random_.Chance(0.5) ? RestartBeforeCheckpoint() : Strike();
     }
     clients_.Stop();
     AwaitService();
@@ -146,6 +158,20 @@ class CallHistory {
     }
   }
 
+  // The stored checkpoint then still lists the former grant of an ID.
+  void RestartBeforeCheckpoint() {
+    Note("all members restart after a lease was granted again");
+    SetDisks(site_.machines(), 300 * kMillisecond);
+    const int regrants = clients_.long_regrants();
+    site_.RunUntil([&] { return clients_.long_regrants() != regrants; }, 8 * kSecond);
+    Pass(random_.Pick({1, 50, 300}) * kMillisecond);
+    const bool stops = random_.Chance(0.5);
+    for (Machine* machine : site_.machines()) {
+      stops ? site_.Stop(machine) : machine->Kill(/*cut_power=*/true);
+      machine->StartAfter(random_.Between(1, kSecond));
+    }
+  }
+
   // It stays within the limit that docs/internals/repair_safety.md states: a member that knows the
   // writes to be committed is reachable when the image starts.
   void PutBackImage() {
@@ -201,7 +227,8 @@ HistoryResult RunCallHistory(std::uint64_t seed, bool prints_trace) {
   RandomStream random(seed, "calls");
   std::vector<std::string> flags = DrawMemberFlags(&random);
   int machines = 0;
-  if (random.Chance(0.6)) {
+  const bool has_checkpoints = !random.Chance(0.6);
+  if (!has_checkpoints) {
     machines = random.Pick({3, 3, 3, 5});
   } else {
     machines = random.Pick({1, 1, 3});
@@ -227,7 +254,8 @@ HistoryResult RunCallHistory(std::uint64_t seed, bool prints_trace) {
     for (Machine* machine : site.machines()) set_rule(machine, storage::kNewestApplyRule);
     if (seed % 2 == 0) site.Stop(site.machines().front());
     site.machines().front()->Start();
-    CallHistory(seed, &site, promises.get(), tally).Play();
+    CallHistory(seed, &site, promises.get(), tally).Play(has_checkpoints);
+    (*tally)["keys with an Unlock that arrived late"] += promises->keys_unlocked_late();
   });
 }
 

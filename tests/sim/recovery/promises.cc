@@ -9,8 +9,20 @@
 namespace stele::sim {
 
 void Promises::OnLockGranted(const std::string& key, std::int64_t lease) {
+  if (unlocked_late_.contains(key)) return;
   locks_[key] = lease;
   CheckHolders();
+}
+
+void Promises::OnUnlockBegins(const std::string& key) {
+  Release(key);
+  unlocking_.insert(key);
+}
+
+void Promises::OnUnlockArrives(const std::string& key) {
+  if (unlocking_.contains(key)) return;
+  Release(key);
+  unlocked_late_.insert(key);
 }
 
 void Promises::OnLeaseConfirmed(std::int64_t lease, Micros until) {

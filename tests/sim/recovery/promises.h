@@ -19,6 +19,13 @@ class Promises {
   // The key is the first of its queue until Release, or until the lease ends.
   void OnLockGranted(const std::string& key, std::int64_t lease);
   void Release(const std::string& key) { locks_.erase(key); }
+  // Between these two, the holder makes one or more Unlock calls.
+  void OnUnlockBegins(const std::string& key);
+  void OnUnlockEnds(const std::string& key) { unlocking_.erase(key); }
+  // A request that reaches a member only after that names just the key. So it is the holder's order
+  // to end its next lock, and nothing more is promised for that key.
+  void OnUnlockArrives(const std::string& key);
+  std::size_t keys_unlocked_late() const { return unlocked_late_.size(); }
   // The lease exists until that time, or until Revoke.
   void OnLeaseConfirmed(std::int64_t lease, Micros until);
   void Revoke(std::int64_t lease) { leases_.erase(lease); }
@@ -37,6 +44,8 @@ class Promises {
 
   const EventQueue& queue_;
   std::map<std::string, std::int64_t> locks_;
+  std::set<std::string> unlocking_;
+  std::set<std::string> unlocked_late_;
   std::map<std::int64_t, Micros> leases_;
   std::set<std::string> puts_;
   std::map<std::string, std::uint64_t> abandoned_;

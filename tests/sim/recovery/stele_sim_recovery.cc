@@ -106,7 +106,7 @@ bool FindCallMutants(bool from_known_seeds) {
          find("a write outlives its call", Mutation::kProposesForEndedCall, 7, "late:") &&
          find("an expiry ends a later grant", Mutation::kExpiryById, 3, "lease:") &&
          find("an old image elects a leader", Mutation::kForgetsCommits, 14, "lost:") &&
-         find("a checkpoint shortens a later grant", Mutation::kCheckpointById, 396, "lease:");
+         find("a checkpoint shortens a later grant", Mutation::kCheckpointById, 180, "lease:");
 }
 
 int Main(int argc, char** argv) {
