@@ -32,7 +32,15 @@ void LeaderPace::Record(absl::Duration now, const raft::Status& status) {
   }
   while (samples_.size() > 1 && now - samples_[1].time > kFastFor * timeout_) samples_.pop_front();
   for (const raft::Status::Peer& peer : status.peers) {
-    if (LagOf(peer.match_index, now) > timeout_ / 2) last_slow_at_[peer.id] = now;
+    const absl::Duration lag = LagOf(peer.match_index, now);
+    if (lag > timeout_ / 2) last_slow_at_[peer.id] = now;
+    // A member can be ready for a moment while its link is still full of later entries.
+    if (std::exchange(matched_[peer.id], peer.match_index) == peer.match_index) continue;
+    if (lag > timeout_) {
+      behind_.insert(peer.id);
+    } else {
+      behind_.erase(peer.id);
+    }
   }
   if (status.applied_index != applied_) {
     applied_ = status.applied_index;
@@ -66,7 +74,7 @@ void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
   }
   for (const raft::Status::Peer& peer : status.peers) {
     if (peer.id == status.id || peer.is_learner) continue;
-    const LinkGain gain = GainOfMove(links, status.conf_state.voters, status.id, peer.id);
+    const LinkGain gain = GainOfMove(links, status.conf_state.voters, status.id, peer.id, behind_);
     const bool is_only_faster = gain.kind == LinkGain::Kind::kFaster;
     if (gain.kind == LinkGain::Kind::kNone || (is_only_faster && status.was_chosen)) continue;
     const std::pair key(peer.id, gain.kind);

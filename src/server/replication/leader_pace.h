@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -52,6 +53,8 @@ class LeaderPace {
   const absl::Duration timeout_;
   std::deque<Sample> samples_;  // ascending
   std::map<raft::NodeId, absl::Duration> last_slow_at_;
+  std::map<raft::NodeId, raft::Index> matched_;
+  std::set<raft::NodeId> behind_;  // when `matched_` last rose
   // Since when each kind of gain has held for a voter.
   std::map<std::pair<raft::NodeId, LinkGain::Kind>, absl::Duration> better_since_;
   raft::Index applied_;

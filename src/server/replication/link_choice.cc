@@ -37,7 +37,8 @@ const LinkQuality* FindLink(const LinkMap& map, raft::NodeId from, raft::NodeId 
 }  // namespace
 
 LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
-                    raft::NodeId leader, raft::NodeId candidate) {
+                    raft::NodeId leader, raft::NodeId candidate,
+                    const std::set<raft::NodeId>& behind) {
   constexpr absl::Duration kSavedMin = absl::Milliseconds(10);
   const LinkQuality* const between = FindLink(map, leader, candidate);
   if (between == nullptr || !map.contains(candidate) || !map.at(candidate).is_fit) return {};
@@ -52,7 +53,8 @@ LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
     if (link == nullptr || !link->is_steady) continue;
     // What a member that is behind receives can fill its link, which then seems cut.
     const bool is_unreached = current == nullptr && voter != leader;
-    if (is_unreached && link->is_to_laggard && !Planted(Mutation::kMovesAgain)) continue;
+    const bool is_behind = link->is_to_laggard || behind.contains(voter);
+    if (is_unreached && is_behind && !Planted(Mutation::kMovesAgain)) continue;
     then.Add(voter == leader ? between->usual : link->worst);
   }
   if (2 * now.reached() <= voters.size() || then.reached() < now.reached()) return {};

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -38,9 +39,11 @@ struct LinkGain {
   }
 };
 
-// What clients would gain if `candidate` led. A small or doubtful gain is none.
+// What clients would gain if `candidate` led. A small or doubtful gain is none. `behind` are the
+// voters that were catching up when they last acknowledged entries.
 LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
-                    raft::NodeId leader, raft::NodeId candidate);
+                    raft::NodeId leader, raft::NodeId candidate,
+                    const std::set<raft::NodeId>& behind = {});
 
 // The time between the starts of overlapping read rounds of `self`; infinite on a fast network.
 absl::Duration ReadRoundSpacing(const LinkMap& map, const std::vector<raft::NodeId>& voters,

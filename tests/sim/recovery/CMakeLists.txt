@@ -58,4 +58,10 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
                  COMMAND stele_sim_recovery --calls --seeds=40 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.link_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --links --seeds=20 TIMEOUT 600)
+  # A follower is ready for a moment while later entries still fill its link.
+  stele_add_test(stele_sim_recovery.link_ready_laggard LABELS sim
+                 COMMAND stele_sim_recovery --links --seed=4987 TIMEOUT 600)
+  # An Unlock reaches a member after its client has locked again.
+  stele_add_test(stele_sim_recovery.call_late_unlock LABELS sim
+                 COMMAND stele_sim_recovery --calls --seed=3706 TIMEOUT 600)
 endif()
