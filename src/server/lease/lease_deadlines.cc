@@ -48,12 +48,12 @@ void LeaseDeadlines::ExtendAll(absl::Duration now, absl::Duration grace) {
   }
 }
 
-void LeaseDeadlines::ExtendLiving(absl::Duration now, absl::Duration pause) {
+void LeaseDeadlines::ExtendLiving(absl::Duration now, absl::Duration pause, absl::Duration most) {
   for (auto& [id, lease] : leases_) {
     if (lease.expiring) continue;
     // A lease that was granted or renewed after the pause began has not lost that much time.
     const absl::Duration extended =
-        std::min(lease.deadline + pause, now + absl::Seconds(lease.ttl_seconds));
+        std::min(lease.deadline + pause, now + std::min(absl::Seconds(lease.ttl_seconds), most));
     SetDeadline(id, &lease, std::max(lease.deadline, extended));
   }
 }

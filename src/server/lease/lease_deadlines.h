@@ -44,8 +44,10 @@ class LeaseDeadlines {
   // is expiring any more: revokes that were proposed in earlier terms do not count.
   void ExtendAll(absl::Duration now, absl::Duration grace);
   // Moves every deadline by the length of a pause that ended at `now`, but not beyond a whole TTL
-  // from `now`. An expiring lease gets nothing, because its proposed revoke counts in this term.
-  void ExtendLiving(absl::Duration now, absl::Duration pause);
+  // or `most` from `now`. An expiring lease gets nothing, because its proposed revoke counts in
+  // this term.
+  void ExtendLiving(absl::Duration now, absl::Duration pause,
+                    absl::Duration most = absl::InfiniteDuration());
   // Takes back what ExtendAll gave, once `deadline` is known to cover the promises of earlier
   // leaders. What this member has promised itself stays.
   void Shorten(std::int64_t id, absl::Duration deadline);

@@ -81,12 +81,16 @@ bool LeaseKeeper::RunOnce() {
   return worked;
 }
 
-// The time is given back in steps, because each step visits all leases.
+// The time is given back in steps, because each step visits all leases. While only writes wait,
+// renewals are served, so a holder needs just enough time to renew after its write has ended.
 void LeaseKeeper::FollowStall(bool is_stalled, absl::Duration now) {
   if (stalled_since_ && (!is_stalled || now - *stalled_since_ >= options_.expiry_interval)) {
-    deadlines_.ExtendLiving(now, now - *std::exchange(stalled_since_, std::nullopt));
+    const bool renews = !is_following_ && !std::exchange(has_held_renewals_, false);
+    deadlines_.ExtendLiving(now, now - *std::exchange(stalled_since_, std::nullopt),
+                            renews ? 3 * options_.election_timeout : absl::InfiniteDuration());
   }
   if (is_stalled && !stalled_since_) stalled_since_ = now;
+  has_held_renewals_ |= are_renewals_held_;
 }
 
 absl::Duration LeaseKeeper::IdleTime() {

@@ -65,7 +65,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
     // 50 ms apart.
     std::size_t forwarded_max = 800;
     // Whether this leader gets nothing committed and applied. Holders may then be waiting for it,
-    // so leases do not age.
+    // so each lease keeps its last three election timeouts.
     std::function<bool()> is_stalled = [] { return false; };
     // Reads::ConfirmRenewal. If it is empty, a renewal is an ordinary linearizable read.
     std::function<void(std::int64_t lease_id, Reader::Done, Reads::OnHeld, Reads::Witness)>
@@ -198,6 +198,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_
   bool is_following_ = false;                 // leases then expire in the followed cluster
   std::atomic<bool> are_renewals_held_ = false;
+  bool has_held_renewals_ = false;  // in the current step of a stall
   bool is_leader_ = false;
   raft::NodeId leader_;
   raft::Term term_;

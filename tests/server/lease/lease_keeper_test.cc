@@ -95,6 +95,7 @@ class LeaseKeeperTest : public ::testing::Test {
 
   LeaseKeeper::Options KeeperOptions(absl::Duration checkpoint_interval) {
     LeaseKeeper::Options options;
+    options.is_stalled = [this] { return is_stalled_; };
     options.checkpoint_interval = checkpoint_interval;
     options.confirm_renewal = [this](std::int64_t, Reader::Done done, Reads::OnHeld on_held,
                                      Reads::Witness) {
@@ -154,6 +155,7 @@ class LeaseKeeperTest : public ::testing::Test {
   FakeReader reader_;
   FakeForwarder forwarder_;
   Reads::OnHeld on_held_;  // of the last renewal
+  bool is_stalled_ = false;
   LeaseKeeper keeper_;
   std::vector<absl::StatusOr<LeaseAnswer>> answers_;
 };
@@ -423,6 +425,30 @@ TEST_F(LeaseKeeperTest, APauseExtendsALeaseOnlyByItsLength) {
   EXPECT_THAT(proposer_.commands, IsEmpty());
   Pass(absl::Milliseconds(250));
   EXPECT_EQ(proposer_.commands.size(), 1u) << "13 s after the grant";
+}
+
+TEST_F(LeaseKeeperTest, ALeaseKeepsOnlyItsLastSecondsWhileWritesStall) {
+  BecomeLeader(4);
+  Grant(7, 20);
+  is_stalled_ = true;
+  Pass(absl::Seconds(35));
+  is_stalled_ = false;
+  Pass(absl::Milliseconds(2500));
+  EXPECT_THAT(proposer_.commands, IsEmpty());
+  Pass(absl::Seconds(1));
+  EXPECT_EQ(proposer_.commands.size(), 1u);
+}
+
+TEST_F(LeaseKeeperTest, ALeaseDoesNotAgeWhileRenewalsAreHeld) {
+  BecomeLeader(4);
+  Grant(7, 20);
+  keeper_.set_renewals_held(true);
+  Pass(absl::Seconds(35));
+  keeper_.set_renewals_held(false);
+  Pass(absl::Seconds(19));
+  EXPECT_THAT(proposer_.commands, IsEmpty());
+  Pass(absl::Seconds(2));
+  EXPECT_EQ(proposer_.commands.size(), 1u);
 }
 
 TEST_F(LeaseKeeperTest, ALeaseExpiresEvenIfEverySleepEndsInAPause) {
