@@ -66,23 +66,21 @@ class Login : public std::enable_shared_from_this<Login> {
     if (!limits_.passwords->Matches(password_, hash, limits_.bcrypt_cost, ports_.now())) {
       return Fail(storage::AuthFailedError());
     }
+    // Signed here, because the confirmation may come on a thread that must not compute.
+    absl::StatusOr<std::string> token = std::string();
+    if (limits_.signer != nullptr) token = limits_.signer->Sign({user_, view->auth().revision()});
+    if (!token.ok()) return call_->Finish(token.status());
     ports_.confirm_login(user_, password_,
-                         [self = shared_from_this(), view](const absl::Status& status) {
+                         [self = shared_from_this(), view, token](const absl::Status& status) {
                            if (!status.ok()) return self->Fail(status);
-                           self->limits_.signer != nullptr ? self->Sign(*view)
-                                                           : self->Grant(view->auth().revision());
+                           token->empty() ? self->Grant(view->auth().revision())
+                                          : self->Answer(*token, view->current_revision());
                          });
   }
 
   void Fail(const absl::Status& status) {
     limits_.failures->OnFailure(user_, call_->peer(), ports_.now());
     call_->Finish(status);
-  }
-
-  void Sign(const storage::ReadView& view) {
-    absl::StatusOr<std::string> token = limits_.signer->Sign({user_, view.auth().revision()});
-    if (!token.ok()) return call_->Finish(token.status());
-    Answer(*std::move(token), view.current_revision());
   }
 
   void Grant(std::uint64_t checked_revision) {

@@ -37,6 +37,17 @@ storage::KeysOfLease KeysIn(const storage::ReadView& view) {
       [&view](std::int64_t lease, std::string_view from) { return view.LeaseKeyPage(lease, from); };
 }
 
+// Requests for keys get the error that sends clients to another member.
+absl::Status RefusalInDoubt(const MethodRow& row) {
+  if (row.add_needs != nullptr) return storage::NotServingError();
+  if (row.access != MethodAccess::kRoot || row.path == "/stelepb.Stele/Follow") {
+    return absl::OkStatus();
+  }
+  return absl::PermissionDeniedError(
+      "the followed cluster refuses this member, so its users may be out of date. See `stele "
+      "follow status`, or restart the member without --follow to use its copy as it is");
+}
+
 stelepb::Caller CallerOf(const Call& call) {
   const Call::CallerPtr caller = call.caller();
   return caller == nullptr ? stelepb::Caller() : *caller;
@@ -73,6 +84,9 @@ AuthGate::Verdict AuthGate::Judge(const MethodRow* row, Call& call,
   if (Verdict unknown = Identify(call, view); !unknown.status.ok()) return unknown;
   stelepb::Caller caller = CallerOf(call);
   if (caller.user().empty()) return {storage::UserEmptyError(), true};
+  if (doubts_users_ && doubts_users_(view)) {
+    if (absl::Status refused = RefusalInDoubt(*row); !refused.ok()) return {refused};
+  }
   switch (row->access) {
     case MethodAccess::kUser:
       return {auth.CheckUser(caller), true};

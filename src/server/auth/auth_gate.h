@@ -8,9 +8,11 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "src/server/auth/method_access.h"
 #include "src/server/auth/token_signer.h"
@@ -35,6 +37,12 @@ class AuthGate final : public CallGuard {
   // Users and roles are as in this state from now on. By the apply thread, and once before the
   // rest.
   void OnAuthState(const storage::AuthState& auth) { open_ = !auth.enabled(); }
+
+  // While that holds, the users of the view may be out of date, and may only ask for the status.
+  // REQUIRES: before the first call.
+  void set_doubts_users(std::function<bool(const storage::ReadView&)> doubts_users) {
+    doubts_users_ = std::move(doubts_users);
+  }
 
   bool open() const override { return open_.load(std::memory_order_acquire); }
   void Check(const std::string& path, const std::shared_ptr<Call>& call,
@@ -61,6 +69,7 @@ class AuthGate final : public CallGuard {
   Reader* const reader_;
   TokenTable* const tokens_;
   const TokenSigner* const signer_;
+  std::function<bool(const storage::ReadView&)> doubts_users_;
   std::atomic<bool> open_{true};
 };
 

@@ -94,7 +94,7 @@ Follower::Follower(const Surroundings& around)
       access_(&member_, around.is_open),
       forwarder_({around.replica.host, around.replica.proposer, around.replica.reader,
                   around.leases, &gate_, &waits_, around.after, around.request_timeout,
-                  around.replica.facts, &fallback_}),
+                  around.replica.facts, &fallback_, &board_}),
       switchover_(&member_, &clients_, around.quota_bytes) {
   OnPlanChanged();
 }
@@ -256,6 +256,10 @@ absl::Status Follower::MoveData() {
   if (!member_.Leads()) return absl::OkStatus();
   const stelepb::FollowState state = member_.View()->follow();
   if (ShipsToSource(state.plan())) return shipper_.Run();
+  // Users who were removed while the source was out of reach must not see what was written since.
+  if (storage::TakesCopies(state.plan()) && storage::HasReadableKeys(state)) {
+    if (absl::Status status = users_.WithdrawIfChanged(member_); !status.ok()) return status;
+  }
   const bool has_work = storage::TakesCopies(state.plan()) || state.copy().has_load();
   return has_work ? MirrorSource(member_, &behind_before_) : absl::OkStatus();
 }

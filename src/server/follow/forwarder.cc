@@ -185,11 +185,32 @@ class Forwarder::Write final : public RoutedRequest {
 
   void RunAtSource(const View& view) override {
     if (is_at_source_) return CopyRest();
-    if (conditions_.call != nullptr && conditions_.call->IsOver()) return Fail(CallOverError());
-    const absl::Status refused = storage::CheckCommand(
-        view->auth(), command_,
-        [&](std::int64_t lease, std::string_view from) { return view->LeaseKeyPage(lease, from); });
-    if (!refused.ok()) return Fail(refused);
+    if (absl::Status refused = Check(view->auth(), *view); !refused.ok()) return Fail(refused);
+    // The source sees only this member's user, and may have ended the caller's permissions. It
+    // cannot take those of the user root.
+    const stelepb::Caller& caller = command_.caller();
+    if (!view->auth().enabled() || caller.server() || caller.user() == storage::kRootName ||
+        !MayForward(view->follow())) {
+      return Send(view);
+    }
+    forwarder_.permissions_.Ask(view->auth(), *view->auth().FindUser(caller.user()),
+                                [self = Shared(this), view](const auto& source) {
+                                  if (!source.ok())
+                                    return self->OnSourceError(source.status(),
+                                                               /*may_repeat=*/true);
+                                  const absl::Status refused = self->Check(**source, *view);
+                                  refused.ok() ? self->Send(view) : self->Fail(refused);
+                                });
+  }
+
+  absl::Status Check(const storage::AuthState& auth, const storage::ReadView& view) const {
+    if (conditions_.call != nullptr && conditions_.call->IsOver()) return CallOverError();
+    return storage::CheckCommand(auth, command_, [&](std::int64_t lease, std::string_view from) {
+      return view.LeaseKeyPage(lease, from);
+    });
+  }
+
+  void Send(const View& view) {
     std::optional<SourceCall> call = CallOfCommand(command_, TimeLeft());
     if (!call || TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());
     const bool is_promoted = storage::ServesAlone(view->follow().plan());
@@ -296,7 +317,8 @@ class Forwarder::LeaseQuestion final : public RoutedRequest {
   LeaseClock::Done done_;
 };
 
-Forwarder::Forwarder(Surroundings around) : around_(std::move(around)) {}
+Forwarder::Forwarder(Surroundings around)
+    : around_(std::move(around)), permissions_(around_.source, kRepeatableTimeout) {}
 
 void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
   is_plain_ = storage::ServesAlone(plan) && !plan.keeps_source();
@@ -353,14 +375,17 @@ void Forwarder::ConfirmLogin(const std::string& user, const std::string& passwor
   etcdserverpb::AuthenticateRequest request;
   request.set_name(user);
   request.set_password(password);
-  around_.source->Call(
-      {"/etcdserverpb.Auth/Authenticate", request.SerializeAsString(), kRepeatableTimeout},
-      [done](const absl::StatusOr<std::string>& response) {
-        const absl::Status wrong = storage::AuthFailedError();
-        const bool is_wrong =
-            response.status().message() == wrong.message() && !IsRefusal(response.status());
-        done(is_wrong ? wrong : absl::OkStatus());
-      });
+  around_.source->Call({kLoginPath, request.SerializeAsString(), kRepeatableTimeout},
+                       [done](const absl::StatusOr<std::string>& response) {
+                         const absl::Status wrong = storage::AuthFailedError();
+                         const bool is_wrong = response.status().message() == wrong.message() &&
+                                               !IsRefusal(response.status());
+                         done(is_wrong ? wrong : absl::OkStatus());
+                       });
+}
+
+bool Forwarder::IsLockedOut(const storage::ReadView& view) const {
+  return around_.board->is_refused() && storage::TakesCopies(view.follow().plan());
 }
 
 void Forwarder::Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) {

@@ -15,6 +15,7 @@
 
 #include "src/server/follow/fallback.h"
 #include "src/server/follow/source.h"
+#include "src/server/follow/source_permissions.h"
 #include "src/server/follow/view_waits.h"
 #include "src/server/rpc/ports.h"
 
@@ -34,6 +35,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
     absl::Duration request_timeout;
     const NodeFacts* facts;
     const Fallback* fallback;
+    const FollowStatus* board;
   };
 
   explicit Forwarder(Surroundings around);
@@ -63,6 +65,8 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   // If it does not answer, the login succeeds, because an operator must be able to promote.
   void ConfirmLogin(const std::string& user, const std::string& password,
                     const ClientPorts::LoginDone& done);
+  // The source is running but refuses this member, which cannot tell who may still use the copy.
+  bool IsLockedOut(const storage::ReadView& view) const;
 
  private:
   class RoutedRequest;
@@ -74,6 +78,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   void NoteLease(std::int64_t lease_id);
 
   const Surroundings around_;
+  SourcePermissions permissions_;
   std::atomic<bool> is_plain_ = true;  // no request concerns another cluster
   std::mutex mutex_;
   stelepb::FollowCommand::Forwarded forwarded_;  // guarded by mutex_

@@ -86,8 +86,10 @@ class Mirror {
   bool GoesOn() const {
     const Reader::View view = member_.View();
     // An open watch outlives its permission, and would deliver keys that are protected by now.
-    return member_.Leads() && !member_.board->is_refused() &&
-           storage::TakesCopies(view->follow().plan()) &&
+    // After a loss of contact, the users are compared before any more is copied.
+    const bool doubts_users = member_.board->is_refused() ||
+                              (view->auth().enabled() && view->follow().plan().is_source_silent());
+    return member_.Leads() && !doubts_users && storage::TakesCopies(view->follow().plan()) &&
            view->follow().plan().promotions() == plan_.promotions();
   }
 

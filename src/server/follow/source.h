@@ -20,6 +20,7 @@
 namespace stele::server {
 
 inline constexpr int kAnyEndpoint = -1;
+inline constexpr char kLoginPath[] = "/etcdserverpb.Auth/Authenticate";
 
 // A call that has one response. It may also be a stream, whose first message then counts.
 struct SourceCall {

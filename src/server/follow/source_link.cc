@@ -13,7 +13,6 @@
 namespace stele::server {
 namespace {
 
-constexpr char kLoginPath[] = "/etcdserverpb.Auth/Authenticate";
 constexpr char kRenewalPath[] = "/etcdserverpb.Lease/LeaseKeepAlive";
 
 std::int64_t NextAttemptNs(Backoff* backoff) {

@@ -41,6 +41,8 @@ ClientServices::ClientServices(const Surroundings& around)
           },
           &around.replica->watch_hub().counters().write_delay_ms})) {
   quotas_->OnSettings(*around.replica->View());
+  around.security->gate_keeper()->set_doubts_users(
+      std::bind_front(&Forwarder::IsLockedOut, around.forwarder));
   MakeWatchService(around);
   http_ = std::make_unique<HttpEndpoints>(around.replica, around.forwarder, around.metrics);
   if (around.common->options.metrics_hide_names) {

@@ -142,8 +142,14 @@ class PromoteCommand {
     const absl::StatusOr<FollowPlan> plan = Request(session, caller, request);
     if (!plan.ok()) return plan.status();
     PrintOutcome(session, *plan, Outcome(*plan));
-    // The API does not tell whether the source has that flag.
     if (session.format() == cli::Format::kJson) return absl::OkStatus();
+    if (forces_) {
+      std::fputs(
+          "Later changes of users are lost too. If you deleted a user, revoked a role or changed a "
+          "password at the source, check that here with `stele user list`, and repeat it.\n",
+          stderr);
+    }
+    // The API does not tell whether the source has that flag.
     std::fputs(
         "Automatic compaction ends with the source. If it has --auto-compaction-retention, "
         "give the members here that flag and its mode too, or the history grows until the quota is "

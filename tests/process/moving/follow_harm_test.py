@@ -18,7 +18,7 @@ from wire_client import WireClient, failure_of
 
 # The table of docs/internals/follow.md.
 READS = {"read", "Status", "MemberList", "HashKV", "LeaseLeases", "LeaseTimeToLive", "Watch",
-         "Snapshot", "Authenticate", "Follow", "ListSettings"}
+         "Snapshot", "Authenticate", "Follow", "ListSettings", "UserGet", "RoleGet"}
 PROMOTING = READS | {"ACTIVATE", "DEACTIVATE", "LeaseGrant", "LeaseKeepAlive"}
 KEEPING = PROMOTING | {"Txn", "Compact", "LeaseRevoke"}
 
@@ -111,6 +111,22 @@ class CallsTest(HarmCase):
 
 
 class UsersTest(HarmCase):
+    def add_alices_peers(self):
+        """Returns, for each of three users, the call that ends its permissions."""
+        for name in "bob", "carol":
+            self.etcd.call("Auth", "UserAdd", name=name, password=f"{name}'s password", options={})
+            self.etcd.call("Auth", "UserGrantRole", user=name, role="alice")
+        return (("bob", "UserDelete", {"name": "bob"}),
+                ("carol", "UserRevokeRole", {"name": "carol", "role": "alice"}),
+                ("alice", "RoleRevokePermission",
+                 {"role": "alice", "key": b"a/", "range_end": b"a0"}))
+
+    def client_of(self, member, name):
+        client = WireClient(member.address)
+        self.addCleanup(client.close)
+        client.login(name, f"{name}'s password")
+        return client
+
     def expect_kept_login(self, member, method, **fields):
         self.assertIn("would lock this cluster out",
                       str(failure_of(lambda: member.call("Auth", method, **fields))))
@@ -133,20 +149,12 @@ class UsersTest(HarmCase):
         for number in range(4):
             self.etcd.put(b"%d" % number, os.urandom(1_000_000))
         enable_auth(self.source)
-        for name in "bob", "carol":
-            self.etcd.call("Auth", "UserAdd", name=name, password=f"{name}'s password", options={})
-            self.etcd.call("Auth", "UserGrantRole", user=name, role="alice")
+        endings = self.add_alices_peers()
         proxy = self.proxy()
         (member,) = self.follow([proxy], flags=self.login())
         proxy.refused.add("Snapshot")
-        for name, method, fields in (
-                ("bob", "UserDelete", {"name": "bob"}),
-                ("carol", "UserRevokeRole", {"name": "carol", "role": "alice"}),
-                ("alice", "RoleRevokePermission",
-                 {"role": "alice", "key": b"a/", "range_end": b"a0"})):
-            client = WireClient(member.address)
-            self.addCleanup(client.close)
-            client.login(name, f"{name}'s password")
+        for name, method, fields in endings:
+            client = self.client_of(member, name)
             client.put(b"a/1")
             watch = client.watch_many([{"key": b"a/2"}], timeout=120)
             next(watch)
@@ -156,6 +164,50 @@ class UsersTest(HarmCase):
             self.assertTrue(failure_of(lambda: client.put(b"a/1")))
             member.put(b"a/2")
             self.assertTrue(next(watch).canceled)
+
+    def test_no_write_is_forwarded_after_its_permission_has_ended(self):
+        enable_auth(self.source)
+        endings = self.add_alices_peers()
+        proxy = self.proxy()
+        (member,) = self.follow([proxy], flags=self.login())
+        proxy.refused.add("Snapshot")
+        for name, method, fields in endings:
+            client = self.client_of(member, name)
+            puts = [client.start("KV", "Put", key=b"a/%d" % each) for each in range(50)]
+            self.assertTrue(all(put.result() for put in puts))
+            self.etcd.call("Auth", method, **fields)
+            self.assertIn("permission denied", str(failure_of(lambda: client.put(b"a/late"))))
+        self.assertNotIn(b"a/late", [each.key for each in self.etcd.keys()])
+
+    def test_a_user_who_was_deleted_during_a_partition_sees_nothing_new(self):
+        enable_auth(self.source)
+        proxy = self.proxy()
+        (member,) = members = self.follow([proxy], flags=self.login())
+        proxy.refused.add("Snapshot")
+        watch = self.client_of(member, "alice").watch_many([{"key": b"a/secret"}], timeout=120)
+        next(watch)
+        proxy.cut()
+        self.await_problem(members, "cannot reach the source")
+        self.etcd.call("Auth", "UserDelete", name="alice")
+        self.etcd.put(b"a/secret")
+        proxy.open()
+        self.assertTrue(next(watch).canceled)
+
+    def test_a_follower_that_is_locked_out_serves_only_its_status(self):
+        enable_auth(self.source)
+        self.etcd.call("Auth", "UserAdd", name="standby", password="secret", options={})
+        self.etcd.call("Auth", "UserGrantRole", user="standby", role="root")
+        (member,) = members = self.follow(self.source,
+                                          flags=[*self.login("secret"), "--follow-user=standby"])
+        alice, root = self.client_of(member, "alice"), self.client_of(member, "root")
+        self.etcd.call("Auth", "UserChangePassword", name="standby", password="new")
+        self.await_problem(members, "the source refuses this member")
+        self.assertEqual(failure_of(lambda: alice.range(b"a/1", serializable=True)), REFUSED)
+        self.assertIn("follow status", failure_of(
+            lambda: list(root.stream("Maintenance", "Snapshot")))[1])
+        self.assertIn("the source refuses this member", self.at(members, "status", code=2))
+        self.login("new")
+        member.wait_until("served again", lambda: not failure_of(lambda: alice.put(b"a/1")))
 
     def test_an_old_password_ends_without_a_snapshot(self):
         enable_auth(self.source)
