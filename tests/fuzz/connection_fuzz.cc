@@ -39,7 +39,7 @@ class Conversation final : public ServerConnection::Owner {
     connection_.reset();
     world_->RunTasks();
     STELE_CHECK(world_->service.streams_alive == 0);
-    STELE_CHECK(world_->state.partial_request_bytes == 0);
+    STELE_CHECK(world_->state.partial_request_bytes.own() == 0);
   }
   const std::string& answers() const { return wire_.written; }
 

@@ -54,7 +54,7 @@ Talk Hold(std::string_view wire, std::uint8_t cut, bool answers_between) {
   }
   world->RunTasks();
   STELE_CHECK(world->service.streams_alive == 0);
-  STELE_CHECK(world->state.partial_request_bytes == 0);
+  STELE_CHECK(world->state.partial_request_bytes.own() == 0);
   return {std::move(world->service.heard), std::move(out.written), world->service.has_deadline,
           was_cut_off};
 }

@@ -3,24 +3,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <fstream>
-#include <vector>
 
-#include "absl/algorithm/container.h"
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "src/server/rpc/call.h"
 
 namespace stele::server {
 namespace {
 
-using Words = std::vector<std::string>;
-
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
-// cgroup v1 reports "no limit" as a number near 2^63.
 constexpr std::uint64_t kNoLimit = std::uint64_t{1} << 62U;
 
 // The sizes on a small machine. Other totals are divided in the same proportions.
@@ -34,80 +23,7 @@ constexpr std::uint64_t kTotalMiB =
 constexpr std::uint64_t kDefaultTotalMaxMiB = 2048;
 constexpr std::uint64_t kMemtableMaxMiB = 64;
 
-Words LinesOf(const std::filesystem::path& path) {
-  Words lines;
-  std::ifstream file(path);
-  for (std::string line; std::getline(file, line);) lines.push_back(line);
-  return lines;
-}
-
-bool ListsMemory(const std::string& names) {
-  return absl::c_linear_search(Words(absl::StrSplit(names, ',')), "memory");
-}
-
-// The cgroup of this process in the v2 hierarchy, or in the v1 hierarchy of the memory controller.
-std::optional<std::filesystem::path> OwnCgroup(const std::string& root, bool is_v2) {
-  for (const std::string& line : LinesOf(root + "/proc/self/cgroup")) {
-    const Words fields = absl::StrSplit(line, absl::MaxSplits(':', 2));  // id, controllers, path
-    if (fields.size() != 3) continue;
-    if (is_v2 ? fields[1].empty() : ListsMemory(fields[1])) return fields[2];
-  }
-  return std::nullopt;
-}
-
-// mountinfo writes a space and a backslash in octal; systemd's unit names contain backslashes.
-std::string Unescaped(const std::string& path) {
-  return absl::StrReplaceAll(path, {{"\\040", " "}, {"\\134", "\\"}});
-}
-
-std::uint64_t LimitIn(const std::filesystem::path& directory, bool is_v2) {
-  // Above memory.high the kernel throttles the process. Version 1 reports the limits of ancestors
-  // that a container cannot see in memory.stat.
-  const Words files =
-      is_v2 ? Words{"memory.max", "memory.high"} : Words{"memory.limit_in_bytes", "memory.stat"};
-  std::uint64_t limit = kNoLimit;
-  for (const std::string& file : files) {
-    for (const std::string& line : LinesOf(directory / file)) {
-      absl::string_view number = line;
-      absl::ConsumePrefix(&number, "hierarchical_memory_limit ");
-      std::uint64_t bytes = 0;
-      if (absl::SimpleAtoi(number, &bytes)) limit = std::min(limit, bytes);
-    }
-  }
-  return limit;
-}
-
-// `line` of mountinfo: id, parent, device, root, mount point, ..., "-", type, source, options.
-std::uint64_t LimitInMount(const std::string& root, const std::string& line) {
-  const Words fields = absl::StrSplit(line, ' ');
-  const auto separator = absl::c_find(fields, "-");
-  if (separator - fields.begin() < 5 || fields.end() - separator < 4) return kNoLimit;
-  const bool is_v2 = separator[1] == "cgroup2";
-  if (!is_v2 && (separator[1] != "cgroup" || !ListsMemory(separator[3]))) return kNoLimit;
-  const std::optional<std::filesystem::path> own = OwnCgroup(root, is_v2);
-  if (!own) return kNoLimit;
-  // A container may have only a subtree mounted.
-  const std::filesystem::path below = own->lexically_relative(Unescaped(fields[3]));
-  if (below.empty() || *below.begin() == "..") return kNoLimit;
-  std::filesystem::path directory = root + Unescaped(fields[4]);
-  std::uint64_t limit = LimitIn(directory, is_v2);
-  for (const std::filesystem::path& name : below) {
-    directory /= name;
-    limit = std::min(limit, LimitIn(directory, is_v2));
-  }
-  return limit;
-}
-
 }  // namespace
-
-std::optional<std::uint64_t> CgroupMemoryLimit(const std::string& root) {
-  std::uint64_t limit = kNoLimit;
-  for (const std::string& line : LinesOf(root + "/proc/self/mountinfo")) {
-    limit = std::min(limit, LimitInMount(root, line));
-  }
-  if (limit == kNoLimit) return std::nullopt;
-  return limit;
-}
 
 std::uint64_t MachineMemory() {
   const std::int64_t pages = ::sysconf(_SC_PHYS_PAGES);

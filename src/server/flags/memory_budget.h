@@ -4,15 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {
-
-// The smallest memory limit of the cgroup of this process and its ancestors, for cgroup v1 and v2.
-// None if there is no limit or it cannot be read. `root` is put before every path, for tests.
-std::optional<std::uint64_t> CgroupMemoryLimit(const std::string& root = "");
 
 // The physical memory in bytes; 0 if it is unknown.
 std::uint64_t MachineMemory();

@@ -65,7 +65,8 @@ class EventLoop final : public TaskLoop, public LoopMailbox::Host {
   bool InLoopThread() const { return mailbox_->InLoopThread(); }
   // For objects that may outlive the loop.
   const std::shared_ptr<LoopMailbox>& mailbox() const { return mailbox_; }
-  // CPU time used by the loop's thread so far; zero when it is not running. Owner's thread.
+  // CPU time used by the loop's thread so far; zero when it is not running. Not during Start or
+  // Stop, except on the loop's thread.
   absl::Duration CpuTime();
 
   // Steady clock, nanoseconds, read once a pass.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <functional>
 #include <latch>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -18,17 +17,26 @@ namespace {
 constexpr std::size_t kConnectionsPerRoom = 128;
 
 void HandOver(FrontLoop* target, std::unique_ptr<ByteStream> stream, std::string peer) {
+  target->Expect();
   if (target->loop().InLoopThread()) return target->Adopt(std::move(stream), std::move(peer));
   target->loop().Post([target, stream = std::move(stream), peer = std::move(peer)]() mutable {
     target->Adopt(std::move(stream), std::move(peer));
   });
 }
 
+void ShareLimits(const std::vector<std::unique_ptr<FrontLoop>>& loops) {
+  for (std::size_t kind = 0; kind < loops.front()->SharedCounts().size(); ++kind) {
+    std::vector<const LoopCount*> all;
+    all.reserve(loops.size());
+    for (const auto& loop : loops) all.push_back(loop->SharedCounts()[kind]);
+    for (const auto& loop : loops) loop->SharedCounts()[kind]->ShareWith(all);
+  }
+}
+
 }  // namespace
 
 Front::Front(FrontOptions options) : options_(std::move(options)) {
-  const int cores = static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
-  options_.loops = std::clamp(options_.loops, 1, cores);
+  STELE_CHECK(options_.loops > 0);
 }
 
 Front::~Front() { Stop(); }
@@ -47,6 +55,7 @@ absl::Status Front::Bind(const MethodTable* methods, HttpRoutes* routes) {
     loops_.push_back(std::make_unique<FrontLoop>(absl::StrCat("front", i), options_, *methods,
                                                  *routes, &connection_count_));
   }
+  ShareLimits(loops_);
   if (uses_tls) {
     handshakes_ =
         std::make_unique<FrontLoop>("handshakes", options_, *methods, *routes, &connection_count_,
@@ -119,6 +128,13 @@ void Front::OnAccepted(int fd, std::string peer, StreamLayer* layer) {
   if (stream == nullptr) return;
   connection_count_.Increment();
   HandOver(layer != nullptr ? handshakes_.get() : NextLoop(), std::move(stream), std::move(peer));
+}
+
+FrontLoop* Front::NextLoop() const {
+  std::vector<LoopLoad> loads;
+  loads.reserve(loops_.size());
+  for (const auto& loop : loops_) loads.push_back(loop->load());
+  return loops_[ChooseLoop(loads)].get();
 }
 
 std::vector<FrontLoop*> Front::AllLoops() const {

@@ -5,7 +5,6 @@
 // loops and must not block; they may answer from any thread.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -61,8 +60,8 @@ class Front {
   absl::Status BindAll(const std::vector<std::string>& addresses, StreamLayer* layer);
   // `layer` may be null.
   void OnAccepted(int fd, std::string peer, StreamLayer* layer);
-  // The loops that serve, in turn. Any thread.
-  FrontLoop* NextLoop() { return loops_[next_loop_++ % loops_.size()].get(); }
+  // The serving loop for a new connection. Any thread.
+  FrontLoop* NextLoop() const;
   // That of the handshakes first, as it feeds the others.
   std::vector<FrontLoop*> AllLoops() const;
   // Runs `step` on the loop's thread and waits until it ran.
@@ -80,7 +79,6 @@ class Front {
   std::unique_ptr<StreamLayer> optional_tls_;         // for mixed_listen_addresses
   std::vector<std::unique_ptr<Listener>> listeners_;  // all on loops_[0]
   std::vector<std::uint16_t> ports_;
-  std::atomic<std::size_t> next_loop_ = 0;
   bool running_ = false;
 };
 

@@ -30,6 +30,7 @@ void FrontLoop::Adopt(std::unique_ptr<ByteStream> stream, std::string peer) {
       std::make_unique<ServerConnection>(this, &state_, std::move(stream), std::move(peer));
   connection->slot = connections_.size();
   if (draining_ || !connection->Start()) {
+    --expected_connections_;
     connection_count_->Decrement();
     return;
   }
@@ -78,7 +79,7 @@ void FrontLoop::Relieve() {
   const absl::Duration patience = options_.client_memory_patience / (fullness * fullness);
   // All that keep less fit into half of the limit.
   const std::size_t least =
-      options_.client_memory_bytes / 2 / std::max<std::size_t>(connections_.size(), 1);
+      options_.client_memory_bytes / 2 / std::max<std::size_t>(connection_count_->value(), 1);
   std::vector<std::pair<std::size_t, ServerConnection*>> stalled;
   for (const auto& connection : connections_) {
     const std::size_t bytes = connection->StalledBytes(patience);
@@ -104,13 +105,25 @@ void FrontLoop::OnConnectionClosed(ServerConnection* connection) {
     connections_[slot]->slot = slot;
   }
   connections_.pop_back();
+  --expected_connections_;
   if (std::unique_ptr<ByteStream> stream = closed->TakeSecuredStream()) {
     return secured_(std::move(stream), closed->peer()->address);
   }
   connection_count_->Decrement();
 }
 
+void FrontLoop::MeasureLoad() {
+  const absl::Duration elapsed = absl::Nanoseconds(loop_.now_ns() - measured_ns_);
+  if (elapsed < absl::Milliseconds(500) && !connections_.empty()) return;
+  measured_ns_ = loop_.now_ns();
+  const absl::Duration cpu = loop_.CpuTime();
+  const double share = absl::FDivDuration(cpu - std::exchange(measured_cpu_, cpu), elapsed);
+  busy_ = connections_.empty() ? 0 : (busy_ + share) / 2;
+  unmeasured_ = 0;
+}
+
 void FrontLoop::Sweep() {
+  MeasureLoad();
   sweeps_ = !connections_.empty();
   if (!sweeps_) return;
   for (const auto& connection : connections_) connection->CheckTimeouts();

@@ -1,7 +1,9 @@
 // The connections of one loop.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -11,6 +13,7 @@
 #include "src/server/front/connection_count.h"
 #include "src/server/front/event_loop.h"
 #include "src/server/front/front_loop_state.h"
+#include "src/server/front/loop_choice.h"
 #include "src/server/front/server_connection.h"
 
 namespace stele::server {
@@ -28,6 +31,13 @@ class FrontLoop final : public ServerConnection::Owner {
 
   EventLoop& loop() { return loop_; }  // any thread
   const FrontMeters& meters() const { return state_.meters; }
+  std::vector<LoopCount*> SharedCounts() { return state_.SharedCounts(); }  // before it runs
+  // Any thread. Expect precedes each Adopt.
+  LoopLoad load() const { return {busy_, expected_connections_, unmeasured_}; }
+  void Expect() {
+    ++expected_connections_;
+    ++unmeasured_;
+  }
 
   // A new connection, already counted in connection_count.
   void Adopt(std::unique_ptr<ByteStream> stream, std::string peer);
@@ -42,6 +52,7 @@ class FrontLoop final : public ServerConnection::Owner {
  private:
   void Sweep();  // for time limits; repeats itself while there are connections
   void Relieve();
+  void MeasureLoad();
 
   const FrontOptions& options_;
   ConnectionCount* const connection_count_;
@@ -51,6 +62,11 @@ class FrontLoop final : public ServerConnection::Owner {
   std::vector<std::unique_ptr<ServerConnection>> connections_;  // each knows its slot
   bool draining_ = false;
   bool sweeps_ = false;
+  std::atomic<double> busy_ = 0;
+  std::atomic<std::size_t> expected_connections_ = 0;  // adopted, or on their way here
+  std::atomic<std::size_t> unmeasured_ = 0;
+  std::int64_t measured_ns_ = EventLoop::SteadyNow();
+  absl::Duration measured_cpu_;
 };
 
 }  // namespace stele::server

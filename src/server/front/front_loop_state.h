@@ -12,6 +12,7 @@
 
 #include "src/server/front/event_loop.h"
 #include "src/server/front/http_routes.h"
+#include "src/server/front/loop_count.h"
 #include "src/server/front/open_calls.h"
 #include "src/server/front/options.h"
 #include "src/server/front/running_calls.h"
@@ -30,13 +31,12 @@ struct FrontLoopState {
   HttpRoutes& routes;
   EventLoop& loop;
   // Request messages that arrived in part, over all streams.
-  std::size_t partial_request_bytes = 0;
-  // Answers that wait for their client's window, of those of bidirectional streams only what they
-  // do not share; and what waits for the sockets.
-  std::size_t unread_bytes = 0;
-  std::size_t output_bytes = 0;
-  // Headers of open calls: a byte may have stood for thousands.
-  std::size_t header_bytes = 0;
+  LoopCount partial_request_bytes = {};
+  // Those, and:
+  // - answers that wait for their client's window, of those of bidirectional streams only what they
+  //   do not share; and what waits for the sockets;
+  // - headers of open calls: a byte may have stood for thousands.
+  LoopCount client_bytes = {};
   OpenCalls open_calls{options.max_open_calls, options.max_silent_calls};
   RunningCalls running_calls{options.max_running_calls};
   // Disconnects who keeps too much; called once after each WantRelief, a moment later.
@@ -51,8 +51,21 @@ struct FrontLoopState {
   SessionMemory session_memory = {};
 
   std::size_t kept_bytes() const {
-    const std::size_t own = partial_request_bytes + unread_bytes + output_bytes + header_bytes;
-    return options.answers == nullptr ? own : std::max(own, options.answers->bytes());
+    const std::size_t kept = client_bytes.Against(options.client_memory_bytes);
+    return options.answers == nullptr ? kept : std::max(kept, options.answers->bytes());
+  }
+  // Modulo 2^64, so the count may fall.
+  void AddPartialBytes(std::size_t difference) {
+    partial_request_bytes.Add(difference);
+    client_bytes.Add(difference);
+  }
+  bool has_too_many_partial_bytes() const {
+    return partial_request_bytes.Exceeds(options.max_partial_request_bytes);
+  }
+  // The counts whose limits hold for all loops together.
+  std::vector<LoopCount*> SharedCounts() {
+    return {&partial_request_bytes, &client_bytes, open_calls.open_count(),
+            open_calls.silent_count(), running_calls.count()};
   }
   void CheckMemory() {
     if (kept_bytes() >= options.client_memory_bytes) WantRelief();

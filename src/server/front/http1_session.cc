@@ -258,10 +258,10 @@ void Http1Session::EndExchange() {
 void Http1Session::CountPartial() {
   const std::size_t now = exchange_ == nullptr ? 0 : exchange_->buffered_bytes();
   unfinished_.Resize(counted_partial_, now, state_->loop.now_ns());
-  state_->partial_request_bytes += now - counted_partial_;  // modulo 2^64, so it may fall
+  state_->AddPartialBytes(now - counted_partial_);
   counted_partial_ = now;
   state_->CheckMemory();
-  if (state_->partial_request_bytes > state_->options.max_partial_request_bytes && now > 0) {
+  if (state_->has_too_many_partial_bytes() && now > 0) {
     state_->options.hits->Note(Limit::kUnfinishedBytes);
     exchange_->Abort(absl::ResourceExhaustedError("too many bytes of incomplete requests"));
   }
@@ -270,7 +270,7 @@ void Http1Session::CountPartial() {
 void Http1Session::CountUnread() {
   const std::size_t now = output_.size();
   unread_.Resize(counted_unread_, now, state_->loop.now_ns());
-  state_->unread_bytes += now - counted_unread_;  // modulo 2^64, so it may fall
+  state_->client_bytes.Add(now - counted_unread_);
   counted_unread_ = now;
   state_->CheckMemory();
 }

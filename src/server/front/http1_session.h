@@ -81,7 +81,7 @@ class Http1Session final : public ConnectionProtocol, public HttpResponder {
   const WebSocketExchange* websocket_ = nullptr;  // exchange_, after an upgrade
   std::size_t output_before_ = 0;                 // of output_, what is not the exchange's
   std::size_t counted_partial_ = 0;               // our share of state_->partial_request_bytes
-  std::size_t counted_unread_ = 0;                // our share of state_->unread_bytes
+  std::size_t counted_unread_ = 0;                // our share of state_->client_bytes
   Backlog unread_;                                // answers that the client has not taken
   Backlog unfinished_;                            // of the request
   std::int64_t request_since_ns_;  // when the current head began or an answer last moved

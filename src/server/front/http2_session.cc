@@ -142,7 +142,7 @@ void Http2Session::CountWaitingFrames(std::size_t frames) {
   const std::size_t bytes = frames * kUnreadStreamBytes;
   if (bytes == counted_frames_) return;
   unread_.Resize(counted_frames_, bytes, state_->loop.now_ns());
-  state_->unread_bytes += bytes - counted_frames_;  // modulo 2^64, so it may fall
+  state_->client_bytes.Add(bytes - counted_frames_);
   if (std::exchange(counted_frames_, bytes) < bytes) state_->CheckMemory();
 }
 

@@ -99,7 +99,7 @@ class Http2Session final : public ConnectionProtocol {
   std::size_t running_calls_ = 0;              // our share of state_->running_calls
   OpenCalls::Share open_calls_;
   Backlog unread_;
-  std::size_t counted_frames_ = 0;  // bytes, in unread_ and state_->unread_bytes
+  std::size_t counted_frames_ = 0;  // bytes, in unread_ and state_->client_bytes
   FloodGuard flood_guard_;
   TokenBucket stream_resets_;
   bool settings_received_ = false;

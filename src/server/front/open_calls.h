@@ -13,6 +13,8 @@
 #include <list>
 #include <optional>
 
+#include "src/server/front/loop_count.h"
+
 namespace stele::server {
 
 class OpenCalls {
@@ -45,12 +47,14 @@ class OpenCalls {
 
   // Requests are spared apart from streams, so that watches never keep a connection from writing.
   bool HasRoom(const Share& share, bool is_request = false) const {
-    return open_ < most_ || (is_request ? share.requests : share.open) < kSparedCalls;
+    return !open_.Reaches(most_) || (is_request ? share.requests : share.open) < kSparedCalls;
   }
   // `call` begins, silent. May crowd out another one, of any connection.
   void Open(Call* call, Share* share, bool is_request = false);
   // How many ever were.
   std::size_t crowded_out() const { return crowded_out_; }
+  LoopCount* open_count() { return &open_; }
+  LoopCount* silent_count() { return &silent_count_; }
 
   // These do nothing for a call that is not open.
   void OnPartOfRequest(Call* call);
@@ -60,7 +64,8 @@ class OpenCalls {
  private:
   const std::size_t most_;
   const std::size_t most_silent_;
-  std::size_t open_ = 0;
+  LoopCount open_;
+  LoopCount silent_count_;  // the size of `silent_`
   std::size_t crowded_out_ = 0;
   std::list<Call*> silent_;  // but the spared ones; the longest silence first
 };

@@ -37,26 +37,27 @@ struct FrontOptions {
   // Requests with bodies that are no gRPC calls; null: there are none.
   std::shared_ptr<HttpService> service;
   HttpAccess access;
-  // Threads, each with its own share of the connections. Cut to the number of cores.
+  // Threads, each with its own share of the connections. The limits below are for all of them
+  // together (loop_count.h).
   int loops = 1;
 
   // At this many open connections those that have been without a call the longest make room for new
   // ones; if there are none, accepting pauses and the kernel's backlog holds the rest.
   std::size_t max_connections = 20'000;
   std::uint32_t max_concurrent_streams = 1'000;  // per connection
-  // Over all connections of a loop, and those of them whose request has not come (OpenCalls).
+  // Over all connections, and those of them whose request has not come (OpenCalls).
   std::size_t max_open_calls = 250'000;
   std::size_t max_silent_calls = 10'000;
-  // Unary calls that run at a time on a loop: beyond it, clients that have more to say wait for
+  // Unary calls that run at a time: beyond it, clients that have more to say wait for
   // their turn (RunningCalls). As many as keep a disk and both directions of a network busy.
   std::size_t max_running_calls = 250;
   std::size_t max_header_list_bytes = 32 * 1024;
   // etcd's --max-request-bytes (1.5 MiB) and the 512 KiB it allows on top.
   std::size_t max_receive_message_bytes = 1'572'864 + 512 * 1024;
-  // Request messages that arrived in part, over all connections of a loop.
+  // Request messages that arrived in part, over all connections.
   std::size_t max_partial_request_bytes = 256 * 1024 * 1024;
   std::size_t max_http_body_bytes = 64 * 1024;
-  // What the clients of a loop may make us keep, in unfinished requests and answers that they have
+  // What the clients may make us keep, in unfinished requests and answers that they have
   // not taken. Beyond it, those that keep most and do not move are disconnected.
   std::size_t client_memory_bytes = 32 * 1024 * 1024;
   absl::Duration client_memory_patience = absl::Seconds(1);

@@ -13,6 +13,8 @@
 #include <cstdint>
 #include <list>
 
+#include "src/server/front/loop_count.h"
+
 namespace stele::server {
 
 class RunningCalls {
@@ -34,20 +36,25 @@ class RunningCalls {
   Period Begin(std::size_t* own) {
     if ((*own)++ == 0) ++callers_;
     ++begun_[period_ % 2];
+    count_.Add(1);
     return period_;
   }
   void End(std::size_t* own, Period begun) {
     if (--*own == 0) --callers_;
     if (period_ - begun <= 1) --begun_[begun % 2];
+    count_.Set(begun_[0] + begun_[1]);
     AdmitNext();
   }
   // To be called once a second or so. Calls count for the period they begin in and the next.
   void BeginPeriod() {
     begun_[++period_ % 2] = 0;
+    count_.Set(begun_[0] + begun_[1]);
     AdmitNext();
   }
 
-  bool full() const { return begun_[0] + begun_[1] >= most_; }
+  // Other loops alone never fill this one, so the end of an own call always admits the next client.
+  bool full() const { return count_.Reaches(most_); }
+  LoopCount* count() { return &count_; }
   // Whether a client must queue for more calls, unless it is its turn or it has its share left.
   bool is_contended() const { return full() || !waiting_.empty() || admitted_ != nullptr; }
   // Whether a client that was read to the end before need not wait. `own` is how many calls it has
@@ -78,6 +85,7 @@ class RunningCalls {
   const std::size_t most_;
   Period period_ = 1;
   std::array<std::size_t, 2> begun_{};  // and not ended, in this period and the one before
+  LoopCount count_;                     // their sum
   std::size_t callers_ = 0;             // that have any
   std::list<Client*> waiting_;
   Client* admitted_ = nullptr;

@@ -38,7 +38,7 @@ ServerConnection::ServerConnection(Owner* owner, FrontLoopState* state,
 ServerConnection::~ServerConnection() {
   if (awaits_room_) state_->running_calls.StopWaiting(*awaits_room_);
   if (protocol_ != nullptr) protocol_->Abandon();
-  state_->output_bytes -= counted_output_;
+  state_->client_bytes.Add(-counted_output_);
   state_->loop.CancelTimer(&rest_timer_);
   if (stream_ != nullptr) state_->loop.Unwatch(stream_->fd(), this);
   if (pass_end_asked_) state_->loop.ForgetPassEnd(this);
@@ -339,7 +339,7 @@ void ServerConnection::OnInputEnd() {
 }
 
 void ServerConnection::CountOutput() {
-  state_->output_bytes += output_.size() - counted_output_;  // modulo 2^64, so it may fall
+  state_->client_bytes.Add(output_.size() - counted_output_);
   counted_output_ = output_.size();
 }
 

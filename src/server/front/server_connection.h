@@ -95,7 +95,7 @@ class ServerConnection final : public EventLoop::FdEvents,
   std::shared_ptr<const PeerFacts> peer_;
   std::unique_ptr<ConnectionProtocol> protocol_;
   OutputBuffer output_;
-  std::size_t counted_output_ = 0;  // our share of state_->output_bytes
+  std::size_t counted_output_ = 0;  // our share of state_->client_bytes
   std::string first_bytes_;         // while sniffing
 
   Phase phase_ = Phase::kSniffing;

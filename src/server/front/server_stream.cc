@@ -108,7 +108,7 @@ void ServerStream::OnBody(std::string_view bytes) {
     }
   }
   CountPartial();
-  if (state_->partial_request_bytes > state_->options.max_partial_request_bytes) {
+  if (state_->has_too_many_partial_bytes()) {
     state_->options.hits->Note(Limit::kUnfinishedBytes);
     AbortCall(absl::ResourceExhaustedError("too many bytes of incomplete requests"));
   }
@@ -120,7 +120,7 @@ void ServerStream::CountHeaders() {
   const std::size_t listed = head_.list_bytes;
   const std::size_t bytes = listed > kUsualHeaderBytes ? 2 * (listed - kUsualHeaderBytes) : 0;
   if (bytes == counted_headers_) return;
-  state_->header_bytes += bytes - counted_headers_;  // modulo 2^64, so it may fall
+  state_->client_bytes.Add(bytes - counted_headers_);
   counted_headers_ = bytes;
   state_->CheckMemory();
 }
@@ -131,7 +131,7 @@ void ServerStream::CountPartial() {
                                                : exchange_->buffered_bytes();
   if (now == counted_partial_) return;
   unfinished_.Resize(counted_partial_, now, state_->loop.now_ns());
-  state_->partial_request_bytes += now - counted_partial_;  // modulo 2^64, so it may fall
+  state_->AddPartialBytes(now - counted_partial_);
   counted_partial_ = now;
   state_->CheckMemory();
 }
@@ -143,7 +143,7 @@ void ServerStream::CountUnread() {
   session_->unread().Resize(counted_unread_, now, state_->loop.now_ns());
   const bool shares = method_ != nullptr && method_->kind == MethodKind::kBidiStream;
   const std::size_t taken = shares && now != 0 ? output_.own_bytes() : now;
-  state_->unread_bytes += taken - counted_taken_;  // modulo 2^64, so it may fall
+  state_->client_bytes.Add(taken - counted_taken_);
   counted_taken_ = taken;
   counted_unread_ = now;
   state_->CheckMemory();

@@ -135,7 +135,7 @@ class ServerStream final : public HttpResponder, public CallOutput, public OpenC
   std::int64_t started_ns_ = 0;
 
   GrpcMessageReader reader_;
-  std::size_t counted_headers_ = 0;  // our share of state_->header_bytes
+  std::size_t counted_headers_ = 0;  // our share of state_->client_bytes
   std::size_t counted_partial_ = 0;  // our share of state_->partial_request_bytes
   Backlog unfinished_;
   std::string request_;  // of a unary call, once has_request_
@@ -146,7 +146,7 @@ class ServerStream final : public HttpResponder, public CallOutput, public OpenC
   StreamOutput output_;
   std::size_t reserved_ = 0;        // <= output_.size()
   std::size_t counted_unread_ = 0;  // our share of the session's unread bytes
-  std::size_t counted_taken_ = 0;   // our share of state_->unread_bytes
+  std::size_t counted_taken_ = 0;   // our share of state_->client_bytes
   bool headers_sent_ = false;
   bool body_deferred_ = false;
   bool response_ended_ = false;  // no more output will be added

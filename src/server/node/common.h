@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "src/server/flags/cgroup.h"
 #include "src/server/flags/memory_budget.h"
 #include "src/server/flags/options.h"
 #include "src/server/metrics/limit_hits.h"

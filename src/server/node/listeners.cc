@@ -12,7 +12,9 @@
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/raft/check.h"
+#include "src/server/flags/cgroup.h"
 #include "src/server/front/listener.h"
+#include "src/server/front/loop_choice.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/runtime/open_files.h"
 #include "src/server/runtime/slow_requests.h"
@@ -143,6 +145,7 @@ absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   FrontOptions client =
       ClientFrontOptions(options_, options_.listen_client_urls, security_.client_tls());
   if (options_.listen_client_http_urls.empty()) ServeHttp(&client);
+  client.loops = LoopsForCores(UsableCores());
   client.max_connections = shares.clients;
   client.answers = common_.answer_memory;
   client.hits = common_.limit_hits;

@@ -7,6 +7,8 @@
 #include <fstream>
 #include <string>
 
+#include "src/server/flags/cgroup.h"
+
 namespace stele::server {
 namespace {
 
@@ -22,6 +24,7 @@ class CgroupTest : public ::testing::Test {
     std::ofstream(file) << text << '\n';
   }
   std::optional<std::uint64_t> Limit() const { return CgroupMemoryLimit(root_); }
+  std::optional<std::uint64_t> Cores() const { return CgroupCores(root_); }
 
  private:
   const std::string root_ = ::testing::TempDir() + "/stele-cgroup-" + std::to_string(getpid());
@@ -57,6 +60,28 @@ TEST_F(CgroupTest, Version1WithASubtreeMounted) {
   EXPECT_EQ(Limit(), 5000U);
   Write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "4000");
   EXPECT_EQ(Limit(), 4000U);
+}
+
+TEST_F(CgroupTest, TheCpuQuotaOfVersion2IsRoundedUp) {
+  Write("/proc/self/mountinfo", "30 23 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw");
+  Write("/proc/self/cgroup", "0::/pod/stele");
+  Write("/sys/fs/cgroup/pod/stele/cpu.max", "max 100000");
+  EXPECT_EQ(Cores(), std::nullopt);
+  Write("/sys/fs/cgroup/pod/cpu.max", "350000 100000");
+  EXPECT_EQ(Cores(), 4U);
+  Write("/sys/fs/cgroup/pod/stele/cpu.max", "10000 100000");
+  EXPECT_EQ(Cores(), 1U);
+}
+
+TEST_F(CgroupTest, TheCpuQuotaOfVersion1) {
+  Write("/proc/self/mountinfo",
+        "31 30 0:27 / /sys/fs/cgroup/cpu ro - cgroup cgroup rw,cpu,cpuacct");
+  Write("/proc/self/cgroup", "6:cpuset:/other\n5:cpu,cpuacct:/stele");
+  Write("/sys/fs/cgroup/cpu/stele/cpu.cfs_period_us", "50000");
+  Write("/sys/fs/cgroup/cpu/stele/cpu.cfs_quota_us", "-1");
+  EXPECT_EQ(Cores(), std::nullopt);
+  Write("/sys/fs/cgroup/cpu/stele/cpu.cfs_quota_us", "300000");
+  EXPECT_EQ(Cores(), 6U);
 }
 
 TEST(MemoryBudgetTest, WithoutALimitTheDefaultsApply) {

@@ -43,7 +43,7 @@ class FrontTest : public ::testing::TestWithParam<int> {
   std::unique_ptr<TestClient> client_;
 };
 
-INSTANTIATE_TEST_SUITE_P(Loops, FrontTest, ::testing::Values(1, 2));
+INSTANTIATE_TEST_SUITE_P(Loops, FrontTest, ::testing::Values(1, 4));
 
 TEST_P(FrontTest, UnaryCallsAnswerFromEitherThread) {
   EXPECT_EQ(*client().Unary("/test.Echo/Unary", "hello"), "hello");
