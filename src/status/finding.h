@@ -61,6 +61,7 @@ inline constexpr auto kKinds = std::to_array<KindRow>({
     {"slow-disk", KindRow::kNote, KindRow::kMember},
     {"slow-cpu", KindRow::kNote, KindRow::kMember},
     {"slow-network", KindRow::kNote, KindRow::kClient},
+    {"link-cut", KindRow::kNote, KindRow::kClient},
     {"slow-watchers", KindRow::kNote, KindRow::kMember},
     {"set-aside", KindRow::kNote, KindRow::kMember},
     {"task-failing", KindRow::kNote, KindRow::kMember},

@@ -27,6 +27,31 @@ bool Counts(const Survey& survey, const MemberState& member) {
          member.report->disk_level() == stelepb::ReportResponse::ENOUGH;
 }
 
+bool Reaches(const MemberState& member, const MemberState& other) {
+  const auto& peers = member.report->connected_peers();
+  return peers.empty() || std::ranges::count(peers, other.id) > 0;
+}
+
+// Of two members that reach others but not each other, only one counts.
+std::ptrdiff_t CountConnected(const Survey& survey, std::vector<Finding>* findings) {
+  std::vector<const MemberState*> counted;
+  for (const MemberState& member : survey.members) {
+    if (!Counts(survey, member)) continue;
+    const auto apart = std::ranges::find_if(counted, [&](const MemberState* other) {
+      return !Reaches(member, *other) && !Reaches(*other, member);
+    });
+    if (apart == counted.end()) {
+      counted.push_back(&member);
+      continue;
+    }
+    findings->push_back(
+        Found("link-cut", NameOf(member),
+              absl::StrCat(NameOf(**apart), " and ", NameOf(member), " do not reach each other"),
+              "check the network and the firewall between their peer URLs"));
+  }
+  return std::ssize(counted);
+}
+
 const char* QuorumFix(const Survey& survey, std::ptrdiff_t missing_voters) {
   if (missing_voters <= 0) {
     return "check the network between the members; on their hosts: journalctl -u stele";
@@ -95,8 +120,7 @@ Verdict Judge(const Survey& survey, absl::Time now) {
                                   QuorumFix(survey, majority - voting)));
     return verdict;
   }
-  const auto counting = std::ranges::count_if(
-      survey.members, [&](const MemberState& member) { return Counts(survey, member); });
+  const std::ptrdiff_t counting = CountConnected(survey, &verdict.findings);
   verdict.can_lose = static_cast<int>(std::max<std::ptrdiff_t>(0, counting - majority));
   if (survey.lacks_source) {
     verdict.health = Health::kUnavailable;

@@ -54,6 +54,14 @@ TEST_F(VerdictTest, AMemberIsDownUnlessTheLeaderReachesIt) {
   Expect("degraded, cannot lose a member", "m2 is connected to the cluster but does not answer");
 }
 
+TEST_F(VerdictTest, TwoMembersThatDoNotReachEachOtherCountAsOne) {
+  Second().add_connected_peers(1);
+  survey_.members[2].report->add_connected_peers(1);
+  Expect("healthy, cannot lose a member", "m2 and m3 do not reach each other");
+  Second().add_connected_peers(3);
+  EXPECT_EQ(Judge(survey_, now_).can_lose, 1);
+}
+
 TEST_F(VerdictTest, AMemberThatCannotVoteDoesNotCount) {
   Second().set_leader(0);
   Expect("degraded, cannot lose a member", "cut off");
