@@ -63,23 +63,26 @@ class Login : public std::enable_shared_from_this<Login> {
     const authpb::User* user = view->auth().FindUser(user_);
     const bool has_password = user != nullptr && !user->options().no_password();
     const std::string hash = has_password ? user->password() : std::string();
-    if (!limits_.passwords->Matches(password_, hash, limits_.bcrypt_cost, ports_.now())) {
-      return Fail(storage::AuthFailedError());
-    }
+    const bool matches =
+        limits_.passwords->Matches(password_, hash, limits_.bcrypt_cost, ports_.now());
+    const bool may_be_new = has_password && view->follow().plan().awaits_users();
+    if (!matches && !may_be_new) return Fail(storage::AuthFailedError());
     // Signed here, because the confirmation may come on a thread that must not compute.
     absl::StatusOr<std::string> token = std::string();
     if (limits_.signer != nullptr) token = limits_.signer->Sign({user_, view->auth().revision()});
     if (!token.ok()) return call_->Finish(token.status());
-    ports_.confirm_login(user_, password_,
-                         [self = shared_from_this(), view, token](const absl::Status& status) {
-                           if (!status.ok()) return self->Fail(status);
-                           token->empty() ? self->Grant(view->auth().revision())
-                                          : self->Answer(*token, view->current_revision());
-                         });
+    const auto conclude = [self = shared_from_this(), view, token](const absl::Status& status) {
+      if (!status.ok()) return self->Fail(status);
+      token->empty() ? self->Grant(view->auth().revision())
+                     : self->Answer(*token, view->current_revision());
+    };
+    if (ports_.confirm_login) return ports_.confirm_login(user_, password_, matches, conclude);
+    conclude(matches ? absl::OkStatus() : storage::AuthFailedError());
   }
 
   void Fail(const absl::Status& status) {
-    limits_.failures->OnFailure(user_, call_->peer(), ports_.now());
+    if (!absl::IsUnavailable(status))
+      limits_.failures->OnFailure(user_, call_->peer(), ports_.now());
     call_->Finish(status);
   }
 

@@ -32,6 +32,8 @@ absl::StatusOr<Response> Parsed(const absl::StatusOr<std::string>& bytes) {
   return response;
 }
 
+class UsersCheck;
+
 // Everything outlives this object.
 struct FollowMember {
   BlockingReplica replica;
@@ -41,6 +43,7 @@ struct FollowMember {
   std::function<bool()> is_leader;
   std::function<std::uint64_t()> free_bytes;  // 0 if the disk is short
   const std::atomic<bool>* is_stopping;
+  UsersCheck* users;
 
   absl::Duration Now() const { return replica.host->Now(); }
   std::int64_t NowMs() const { return replica.host->UnixMilliseconds(); }

@@ -67,7 +67,8 @@ class FollowStatus {
   // Another member that has reached the source within that time, or 0.
   std::uint64_t ReachedWithin(absl::Duration time) const;
 
-  // Whether the last poll was refused. The users here may then be out of date.
+  // Whether the source has refused a poll, and accepted none since. The users here may then be out
+  // of date.
   void set_is_refused(bool is_refused) { is_refused_ = is_refused; }
   bool is_refused() const { return is_refused_; }
 

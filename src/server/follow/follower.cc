@@ -89,12 +89,12 @@ Follower::Follower(const Surroundings& around)
       waits_(around.replica.host, around.replica.reader),
       board_(around.replica.host, around.confirmed_ms),
       gate_(around.source, around.replica.reader, around.replica.host, around.is_read_only),
-      member_{around.replica,    &gate_,       &waits_, &board_, around.is_leader,
-              around.free_bytes, &is_stopping_},
+      member_{around.replica,    &gate_,        &waits_,      &board_, around.is_leader,
+              around.free_bytes, &is_stopping_, &users_check_},
       access_(&member_, around.is_open),
       forwarder_({around.replica.host, around.replica.proposer, around.replica.reader,
                   around.leases, &gate_, &waits_, around.after, around.request_timeout,
-                  around.replica.facts, &fallback_, &board_}),
+                  around.replica.facts, &fallback_, &board_, &users_check_}),
       switchover_(&member_, &clients_, around.quota_bytes) {
   OnPlanChanged();
 }
@@ -140,6 +140,7 @@ void Follower::Stop() {
   is_stopping_ = true;
   waits_.Stop();
   member_.source->Stop();
+  users_check_.Stop();
   std::unique_lock lock(mutex_);
   const auto tasks = std::exchange(tasks_, {});
   lock.unlock();
@@ -256,10 +257,6 @@ absl::Status Follower::MoveData() {
   if (!member_.Leads()) return absl::OkStatus();
   const stelepb::FollowState state = member_.View()->follow();
   if (ShipsToSource(state.plan())) return shipper_.Run();
-  // Users who were removed while the source was out of reach must not see what was written since.
-  if (storage::TakesCopies(state.plan()) && storage::HasReadableKeys(state)) {
-    if (absl::Status status = users_.WithdrawIfChanged(member_); !status.ok()) return status;
-  }
   const bool has_work = storage::TakesCopies(state.plan()) || state.copy().has_load();
   return has_work ? MirrorSource(member_, &behind_before_) : absl::OkStatus();
 }

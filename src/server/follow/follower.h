@@ -18,6 +18,7 @@
 #include "src/server/follow/source_poll.h"
 #include "src/server/follow/source_users.h"
 #include "src/server/follow/switchover.h"
+#include "src/server/follow/users_check.h"
 #include "src/server/runtime/repeating_task.h"
 
 namespace stele::server {
@@ -93,6 +94,7 @@ class Follower {
   FollowStatus board_;
   SourceGate gate_;
   const FollowMember member_;
+  UsersCheck users_check_{&member_};
   AccessGuard access_;
   Fallback fallback_{&member_};
   Forwarder forwarder_;

@@ -185,32 +185,33 @@ class Forwarder::Write final : public RoutedRequest {
 
   void RunAtSource(const View& view) override {
     if (is_at_source_) return CopyRest();
-    if (absl::Status refused = Check(view->auth(), *view); !refused.ok()) return Fail(refused);
-    // The source sees only this member's user, and may have ended the caller's permissions. It
-    // cannot take those of the user root.
-    const stelepb::Caller& caller = command_.caller();
-    if (!view->auth().enabled() || caller.server() || caller.user() == storage::kRootName ||
-        !MayForward(view->follow())) {
-      return Send(view);
-    }
-    forwarder_.permissions_.Ask(view->auth(), *view->auth().FindUser(caller.user()),
-                                [self = Shared(this), view](const auto& source) {
-                                  if (!source.ok())
-                                    return self->OnSourceError(source.status(),
-                                                               /*may_repeat=*/true);
-                                  const absl::Status refused = self->Check(**source, *view);
-                                  refused.ok() ? self->Send(view) : self->Fail(refused);
-                                });
-  }
-
-  absl::Status Check(const storage::AuthState& auth, const storage::ReadView& view) const {
-    if (conditions_.call != nullptr && conditions_.call->IsOver()) return CallOverError();
-    return storage::CheckCommand(auth, command_, [&](std::int64_t lease, std::string_view from) {
-      return view.LeaseKeyPage(lease, from);
+    const bool is_needed = around_.users->IsNeeded(*view) || command_.has_auth();
+    if (!is_needed || !MayForward(view->follow())) return Send(view);
+    // The source sees only this member's user, and may have ended the caller's access.
+    around_.users->Confirm([self = Shared(this)](const absl::Status& status) {
+      if (status == storage::FollowStateChangedError()) return self->Retry();
+      if (!status.ok()) return self->OnSourceError(status, /*may_repeat=*/true);
+      const View confirmed = self->around_.reader->Serializable();
+      if (!MayForward(confirmed->follow())) return self->Retry();
+      self->MayHaveLostToken(*confirmed) ? self->Fail(storage::AuthOldRevisionError())
+                                         : self->Send(confirmed);
     });
   }
 
+  // CheckCommand lets root pass with an old revision. After that error, the token is checked again.
+  bool MayHaveLostToken(const storage::ReadView& view) const {
+    const stelepb::Caller& caller = command_.caller();
+    const std::uint64_t revision = view.auth().revision();
+    return view.auth().enabled() && !caller.user().empty() && caller.auth_revision() < revision &&
+           (view.follow().plan().awaits_users() || revision != auth_revision_);
+  }
+
   void Send(const View& view) {
+    if (conditions_.call != nullptr && conditions_.call->IsOver()) return Fail(CallOverError());
+    const absl::Status refused = storage::CheckCommand(
+        view->auth(), command_,
+        [&](std::int64_t lease, std::string_view from) { return view->LeaseKeyPage(lease, from); });
+    if (!refused.ok()) return Fail(refused);
     std::optional<SourceCall> call = CallOfCommand(command_, TimeLeft());
     if (!call || TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());
     const bool is_promoted = storage::ServesAlone(view->follow().plan());
@@ -226,6 +227,7 @@ class Forwarder::Write final : public RoutedRequest {
     if (!result_.status.ok()) return Fail(result_.status);
     is_at_source_ = true;
     if (is_promoted) return ProposeHere();
+    if (command_.has_auth()) return CopyRest();  // later revisions wait for it
     if (HasWritten(result_)) {
       const std::lock_guard lock(forwarder_.mutex_);
       forwarder_.forwarded_.add_revisions(result_.revision);
@@ -250,6 +252,7 @@ class Forwarder::Write final : public RoutedRequest {
 
   const Conditions conditions_;
   const stelepb::Command command_;
+  const std::uint64_t auth_revision_ = around_.reader->Serializable()->auth().revision();
   Proposer::Done done_;
   bool is_at_source_ = false;  // it has been applied there
   storage::CommandResult result_;
@@ -317,8 +320,7 @@ class Forwarder::LeaseQuestion final : public RoutedRequest {
   LeaseClock::Done done_;
 };
 
-Forwarder::Forwarder(Surroundings around)
-    : around_(std::move(around)), permissions_(around_.source, kRepeatableTimeout) {}
+Forwarder::Forwarder(Surroundings around) : around_(std::move(around)) {}
 
 void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
   is_plain_ = storage::ServesAlone(plan) && !plan.keeps_source();
@@ -366,21 +368,25 @@ Reader::View Forwarder::LinearizableNow() {
 }
 
 void Forwarder::ConfirmLogin(const std::string& user, const std::string& password,
-                             const ClientPorts::LoginDone& done) {
+                             bool matches_copy, const ClientPorts::LoginDone& done) {
   const View view = Serializable();
-  if (!MayForward(view->follow()) || view->follow().plan().awaits_users() ||
-      around_.facts->service().outage == Outage::kNoSource) {
-    return done(absl::OkStatus());
-  }
+  const absl::Status wrong = storage::AuthFailedError();
+  const absl::Status by_copy = matches_copy ? absl::OkStatus() : wrong;
+  if (!MayForward(view->follow()) || view->follow().plan().is_source_silent()) return done(by_copy);
   etcdserverpb::AuthenticateRequest request;
   request.set_name(user);
   request.set_password(password);
   around_.source->Call({kLoginPath, request.SerializeAsString(), kRepeatableTimeout},
-                       [done](const absl::StatusOr<std::string>& response) {
-                         const absl::Status wrong = storage::AuthFailedError();
-                         const bool is_wrong = response.status().message() == wrong.message() &&
-                                               !IsRefusal(response.status());
-                         done(is_wrong ? wrong : absl::OkStatus());
+                       [done, wrong, by_copy](const absl::StatusOr<std::string>& response) {
+                         const absl::Status& status = response.status();
+                         if (status.ok()) return done(status);
+                         if (status.message() == storage::AuthNotEnabledError().message())
+                           return done(by_copy);
+                         // The token would also work at the members that reach the source.
+                         const bool is_answer =
+                             !IsUnreachable(status) && !absl::IsUnavailable(status) &&
+                             !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status);
+                         done(is_answer ? wrong : storage::NotServingError());
                        });
 }
 

@@ -15,7 +15,7 @@
 
 #include "src/server/follow/fallback.h"
 #include "src/server/follow/source.h"
-#include "src/server/follow/source_permissions.h"
+#include "src/server/follow/users_check.h"
 #include "src/server/follow/view_waits.h"
 #include "src/server/rpc/ports.h"
 
@@ -36,6 +36,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
     const NodeFacts* facts;
     const Fallback* fallback;
     const FollowStatus* board;
+    UsersCheck* users;
   };
 
   explicit Forwarder(Surroundings around);
@@ -61,9 +62,9 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   void Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) override;
   void List(ListDone done) override { around_.leases->List(std::move(done)); }
 
-  // See ClientPorts::confirm_login. The source's password hashes arrive only with its snapshots.
-  // If it does not answer, the login succeeds, because an operator must be able to promote.
-  void ConfirmLogin(const std::string& user, const std::string& password,
+  // See ClientPorts::confirm_login. If the whole cluster has lost the source, the copy decides,
+  // because an operator must be able to promote.
+  void ConfirmLogin(const std::string& user, const std::string& password, bool matches_copy,
                     const ClientPorts::LoginDone& done);
   // The source is running but refuses this member, which cannot tell who may still use the copy.
   bool IsLockedOut(const storage::ReadView& view) const;
@@ -78,7 +79,6 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   void NoteLease(std::int64_t lease_id);
 
   const Surroundings around_;
-  SourcePermissions permissions_;
   std::atomic<bool> is_plain_ = true;  // no request concerns another cluster
   std::mutex mutex_;
   stelepb::FollowCommand::Forwarded forwarded_;  // guarded by mutex_

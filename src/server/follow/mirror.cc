@@ -14,6 +14,7 @@
 #include "src/server/follow/source_leases.h"
 #include "src/server/follow/source_poll.h"
 #include "src/server/follow/source_watch.h"
+#include "src/server/follow/users_check.h"
 #include "src/storage/follow/follow_rules.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -86,10 +87,8 @@ class Mirror {
   bool GoesOn() const {
     const Reader::View view = member_.View();
     // An open watch outlives its permission, and would deliver keys that are protected by now.
-    // After a loss of contact, the users are compared before any more is copied.
-    const bool doubts_users = member_.board->is_refused() ||
-                              (view->auth().enabled() && view->follow().plan().is_source_silent());
-    return member_.Leads() && !doubts_users && storage::TakesCopies(view->follow().plan()) &&
+    return member_.Leads() && !member_.board->is_refused() &&
+           storage::TakesCopies(view->follow().plan()) &&
            view->follow().plan().promotions() == plan_.promotions();
   }
 
@@ -116,7 +115,11 @@ class Mirror {
           fmt::format("the source's watch went from revision {} to {}", next_ - 1, revision));
     }
     if (event->kv().lease() != 0) member_.board->DoubtTtl(event->kv().lease(), revision);
-    if (!stager_) stager_.emplace(&window_, member_.replica.host->RandomId());
+    if (!stager_) {
+      absl::Status confirmed = member_.users->AwaitConfirmedFor(revision);
+      if (!confirmed.ok()) return confirmed;
+      stager_.emplace(&window_, member_.replica.host->RandomId());
+    }
     return stager_->Add(event);
   }
 

@@ -28,7 +28,8 @@ struct SourceCall {
   std::string request;
   absl::Duration timeout = absl::Seconds(5);
   int endpoint = kAnyEndpoint;
-  bool is_for_client = false;  // a client of this cluster has asked for this change
+  bool is_for_client = false;    // a client of this cluster has asked for this change
+  bool is_known_to_all = false;  // every member of the source is known to have this method
 };
 
 // etcd counts calls by their header client-api-version. A follower puts these values there, so that

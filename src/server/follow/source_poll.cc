@@ -229,7 +229,8 @@ absl::Status PollSource(const FollowMember& member, const HandOver& hand_over) {
       member.Leads() ? PollAsLeader(member, plan, hand_over) : PollAsOther(member, plan);
   if (member.Leads()) status.Update(CloseSpanIfCurrent(member));
   if (LacksRootRole(status)) status = NeedsRootError();
-  member.board->set_is_refused(IsRefusal(status));
+  // A source that falls silent has not taken its refusal back.
+  if (status.ok() || IsRefusal(status)) member.board->set_is_refused(!status.ok());
   return status;
 }
 

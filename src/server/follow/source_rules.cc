@@ -40,6 +40,8 @@ constexpr auto kCallRules = std::to_array<CallRule>({
     {"ListSettings", kInEveryState},
     {"UserGet", kInEveryState},
     {"RoleGet", kInEveryState},
+    {"UserList", kInEveryState},
+    {"RoleList", kInEveryState},
     {"Put", 0, kWhileForwarding},
     {"DeleteRange", 0, kWhileForwarding},
     {"Txn", kWhileKeeping, kWhileForwarding},
@@ -66,7 +68,7 @@ std::string ActionOf(const SourceCall& call, bool is_source_stele) {
     return call.path.starts_with("/etcdserverpb.Auth/") ? "change users" : method;
   }
   if ((method == "Txn" && NatureOf(RequestIn<etcdserverpb::TxnRequest>(call)).read_only) ||
-      (method == "AuthStatus" && is_source_stele)) {
+      (method == "AuthStatus" && (is_source_stele || call.is_known_to_all))) {
     return "read";
   }
   if (method == "LeaseRevoke" &&

@@ -7,8 +7,9 @@
 
 #include "src/pki/setting_names.h"
 #include "src/server/follow/source_metrics.h"
-#include "src/server/follow/source_permissions.h"
+#include "src/server/follow/users_check.h"
 #include "src/storage/auth/auth_errors.h"
+#include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {
 namespace {
@@ -17,12 +18,12 @@ namespace {
 constexpr std::uint64_t kBlindBytesPerSecond = 200'000;
 constexpr absl::Duration kBlindPauseMin = absl::Seconds(10);
 
-stelepb::CopiedUsers AsCopied(const storage::AuthState& auth) {
-  stelepb::CopiedUsers copied;
-  copied.set_enabled(auth.enabled());
-  for (const auto& [name, role] : auth.roles()) *copied.add_roles() = *role;
-  for (const auto& [name, user] : auth.users()) *copied.add_users() = *user;
-  return copied;
+absl::Status ProposeUsers(const FollowMember& member, const storage::ReadView& before,
+                          const stelepb::CopiedUsers& users) {
+  stelepb::FollowCommand command;
+  *command.mutable_users() = users;
+  command.mutable_users()->set_if_revision(before.auth().revision());
+  return member.Propose(std::move(command));
 }
 
 }  // namespace
@@ -60,14 +61,23 @@ absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& befo
     absl::Status removed = member.replica.Remove(pki::kAuthInitializedSetting);
     if (!removed.ok()) return removed;
   }
-  stelepb::FollowCommand command;
-  *command.mutable_users() = users;
-  command.mutable_users()->set_if_revision(before.auth().revision());
-  if (absl::Status status = member.Propose(std::move(command)); !status.ok()) return status;
-  return member.Amend([](stelepb::FollowPlan* plan) {
+  if (absl::Status status = ProposeUsers(member, before, users); !status.ok()) return status;
+  return member.Amend([&](stelepb::FollowPlan* plan) {
     plan->clear_awaits_users();
-    return true;
+    return member.View()->auth().revision() == users.revision();
   });
+}
+
+// The mark is set before, for a leader that fails, and after, for a snapshot that came in between.
+absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::ReadView& before,
+                                    const stelepb::CopiedUsers& users) {
+  const auto await_hashes = [](stelepb::FollowPlan* plan) {
+    plan->set_awaits_users(true);
+    return storage::TakesCopies(*plan);
+  };
+  absl::Status status = member.Amend(await_hashes);
+  if (status.ok()) status = ProposeUsers(member, before, users);
+  return status.ok() ? member.Amend(await_hashes) : status;
 }
 
 absl::Status RefreshUsers(const FollowMember& member) {
@@ -75,7 +85,7 @@ absl::Status RefreshUsers(const FollowMember& member) {
   const auto version = ReadUsersVersion(member, kSourceTimeout);
   if (!version.ok()) return version.status();
   if (version->revision != 0 && version->Matches(*before) && before->auth().users().empty() &&
-      before->auth().roles().empty()) {
+      !before->follow().plan().awaits_users() && before->auth().roles().empty()) {
     return absl::OkStatus();
   }
   const auto copy = member.DownloadCopy("downloading a snapshot for its users");
@@ -85,45 +95,6 @@ absl::Status RefreshUsers(const FollowMember& member) {
     return absl::UnavailableError("the snapshot lacks the latest change of users");
   }
   return TakeUsers(member, *before, head->users);
-}
-
-// Removes the users, roles and permissions that the source has lost, and turns authentication on.
-absl::Status UsersUpkeep::Withdraw(const FollowMember& member) {
-  const Reader::View before = member.View();
-  const storage::AuthState& auth = before->auth();
-  const auto remaining =
-      RemainingPermissions(auth, member.CallAll(PermissionCalls(auth, kSourceTimeout)));
-  if (!remaining.ok()) return remaining.status();
-  stelepb::CopiedUsers users = AsCopied(**remaining);
-  users.set_enabled(true);
-  if (users.SerializeAsString() == AsCopied(auth).SerializeAsString()) return absl::OkStatus();
-  users.set_revision(auth.revision() + 1);  // so that open watches are checked again
-  is_copy_due_ = true;                      // that revision may be the source's by chance
-  return TakeUsers(member, *before, users);
-}
-
-absl::Status UsersUpkeep::WithdrawIfChanged(const FollowMember& member) {
-  // Without a login, the source refuses this member once it has authentication on.
-  if (member.source->Login().user.empty()) return absl::OkStatus();
-  const auto version = ReadUsersVersion(member, kSourceTimeout);
-  if (!version.ok()) return version.status();
-  const bool is_same = version->revision != 0 && version->Matches(*member.View());
-  return !version->is_enabled || is_same ? absl::OkStatus() : Withdraw(member);
-}
-
-// A snapshot of a large source may be minutes away. Asking for each user is quick, but etcd puts
-// those calls into its log, so it gets fewer than 20 a second on average.
-absl::Status UsersUpkeep::WithdrawIfLarge(const FollowMember& member) {
-  const Reader::View view = member.View();
-  if (member.Now() < rights_due_) return absl::OkStatus();
-  const auto source = member.SourceStatus();
-  if (!source.ok()) return source.status();
-  const std::uint64_t bytes =
-      std::max(static_cast<std::uint64_t>(source->dbsize()), member.replica.facts->store_bytes());
-  if (absl::Seconds(bytes / kBlindBytesPerSecond) <= kBlindPauseMin) return absl::OkStatus();
-  const std::size_t calls = view->auth().users().size() + view->auth().roles().size();
-  rights_due_ = member.Now() + absl::Seconds(5) + absl::Milliseconds(50 * calls);
-  return Withdraw(member);
 }
 
 absl::Status UsersUpkeep::Run(const FollowMember& member) {
@@ -139,13 +110,19 @@ absl::Status UsersUpkeep::Run(const FollowMember& member) {
   const bool has_changed =
       !member.AwaitView(matches, absl::Milliseconds(200)).ok() && copied_ != versions();
   const bool may_have_changed = version->is_enabled && version->revision == 0;
-  if (has_changed || (may_have_changed && began >= blind_copy_due_)) is_copy_due_ = true;
-  if (!is_copy_due_ && !may_have_changed) return absl::OkStatus();
-  absl::Status withdrawn = version->is_enabled ? WithdrawIfLarge(member) : absl::OkStatus();
-  if (!is_copy_due_) return withdrawn;
+  // A snapshot of a large source may be minutes away.
+  if ((has_changed && version->is_enabled) || (may_have_changed && began >= blind_check_due_)) {
+    const Reader::View view = member.View();
+    const storage::AuthState& auth = view->auth();
+    blind_check_due_ = began + absl::Seconds(5) +
+                       absl::Milliseconds(50 * (auth.users().size() + auth.roles().size()));
+    if (absl::Status status = member.users->AwaitConfirmed(); !status.ok()) return status;
+  }
+  const bool is_copy_due =
+      has_changed || member.Plan().awaits_users() || (may_have_changed && began >= blind_copy_due_);
+  if (!is_copy_due) return absl::OkStatus();
   if (absl::Status status = RefreshUsers(member); !status.ok()) return status;
   copied_ = versions();
-  is_copy_due_ = false;
   const absl::Duration pause =
       absl::Seconds(member.replica.facts->store_bytes() / kBlindBytesPerSecond);
   blind_copy_due_ = began + std::clamp(pause, kBlindPauseMin, absl::Minutes(10));

@@ -1,7 +1,6 @@
 // Keeps the users and roles equal to the source's. Only its snapshots have the password hashes.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <tuple>
 
@@ -31,24 +30,21 @@ absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member,
 absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& before,
                        const stelepb::CopiedUsers& users);
 
+// The same for users whose hashes may be old. The plan then awaits those of a snapshot.
+absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::ReadView& before,
+                                    const stelepb::CopiedUsers& users);
+
 // Takes them from a new snapshot, unless neither side has any.
 absl::Status RefreshUsers(const FollowMember& member);
 
-// Refreshes the users when they have changed at the source. For the leader.
+// Refreshes the users when they have changed at the source. For one thread of the leader.
 class UsersUpkeep {
  public:
-  // For one thread.
   absl::Status Run(const FollowMember& member);
-  // Ends the permissions that the source has ended, without a snapshot. Any thread.
-  absl::Status WithdrawIfChanged(const FollowMember& member);
 
  private:
-  absl::Status Withdraw(const FollowMember& member);
-  absl::Status WithdrawIfLarge(const FollowMember& member);
-
-  std::atomic<bool> is_copy_due_ = false;
   absl::Duration blind_copy_due_;
-  absl::Duration rights_due_;
+  absl::Duration blind_check_due_;
   // The source's version and the revision here after the last copy. etcd's members can disagree on
   // the revision, and that must not lead to one snapshot after another.
   std::tuple<bool, std::uint64_t, std::uint64_t> copied_;

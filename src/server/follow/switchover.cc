@@ -292,7 +292,9 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
   if (Planted(Mutation::kPromotesEarly)) revision = member_.View()->current_revision();
   const absl::StatusOr<Reader::View> view = member_.AwaitRevision(revision, TimeLeft());
   if (!view.ok()) return Obstacle("the source's last revisions did not arrive in time");
-  if (!users->Matches(**view)) return UsersChangedObstacle();
+  if (!users->Matches(**view) || (*view)->follow().plan().awaits_users()) {
+    return UsersChangedObstacle();
+  }
   LeaseTtls leases;
   for (const stelepb::CopiedLease& each : frozen->leases()) leases[each.id()] = each.ttl_seconds();
   absl::Status status = attempt_.is_source_stele

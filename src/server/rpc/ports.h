@@ -226,12 +226,11 @@ struct ClientPorts {
   // For Stele.Follow. The header has only the revision.
   std::function<void(const stelepb::FollowRequest&, FollowDone)> follow =
       [](const stelepb::FollowRequest&, FollowDone done) { done(stelepb::FollowResponse()); };
-  // Asked after a password has matched. Fails if the followed cluster no longer accepts it.
+  // Decides a login. The followed cluster may know better than the hash that is stored here.
   using LoginDone = std::function<void(const absl::Status&)>;
-  std::function<void(const std::string& user, const std::string& password, const LoginDone&)>
-      confirm_login = [](const std::string&, const std::string&, const LoginDone& done) {
-        done(absl::OkStatus());
-      };
+  std::function<void(const std::string& user, const std::string& password, bool matches_hash,
+                     const LoginDone&)>
+      confirm_login;  // none: the hash decides
   using WatchersListed = std::function<void(stelepb::WatchersResponse*)>;
   std::function<void(std::size_t limit, WatchersListed)> list_watchers;
 };

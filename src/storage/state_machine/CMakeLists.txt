@@ -2,6 +2,7 @@
 stele_library(stele_store
   SOURCES
     ../alarm/alarm_table.cc
+    ../auth/auth_changes.cc
     ../auth/auth_errors.cc
     ../auth/auth_state.cc
     ../auth/auth_table.cc

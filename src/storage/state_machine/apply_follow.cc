@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "src/base/quota_names.h"
+#include "src/storage/auth/auth_changes.h"
 #include "src/storage/follow/follow_rules.h"
 #include "src/storage/follow/piece_loader.h"
 #include "src/storage/mvcc/errors.h"
@@ -186,9 +187,11 @@ absl::Status CopyUsers(ApplyPass& pass, raft::Index index, const stelepb::Copied
   if (users.if_revision() != before->revision()) return FollowStateChangedError();
   pass.auth.Replace(users, &pass.batch);
   pass.output.auth_changed = true;
+  // Tokens are not in the store or the digest, so members of other releases may differ in this.
+  const bool keeps_tokens = users.enabled() && !HasUnseenChanges(*before, *pass.auth.state());
   for (const auto& [name, user] : before->users()) {
     const authpb::User* const now = pass.auth.state()->FindUser(name);
-    if (users.enabled() && now != nullptr && now->password() == user->password()) continue;
+    if (keeps_tokens && now != nullptr && now->password() == user->password()) continue;
     pass.output.token_changes.push_back({TokenChange::Kind::kUserChanged, name, "", index});
   }
   return absl::OkStatus();

@@ -18,7 +18,8 @@ from wire_client import WireClient, failure_of
 
 # The table of docs/internals/follow.md.
 READS = {"read", "Status", "MemberList", "HashKV", "LeaseLeases", "LeaseTimeToLive", "Watch",
-         "Snapshot", "Authenticate", "Follow", "ListSettings", "UserGet", "RoleGet"}
+         "Snapshot", "Authenticate", "Follow", "ListSettings", "UserGet", "RoleGet",
+         "UserList", "RoleList", "AuthStatus"}
 PROMOTING = READS | {"ACTIVATE", "DEACTIVATE", "LeaseGrant", "LeaseKeepAlive"}
 KEEPING = PROMOTING | {"Txn", "Compact", "LeaseRevoke"}
 
@@ -176,8 +177,45 @@ class UsersTest(HarmCase):
             puts = [client.start("KV", "Put", key=b"a/%d" % each) for each in range(50)]
             self.assertTrue(all(put.result() for put in puts))
             self.etcd.call("Auth", method, **fields)
-            self.assertIn("permission denied", str(failure_of(lambda: client.put(b"a/late"))))
+            self.assertRegex(str(failure_of(lambda: client.put(b"a/late"))),
+                             "is old|invalid auth token" if name == "bob" else "permission denied")
         self.assertNotIn(b"a/late", [each.key for each in self.etcd.keys()])
+
+    def test_nothing_that_is_written_after_a_revocation_can_be_read(self):
+        enable_auth(self.source)
+        endings = self.add_alices_peers()
+        (member,) = self.follow(self.source, flags=self.login())
+        for name, method, fields in endings:
+            client = self.client_of(member, name)
+            watch = client.watch_many([{"key": b"a/secret"}], timeout=120)
+            next(watch)
+            self.etcd.call("Auth", method, **fields)
+            self.etcd.put(b"a/secret")
+            self.assertTrue(failure_of(lambda: client.range(b"a/secret")))
+            self.assertTrue(next(watch).canceled)
+
+    def test_a_new_password_ends_the_tokens_of_the_old_one(self):
+        enable_auth(self.source)
+        self.etcd.call("Auth", "UserAdd", name="admin", password="admin's password", options={})
+        self.etcd.call("Auth", "UserGrantRole", user="admin", role="root")
+        (member,) = self.follow(self.source, flags=self.login())
+        admin = self.client_of(member, "admin")
+        self.etcd.call("Auth", "RoleAdd", name="unrelated")
+        admin.put(b"k")
+        self.etcd.call("Auth", "UserChangePassword", name="admin", password="new")
+        self.assertTrue(failure_of(
+            lambda: admin.call("Auth", "UserChangePassword", name="admin", password="stolen")))
+        admin.login("admin", "new")
+        admin.put(b"k")
+
+    def test_no_anonymous_write_is_forwarded_once_authentication_is_on(self):
+        (member,) = self.follow(self.source, flags=self.login())
+        anybody = WireClient(member.address)
+        self.addCleanup(anybody.close)
+        anybody.put(b"k")
+        enable_auth(self.source)
+        self.assertIn("user name is empty", str(failure_of(lambda: anybody.put(b"k"))))
+        self.client_of(member, "alice").put(b"a/1")
 
     def test_a_user_who_was_deleted_during_a_partition_sees_nothing_new(self):
         enable_auth(self.source)
@@ -207,7 +245,8 @@ class UsersTest(HarmCase):
             lambda: list(root.stream("Maintenance", "Snapshot")))[1])
         self.assertIn("the source refuses this member", self.at(members, "status", code=2))
         self.login("new")
-        member.wait_until("served again", lambda: not failure_of(lambda: alice.put(b"a/1")))
+        member.wait_until("served again", lambda: not failure_of(
+            lambda: self.client_of(member, "alice").put(b"a/1")))
 
     def test_an_old_password_ends_without_a_snapshot(self):
         enable_auth(self.source)

@@ -1,0 +1,232 @@
+#include "src/server/follow/users_check.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "src/server/follow/source_metrics.h"
+#include "src/server/rpc/errors.h"
+#include "src/server/runtime/awaited.h"
+#include "src/storage/follow/follow_rules.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kCheckTimeout = absl::Seconds(2);
+constexpr std::uint64_t kEntriesPerSecond = 200;
+constexpr std::uint64_t kEntriesPerMetricsPage = 10;  // which cost etcd about as much
+constexpr int kCheckAttemptsMax = 4;
+
+// The responses to UserGet or RoleGet, whose requests have the same form.
+template <class Response, class Names>
+absl::StatusOr<std::vector<Response>> GetEach(const FollowMember& member, const char* path,
+                                              const Names& names) {
+  std::vector<SourceCall> calls;
+  for (const std::string& name : names) {
+    etcdserverpb::AuthUserGetRequest request;
+    request.set_name(name);
+    calls.push_back({path, request.SerializeAsString(), kCheckTimeout});
+  }
+  std::vector<Response> responses;
+  for (const absl::StatusOr<std::string>& bytes : member.CallAll(std::move(calls))) {
+    absl::StatusOr<Response> response = Parsed<Response>(bytes);
+    const bool is_deleted = bytes.status().message() == storage::UserNotFoundError().message() ||
+                            bytes.status().message() == storage::RoleNotFoundError().message();
+    if (!response.ok()) return is_deleted ? storage::FollowStateChangedError() : response.status();
+    responses.push_back(*std::move(response));
+  }
+  return responses;
+}
+
+absl::Status ReadRoles(const FollowMember& member, const storage::AuthState& copy,
+                       stelepb::CopiedUsers* source) {
+  const auto list = member.Call<etcdserverpb::AuthRoleListResponse>(
+      {"/etcdserverpb.Auth/RoleList", "", kCheckTimeout});
+  if (!list.ok()) return list.status();
+  const auto roles = GetEach<etcdserverpb::AuthRoleGetResponse>(
+      member, "/etcdserverpb.Auth/RoleGet", list->roles());
+  if (!roles.ok()) return roles.status();
+  auto response = roles->begin();
+  for (const std::string& name : list->roles()) {
+    authpb::Role& role = *source->add_roles();
+    *role.mutable_keypermission() = (response++)->perm();
+    // RoleGet makes up the permissions of root.
+    const authpb::Role* const known = copy.FindRole(name);
+    if (name == storage::kRootName) role = known == nullptr ? authpb::Role() : *known;
+    role.set_name(name);
+  }
+  return absl::OkStatus();
+}
+
+// The users keep the hashes of `copy`.
+absl::Status ReadUsers(const FollowMember& member, const storage::AuthState& copy,
+                       stelepb::CopiedUsers* source) {
+  const auto list = member.Call<etcdserverpb::AuthUserListResponse>(
+      {"/etcdserverpb.Auth/UserList", "", kCheckTimeout});
+  if (!list.ok()) return list.status();
+  const auto users = GetEach<etcdserverpb::AuthUserGetResponse>(
+      member, "/etcdserverpb.Auth/UserGet", list->users());
+  if (!users.ok()) return users.status();
+  auto response = users->begin();
+  for (const std::string& name : list->users()) {
+    authpb::User& user = *source->add_users();
+    if (const authpb::User* const known = copy.FindUser(name)) user = *known;
+    user.set_name(name);
+    *user.mutable_roles() = (response++)->roles();
+  }
+  return absl::OkStatus();
+}
+
+bool HasSameUsers(const storage::AuthState& copy, const stelepb::CopiedUsers& source) {
+  const auto same = [](const auto& ours, const auto& theirs) {
+    return ours.second->SerializeAsString() == theirs.SerializeAsString();
+  };
+  return copy.enabled() && std::ranges::equal(copy.users(), source.users(), same) &&
+         std::ranges::equal(copy.roles(), source.roles(), same);
+}
+
+}  // namespace
+
+UsersCheck::UsersCheck(const FollowMember* member)
+    : member_(*member),
+      has_password_(member->source->Login().password.has_value()),
+      pace_(kEntriesPerSecond, member->Now()) {}
+
+void UsersCheck::Confirm(Done done) {
+  std::unique_lock lock(mutex_);
+  if (is_stopped_) {
+    lock.unlock();
+    return done(UnreachableError(std::string(StoppedError().message())));
+  }
+  waiting_.push_back(std::move(done));
+  if (task_ == nullptr) {
+    const auto run = [this] {
+      RunRound();
+      return absl::OkStatus();
+    };
+    task_ = std::make_unique<RepeatingTask>(member_.replica.host, "follow: confirm the users",
+                                            absl::Minutes(1), run, "follow-check");
+  }
+  task_->Wake();
+}
+
+absl::Status UsersCheck::AwaitConfirmed() {
+  const Awaited<absl::Status> outcome(member_.replica.host);
+  Confirm([outcome](const absl::Status& status) { outcome.Set(status); });
+  return outcome.WaitFor(absl::Minutes(1)).value_or(TimeoutError());
+}
+
+absl::Status UsersCheck::AwaitConfirmedFor(std::int64_t revision) {
+  const bool is_due = revision > confirmed_revision_ && IsNeeded(*member_.View());
+  return is_due ? AwaitConfirmed() : absl::OkStatus();
+}
+
+void UsersCheck::Stop() {
+  std::unique_lock lock(mutex_);
+  is_stopped_ = true;
+  std::unique_ptr<RepeatingTask> task = std::move(task_);
+  const std::vector<Done> waiting = std::exchange(waiting_, {});
+  lock.unlock();
+  task.reset();
+  for (const Done& done : waiting) Confirm(done);
+}
+
+void UsersCheck::RunRound() {
+  const absl::Duration pause = pace_.Wait(member_.Now());
+  if (pause > absl::ZeroDuration()) member_.replica.host->Sleep(pause);
+  std::unique_lock lock(mutex_);
+  const std::vector<Done> waiting = std::exchange(waiting_, {});
+  lock.unlock();
+  if (waiting.empty()) return;
+  absl::Status status = storage::FollowStateChangedError();
+  for (int i = 0; i < kCheckAttemptsMax && status == storage::FollowStateChangedError(); ++i) {
+    status = Compare();
+  }
+  for (const Done& done : waiting) done(status);
+}
+
+// Members of etcd 3.4 crash at an AuthStatus in their log. The version of the cluster is that of
+// its oldest member, which is at most one minor release behind the others.
+bool UsersCheck::KnowsAuthStatus() {
+  if (member_.Now() - release_read_at_ < absl::Seconds(10)) return knows_auth_status_;
+  const auto status = member_.SourceStatus(kCheckTimeout);
+  if (!status.ok()) return false;
+  release_read_at_ = member_.Now();
+  knows_auth_status_ = !status->version().starts_with("3.4.");
+  if (status->version().starts_with("3.5.")) {
+    const std::string page = member_.source->MetricsPage(kAnyEndpoint, kCheckTimeout).value_or("");
+    knows_auth_status_ = SumOfMetric(page, "etcd_cluster_version", "=\"3.5") > 0;
+  }
+  return knows_auth_status_;
+}
+
+// `revision` becomes that of the source's keys at a moment that is not later.
+absl::StatusOr<UsersVersion> UsersCheck::ReadVersion(std::int64_t* revision) {
+  const bool is_etcd = FollowsEtcd(member_.Plan());
+  // Without authentication, etcd is asked in a way that adds nothing to its log.
+  const bool is_on = member_.View()->auth().enabled();
+  if (!is_etcd || (is_on && KnowsAuthStatus())) {
+    pace_.OnTaken(is_etcd ? 1 : 0);
+    const auto status =
+        member_.Call<etcdserverpb::AuthStatusResponse>({.path = "/etcdserverpb.Auth/AuthStatus",
+                                                        .request = "",
+                                                        .timeout = kCheckTimeout,
+                                                        .is_known_to_all = true});
+    if (!status.ok()) return status.status();
+    *revision = status->header().revision();
+    return UsersVersion{status->enabled(), status->authrevision()};
+  }
+  pace_.OnTaken(1);
+  const auto barrier = member_.Barrier(kCheckTimeout);
+  if (!barrier.ok()) return barrier.status();
+  *revision = barrier->revision();
+  const absl::StatusOr<bool> is_on_now = is_on ? true : IsSourceAuthOn(member_, kCheckTimeout);
+  if (!is_on_now.ok()) return is_on_now.status();
+  if (!*is_on_now) return UsersVersion{};
+  pace_.OnTaken(kEntriesPerMetricsPage);
+  return ReadUsersVersion(member_, kCheckTimeout);
+}
+
+absl::Status UsersCheck::Compare() {
+  std::int64_t revision = 0;
+  const absl::StatusOr<UsersVersion> version = ReadVersion(&revision);
+  if (!version.ok()) return version.status();
+  const auto has_it = [wanted = *version](const storage::ReadView& view) {
+    return view.auth().enabled() && view.auth().revision() >= wanted.revision;
+  };
+  // A forwarded change reaches this cluster a moment after the source.
+  const bool is_current =
+      !version->is_enabled ||
+      (version->revision != 0 &&
+       (has_it(*member_.View()) || member_.AwaitView(has_it, absl::Milliseconds(300)).ok()));
+  if (!is_current) {
+    if (absl::Status status = TakeChanges(*member_.View(), *version); !status.ok()) return status;
+  }
+  confirmed_revision_ = revision;
+  return absl::OkStatus();
+}
+
+// Apply ends all tokens unless these changes explain the new revision.
+absl::Status UsersCheck::TakeChanges(const storage::ReadView& before, const UsersVersion& version) {
+  const storage::AuthState& copy = before.auth();
+  stelepb::CopiedUsers users;
+  absl::Status status = ReadRoles(member_, copy, &users);
+  if (status.ok()) status = ReadUsers(member_, copy, &users);
+  if (!status.ok()) return status;
+  if (version.revision == 0) {
+    pace_.OnTaken(static_cast<std::uint64_t>(users.users_size()) +
+                  static_cast<std::uint64_t>(users.roles_size()));
+    if (HasSameUsers(copy, users)) return absl::OkStatus();
+  } else {
+    std::int64_t revision = 0;
+    const absl::StatusOr<UsersVersion> after = ReadVersion(&revision);
+    if (!after.ok()) return after.status();
+    if (after->revision != version.revision) return storage::FollowStateChangedError();
+  }
+  users.set_enabled(true);
+  // Open watches are checked again when the revision changes.
+  users.set_revision(version.revision == 0 ? copy.revision() + 1 : version.revision);
+  return TakeUsersWithoutHashes(member_, before, users);
+}
+
+}  // namespace stele::server
