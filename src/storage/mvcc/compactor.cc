@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "src/raft/check.h"
 #include "src/storage/mutation.h"
@@ -36,12 +37,20 @@ void RetargetCompaction(std::int64_t old_target, CompactionCursor* cursor) {
   if (cursor->next.main == old_target) cursor->next.sub = 0;
 }
 
+// A memtable inserts a key several times faster next to the previous one. ReadStep has sorted the
+// removals for the history.
 void CompactionStep::AddTo(WriteBatch* batch) const {
-  std::string revision_key;
+  std::vector<Revision> versions;
+  versions.reserve(removals.size());
   for (const Removal& removal : removals) {
-    EncodeRevisionKey(removal.version, &revision_key);
-    batch->Delete(Family::kRev, revision_key);
     batch->Delete(Family::kHistory, removal.history_key);
+    versions.push_back(removal.version);
+  }
+  std::sort(versions.begin(), versions.end());
+  std::string revision_key;
+  for (const Revision version : versions) {
+    EncodeRevisionKey(version, &revision_key);
+    batch->Delete(Family::kRev, revision_key);
   }
 }
 
@@ -102,6 +111,7 @@ absl::Status CompactionWalk::ReadStep(Iterator* changes, CompactionStep* step) {
     sizes_.Clear();
     cursor_ = {Revision{std::max<std::int64_t>(target_, 0), 0}, target_};
   }
+  std::ranges::sort(step->removals, {}, &CompactionStep::Removal::history_key);
   step->cursor = cursor_;
   return absl::OkStatus();
 }
