@@ -77,6 +77,9 @@ void AuthGate::Check(const std::string& path, const std::shared_ptr<Call>& call,
 AuthGate::Verdict AuthGate::Judge(const MethodRow* row, Call& call,
                                   const google::protobuf::Message& request,
                                   const storage::ReadView& view) const {
+  if (row != nullptr && IsLockedOut()) {
+    if (absl::Status refused = RefusalInDoubt(*row); !refused.ok()) return {refused};
+  }
   const storage::AuthState& auth = view.auth();
   if (!auth.enabled()) return {absl::OkStatus()};
   if (row == nullptr) return {storage::PermissionDeniedError()};
@@ -84,9 +87,6 @@ AuthGate::Verdict AuthGate::Judge(const MethodRow* row, Call& call,
   if (Verdict unknown = Identify(call, view); !unknown.status.ok()) return unknown;
   stelepb::Caller caller = CallerOf(call);
   if (caller.user().empty()) return {storage::UserEmptyError(), true};
-  if (doubts_users_ && doubts_users_(view)) {
-    if (absl::Status refused = RefusalInDoubt(*row); !refused.ok()) return {refused};
-  }
   switch (row->access) {
     case MethodAccess::kUser:
       return {auth.CheckUser(caller), true};

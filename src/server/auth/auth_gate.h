@@ -8,11 +8,9 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "src/server/auth/method_access.h"
 #include "src/server/auth/token_signer.h"
@@ -38,13 +36,12 @@ class AuthGate final : public CallGuard {
   // rest.
   void OnAuthState(const storage::AuthState& auth) { open_ = !auth.enabled(); }
 
-  // While that holds, the users of the view may be out of date, and may only ask for the status.
-  // REQUIRES: before the first call.
-  void set_doubts_users(std::function<bool(const storage::ReadView&)> doubts_users) {
-    doubts_users_ = std::move(doubts_users);
-  }
+  // While the flag is set, the users here may be out of date, and callers get only the status.
+  // REQUIRES: before the first call; the flag outlives the calls.
+  void set_locked_out(const std::atomic<bool>* flag) { locked_out_ = flag; }
 
-  bool open() const override { return open_.load(std::memory_order_acquire); }
+  bool is_auth_off() const { return open_.load(std::memory_order_acquire); }
+  bool open() const override { return is_auth_off() && !IsLockedOut(); }
   void Check(const std::string& path, const std::shared_ptr<Call>& call,
              const google::protobuf::Message& request, Done done) override;
   absl::Status CheckRead(Call& call, const storage::ReadView& view,
@@ -58,6 +55,7 @@ class AuthGate final : public CallGuard {
     bool may_be_stale = false;  // a newer view could say something else
   };
 
+  bool IsLockedOut() const { return locked_out_ != nullptr && *locked_out_; }
   Verdict Judge(const MethodRow* row, Call& call, const google::protobuf::Message& request,
                 const storage::ReadView& view) const;
   // Notes the caller in the call; a call without a token is nobody's.
@@ -69,7 +67,7 @@ class AuthGate final : public CallGuard {
   Reader* const reader_;
   TokenTable* const tokens_;
   const TokenSigner* const signer_;
-  std::function<bool(const storage::ReadView&)> doubts_users_;
+  const std::atomic<bool>* locked_out_ = nullptr;
   std::atomic<bool> open_{true};
 };
 

@@ -130,7 +130,8 @@ absl::StatusOr<etcdserverpb::ResponseHeader> FollowMember::Barrier(absl::Duratio
 }
 
 absl::StatusOr<std::unique_ptr<SourceCopy>> FollowMember::DownloadCopy(
-    const std::string& activity) const {
+    const std::string& activity, std::optional<absl::Duration> limit) const {
+  const absl::Duration began = Now();
   // The member that answers then has all that was acknowledged, and is the one that is asked next.
   if (const auto barrier = Barrier(); !barrier.ok()) return barrier.status();
   const auto status = SourceStatus();
@@ -144,6 +145,7 @@ absl::StatusOr<std::unique_ptr<SourceCopy>> FollowMember::DownloadCopy(
   auto copy = source->Copy([&](std::uint64_t done, std::uint64_t total) {
     board->SetActivity(activity, done, total);
     if (free_bytes() == 0) return too_full;
+    if (limit) return Now() - began < *limit ? absl::OkStatus() : TimeoutError();
     return Leads() ? absl::OkStatus() : absl::CancelledError("this member is no longer the leader");
   });
   board->SetActivity("");

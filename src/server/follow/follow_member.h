@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -74,8 +75,9 @@ struct FollowMember {
       absl::Duration timeout = kSourceTimeout) const {
     return Call<etcdserverpb::StatusResponse>({"/etcdserverpb.Maintenance/Status", "", timeout});
   }
-  // A snapshot, with its progress on the board.
-  absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadCopy(const std::string& activity) const;
+  // A snapshot, with its progress on the board. Without a `limit` on its time, only for the leader.
+  absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadCopy(
+      const std::string& activity, std::optional<absl::Duration> limit = std::nullopt) const;
 };
 
 }  // namespace stele::server

@@ -71,6 +71,9 @@ class FollowStatus {
   // of date.
   void set_is_refused(bool is_refused) { is_refused_ = is_refused; }
   bool is_refused() const { return is_refused_; }
+  // Whether the member cannot tell who may use its copy (source_poll.h).
+  void set_locked_out(bool is_locked_out) { is_locked_out_ = is_locked_out; }
+  const std::atomic<bool>* locked_out() const { return &is_locked_out_; }
 
   // An empty text ends it.
   void SetActivity(std::string activity, std::uint64_t done = 0, std::uint64_t total = 0);
@@ -92,6 +95,7 @@ class FollowStatus {
   const Clock& clock_;
   std::atomic<std::int64_t>& confirmed_ms_;
   std::atomic<bool> is_refused_ = false;
+  std::atomic<bool> is_locked_out_ = false;
   mutable std::mutex mutex_;  // guards what follows
   std::int64_t written_ = 0;
   std::int64_t arrived_ = 0;

@@ -225,6 +225,7 @@ void Follower::ReportSourceLoss() {
   const std::lock_guard lock(mutex_);
   const Reader::View view = member_.View();
   const stelepb::FollowPlan& plan = view->follow().plan();
+  board_.set_locked_out(IsLockedOut(member_, *view));
   if (ShipsToSource(plan)) {
     return set_source_lost_(fallback_.IsInDoubt() && board_.IsFailing(kFallbackTask));
   }

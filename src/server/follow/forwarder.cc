@@ -372,7 +372,9 @@ void Forwarder::ConfirmLogin(const std::string& user, const std::string& passwor
   const View view = Serializable();
   const absl::Status wrong = storage::AuthFailedError();
   const absl::Status by_copy = matches_copy ? absl::OkStatus() : wrong;
-  if (!MayForward(view->follow()) || view->follow().plan().is_source_silent()) return done(by_copy);
+  if (!MayForward(view->follow()) || view->follow().plan().is_source_silent()) {
+    return done(by_copy);
+  }
   etcdserverpb::AuthenticateRequest request;
   request.set_name(user);
   request.set_password(password);
@@ -388,10 +390,6 @@ void Forwarder::ConfirmLogin(const std::string& user, const std::string& passwor
                              !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status);
                          done(is_answer ? wrong : storage::NotServingError());
                        });
-}
-
-bool Forwarder::IsLockedOut(const storage::ReadView& view) const {
-  return around_.board->is_refused() && storage::TakesCopies(view.follow().plan());
 }
 
 void Forwarder::Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) {

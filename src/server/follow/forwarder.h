@@ -66,8 +66,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   // because an operator must be able to promote.
   void ConfirmLogin(const std::string& user, const std::string& password, bool matches_copy,
                     const ClientPorts::LoginDone& done);
-  // The source is running but refuses this member, which cannot tell who may still use the copy.
-  bool IsLockedOut(const storage::ReadView& view) const;
+  const std::atomic<bool>* locked_out() const { return around_.board->locked_out(); }
 
  private:
   class RoutedRequest;

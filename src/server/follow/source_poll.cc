@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/archive/source_time.h"
@@ -19,6 +20,8 @@ using stelepb::FollowPlan;
 // Short, so that another member is asked soon.
 constexpr absl::Duration kPollTimeout = absl::Seconds(2);
 constexpr char kWritesTask[] = "writes fail";
+// Exists while the source refuses the leader, so that a restart does not forget it.
+constexpr char kLockedOutSetting[] = "follow/locked-out";
 
 absl::Status WatchFollowed(const FollowMember& member, const SourceState& source) {
   const bool is_kept = !source.is_stele && OtherKeeperOf(member) != 0;
@@ -156,7 +159,24 @@ absl::Status PollAsLeader(const FollowMember& member, const FollowPlan& plan,
   return status;
 }
 
+// Without users, a certificate that has expired says nothing about who may read the copy.
+absl::Status RecordLockOut(const FollowMember& member, const absl::Status& poll) {
+  const Reader::View view = member.View();
+  const bool is_recorded = FindSetting(*view, kLockedOutSetting).has_value();
+  if (poll.ok()) return is_recorded ? member.replica.Remove(kLockedOutSetting) : poll;
+  const bool locks_out =
+      IsRefusal(poll) && storage::TakesCopies(view->follow().plan()) &&
+      (view->auth().enabled() || !absl::StrContains(poll.message(), "certificate"));
+  return locks_out && !is_recorded ? member.replica.Put(kLockedOutSetting, "1") : absl::OkStatus();
+}
+
 }  // namespace
+
+bool IsLockedOut(const FollowMember& member, const storage::ReadView& view) {
+  return storage::TakesCopies(view.follow().plan()) && !member.source->endpoints().empty() &&
+         ((member.board->is_refused() && view.auth().enabled()) ||
+          FindSetting(view, kLockedOutSetting));
+}
 
 void SourcePosition::RecordIn(FollowPlan* plan) const {
   plan->set_source_index(std::max(plan->source_index(), index));
@@ -231,6 +251,7 @@ absl::Status PollSource(const FollowMember& member, const HandOver& hand_over) {
   if (LacksRootRole(status)) status = NeedsRootError();
   // A source that falls silent has not taken its refusal back.
   if (status.ok() || IsRefusal(status)) member.board->set_is_refused(!status.ok());
+  if (member.Leads()) status.Update(RecordLockOut(member, status));
   return status;
 }
 

@@ -27,4 +27,8 @@ struct SourcePosition {
 };
 absl::StatusOr<SourcePosition> ReadSourcePosition(const FollowMember& member);
 
+// Whether the source has refused this cluster, or this member, and has accepted it at no poll
+// since. The copy's users may then be out of date. A member without --follow is never locked out.
+bool IsLockedOut(const FollowMember& member, const storage::ReadView& view);
+
 }  // namespace stele::server

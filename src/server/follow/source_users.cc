@@ -80,7 +80,7 @@ absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::R
   return status.ok() ? member.Amend(await_hashes) : status;
 }
 
-absl::Status RefreshUsers(const FollowMember& member) {
+absl::Status RefreshUsers(const FollowMember& member, std::optional<absl::Duration> limit) {
   const Reader::View before = member.View();
   const auto version = ReadUsersVersion(member, kSourceTimeout);
   if (!version.ok()) return version.status();
@@ -88,7 +88,7 @@ absl::Status RefreshUsers(const FollowMember& member) {
       !before->follow().plan().awaits_users() && before->auth().roles().empty()) {
     return absl::OkStatus();
   }
-  const auto copy = member.DownloadCopy("downloading a snapshot for its users");
+  const auto copy = member.DownloadCopy("downloading a snapshot for its users", limit);
   const absl::StatusOr<CopyHead> head = copy.ok() ? (*copy)->Head() : copy.status();
   if (!head.ok()) return head.status();
   if (head->users.revision() < version->revision) {
@@ -118,8 +118,9 @@ absl::Status UsersUpkeep::Run(const FollowMember& member) {
                        absl::Milliseconds(50 * (auth.users().size() + auth.roles().size()));
     if (absl::Status status = member.users->AwaitConfirmed(); !status.ok()) return status;
   }
-  const bool is_copy_due =
-      has_changed || member.Plan().awaits_users() || (may_have_changed && began >= blind_copy_due_);
+  const bool is_copy_due = (has_changed && !version->Matches(*member.View())) ||
+                           member.Plan().awaits_users() ||
+                           (may_have_changed && began >= blind_copy_due_);
   if (!is_copy_due) return absl::OkStatus();
   if (absl::Status status = RefreshUsers(member); !status.ok()) return status;
   copied_ = versions();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <tuple>
 
 #include "src/server/follow/follow_member.h"
@@ -34,8 +35,9 @@ absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& befo
 absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::ReadView& before,
                                     const stelepb::CopiedUsers& users);
 
-// Takes them from a new snapshot, unless neither side has any.
-absl::Status RefreshUsers(const FollowMember& member);
+// Takes them from a new snapshot, unless neither side has any. See DownloadCopy for `limit`.
+absl::Status RefreshUsers(const FollowMember& member,
+                          std::optional<absl::Duration> limit = std::nullopt);
 
 // Refreshes the users when they have changed at the source. For one thread of the leader.
 class UsersUpkeep {

@@ -15,6 +15,7 @@ namespace {
 constexpr absl::Duration kCheckTimeout = absl::Seconds(2);
 constexpr std::uint64_t kEntriesPerSecond = 200;
 constexpr std::uint64_t kEntriesPerMetricsPage = 10;  // which cost etcd about as much
+constexpr std::int64_t kQuickSnapshotBytes = 100'000'000;
 constexpr int kCheckAttemptsMax = 4;
 
 // The responses to UserGet or RoleGet, whose requests have the same form.
@@ -75,6 +76,11 @@ absl::Status ReadUsers(const FollowMember& member, const storage::AuthState& cop
     *user.mutable_roles() = (response++)->roles();
   }
   return absl::OkStatus();
+}
+
+bool IsSmall(const FollowMember& member) {
+  const auto status = member.SourceStatus(kCheckTimeout);
+  return status.ok() && status->dbsize() <= kQuickSnapshotBytes;
 }
 
 bool HasSameUsers(const storage::AuthState& copy, const stelepb::CopiedUsers& source) {
@@ -206,8 +212,13 @@ absl::Status UsersCheck::Compare() {
   return absl::OkStatus();
 }
 
-// Apply ends all tokens unless these changes explain the new revision.
+// A snapshot shows whose password has changed. Without one, apply ends all tokens unless the other
+// changes explain the new revision.
 absl::Status UsersCheck::TakeChanges(const storage::ReadView& before, const UsersVersion& version) {
+  if (version.revision != 0 && IsSmall(member_)) {
+    absl::Status copied = RefreshUsers(member_, kCheckTimeout);
+    if (copied.ok() || copied == storage::FollowStateChangedError()) return copied;
+  }
   const storage::AuthState& copy = before.auth();
   stelepb::CopiedUsers users;
   absl::Status status = ReadRoles(member_, copy, &users);

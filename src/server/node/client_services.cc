@@ -41,8 +41,7 @@ ClientServices::ClientServices(const Surroundings& around)
           },
           &around.replica->watch_hub().counters().write_delay_ms})) {
   quotas_->OnSettings(*around.replica->View());
-  around.security->gate_keeper()->set_doubts_users(
-      std::bind_front(&Forwarder::IsLockedOut, around.forwarder));
+  around.security->gate_keeper()->set_locked_out(around.forwarder->locked_out());
   MakeWatchService(around);
   http_ = std::make_unique<HttpEndpoints>(around.replica, around.forwarder, around.metrics);
   if (around.common->options.metrics_hide_names) {
@@ -159,7 +158,7 @@ void ClientServices::MakeGateway(const Surroundings& around) {
   JsonGateway::Options gateway;
   gateway.max_message_bytes = MaxReceiveMessageBytes(*options);
   gateway.refuses_certificate_names = [options, gate_keeper = around.security->gate_keeper()] {
-    return options->client_cert_auth && !gate_keeper->open();
+    return options->client_cert_auth && !gate_keeper->is_auth_off();
   };
   gateway.identifies_by_certificate = around.manages_certificates;
   gateway.in_background = [json = &around.threads->json()](auto task) {

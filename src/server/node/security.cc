@@ -201,9 +201,9 @@ void Security::OnAuthOutput(const storage::ApplyOutput& output) {
   if (output.settings_changed) LoadRevocations();
   if (!output.token_changes.empty()) tokens_->Apply(output.token_changes);
   if (!output.auth_changed) return;
-  const bool was_open = gate_keeper_->open();
+  const bool was_open = gate_keeper_->is_auth_off();
   gate_keeper_->OnAuthState(replica_->View()->auth());
-  if (gate_keeper_->open() != was_open) {
+  if (gate_keeper_->is_auth_off() != was_open) {
     spdlog::info("authentication is {}", was_open ? "on: requests need a user" : "off");
   }
   replica_->watch_hub().OnAuthChanged();

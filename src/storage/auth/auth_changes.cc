@@ -37,10 +37,12 @@ std::uint64_t ChangesOfUser(const authpb::User& before, const authpb::User& afte
 
 bool HasUnseenChanges(const AuthState& before, const AuthState& after) {
   std::uint64_t changes = 0;  // the fewest that lead from one to the other
-  for (const auto& [name, role] : before.roles())
-    changes += after.FindRole(name) == nullptr ? 1 : 0;
-  for (const auto& [name, user] : before.users())
-    changes += after.FindUser(name) == nullptr ? 1 : 0;
+  for (const auto& [name, role] : before.roles()) {
+    if (after.FindRole(name) == nullptr) ++changes;
+  }
+  for (const auto& [name, user] : before.users()) {
+    if (after.FindUser(name) == nullptr) ++changes;
+  }
   for (const auto& [name, role] : after.roles()) {
     const authpb::Role* const old = before.FindRole(name);
     changes += old == nullptr ? 1 + ChangesOfRole({}, *role) : ChangesOfRole(*old, *role);

@@ -199,7 +199,7 @@ class UsersTest(HarmCase):
         self.etcd.call("Auth", "UserAdd", name="admin", password="admin's password", options={})
         self.etcd.call("Auth", "UserGrantRole", user="admin", role="root")
         (member,) = self.follow(self.source, flags=self.login())
-        admin = self.client_of(member, "admin")
+        admin, alice = self.client_of(member, "admin"), self.client_of(member, "alice")
         self.etcd.call("Auth", "RoleAdd", name="unrelated")
         admin.put(b"k")
         self.etcd.call("Auth", "UserChangePassword", name="admin", password="new")
@@ -207,6 +207,20 @@ class UsersTest(HarmCase):
             lambda: admin.call("Auth", "UserChangePassword", name="admin", password="stolen")))
         admin.login("admin", "new")
         admin.put(b"k")
+        alice.put(b"a/1")
+
+    def test_a_new_password_at_a_large_source_does_not_wait_for_a_snapshot(self):
+        for number in range(101):
+            self.etcd.put(b"%d" % number, b"x" * 1_000_000)
+        enable_auth(self.source)
+        (member,) = self.follow(self.source, flags=self.login())
+        alice = self.client_of(member, "alice")
+        self.etcd.call("Auth", "RoleAdd", name="unrelated")
+        alice.put(b"a/1")
+        self.etcd.call("Auth", "UserChangePassword", name="alice", password="new")
+        self.assertTrue(failure_of(lambda: alice.put(b"a/1")))
+        alice.login("alice", "new")
+        alice.put(b"a/1")
 
     def test_no_anonymous_write_is_forwarded_once_authentication_is_on(self):
         (member,) = self.follow(self.source, flags=self.login())
@@ -245,8 +259,7 @@ class UsersTest(HarmCase):
             lambda: list(root.stream("Maintenance", "Snapshot")))[1])
         self.assertIn("the source refuses this member", self.at(members, "status", code=2))
         self.login("new")
-        member.wait_until("served again", lambda: not failure_of(
-            lambda: self.client_of(member, "alice").put(b"a/1")))
+        member.wait_until("served again", lambda: not failure_of(lambda: alice.put(b"a/1")))
 
     def test_an_old_password_ends_without_a_snapshot(self):
         enable_auth(self.source)

@@ -243,7 +243,13 @@ class SecurityTest(FollowTest):
         source[0].put(b"secret")
         self.assertIn("is running",
                       self.at([without_login], "follow", "promote", "--force", code=1))
-        self.assertFalse(without_login.client.range(b"secret", serializable=True).kvs)
+
+        def read():
+            return failure_of(lambda: without_login.client.range(b"k", serializable=True))
+        self.assertEqual(read(), REFUSED)
+        end_all([without_login, *source])
+        start_steled(without_login).connect()
+        self.assertEqual(read(), REFUSED)
 
     def test_an_open_source_does_not_cancel_the_root_password(self):
         password = self.root / "password"
