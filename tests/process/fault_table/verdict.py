@@ -9,6 +9,9 @@ TIMES = ("write_gap_s", "dead_lease_s", "return_s")  # None if it never happened
 MEASURES = (*REQUESTS, *VICTIMS, *TIMES)
 DECIDING_ROUNDS = 2  # of at most three
 LATE_EVENT_S = 10
+# The losses that Stele takes on purpose. The report shows them, and performance.md has the reasons.
+CHOSEN_LOSSES = {"pause:all": {"dead_lease_s"},
+                 "nearly-full-disk:all": {*REQUESTS, "write_gap_s"}}
 
 Figures = Mapping[str, float | None]
 Rounds = Sequence[tuple[Figures, Figures]]  # etcd's and Stele's
@@ -32,6 +35,10 @@ def _losses(rounds: Rounds, measure: str) -> int:
 
 def worse_measures(rounds: Rounds) -> list[str]:
     return [measure for measure in MEASURES if 2 * _losses(rounds, measure) > len(rounds)]
+
+
+def is_failed(cell: str, rounds: Rounds) -> bool:
+    return not set(worse_measures(rounds)) <= CHOSEN_LOSSES.get(cell, set())
 
 
 def is_decided(rounds: Rounds) -> bool:

@@ -2,7 +2,7 @@
 
 import unittest
 
-from verdict import MEASURES, is_decided, is_worse, late_watches, worse_measures
+from verdict import MEASURES, is_decided, is_failed, is_worse, late_watches, worse_measures
 
 CLEAN = dict.fromkeys(MEASURES, 0)
 TIE, LOSS = (CLEAN, CLEAN), (CLEAN, {**CLEAN, "demotions": 1})
@@ -30,6 +30,12 @@ class VerdictTest(unittest.TestCase):
 
     def test_a_gain_makes_up_for_no_loss(self):
         self.assertEqual(worse_measures([({**CLEAN, "go": 99}, LOSS[1])] * 2), ["demotions"])
+
+    def test_a_chosen_loss_excuses_only_its_figure_in_its_cell(self):
+        late = (CLEAN, {**CLEAN, "dead_lease_s": 17})
+        self.assertFalse(is_failed("pause:all", [late]))
+        self.assertTrue(is_failed("pause:leader", [late]))
+        self.assertTrue(is_failed("pause:all", [LOSS]))
 
     def test_a_loss_is_repeated_until_two_rounds_agree(self):
         for rounds in ([], [LOSS], [LOSS, TIE]):
