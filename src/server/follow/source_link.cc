@@ -136,7 +136,10 @@ void SourceLink::OnLoggedIn(const absl::Status& status) {
 void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Done done) {
   const auto finish = std::make_shared<Source::Done>(std::move(done));
   CallOnce(*call, [this, call, finish](absl::StatusOr<std::string> bytes) {
-    if (!IsRefusedToken(bytes.status()) || options_.user.empty()) {
+    // Without a token, the source takes the call for that of the certificate's user.
+    const bool needs_login =
+        token_.empty() ? LacksRootRole(bytes.status()) : IsRefusedToken(bytes.status());
+    if (!needs_login || options_.user.empty()) {
       return (*finish)(std::move(bytes));
     }
     LogIn([this, call, finish](const absl::Status& status) {

@@ -207,6 +207,9 @@ class UsersTest(HarmCase):
             lambda: admin.call("Auth", "UserChangePassword", name="admin", password="stolen")))
         admin.login("admin", "new")
         admin.put(b"k")
+        self.etcd.call("Auth", "UserDelete", name="admin")
+        self.etcd.call("Auth", "UserAdd", name="admin", password="again", options={})
+        self.etcd.call("Auth", "UserGrantRole", user="admin", role="root")
         alice.put(b"a/1")
 
     def test_a_new_password_at_a_large_source_does_not_wait_for_a_snapshot(self):

@@ -11,7 +11,8 @@ import urllib.request
 
 from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
-from moving_case import EVERYTHING, PATIENCE_S, Member, enable_auth, end_all, main, write_history
+from moving_case import (EVERYTHING, PATIENCE_S, Member, Programs, enable_auth, end_all, main,
+                         write_history)
 from secure_members import Repeater
 from tls_certificates import Authority
 from waiting import eventually
@@ -280,7 +281,8 @@ class SecurityTest(FollowTest):
         self.assertIn("Promoted at revision 2", said)
         self.assertIn("--auto-compaction-retention", said)
 
-    def test_the_user_of_its_certificate_cannot_be_deleted_through_it(self):
+    def follow_with_certificate(self, *flags):
+        """Returns the flags for an etcd that requires certificates, and its follower "standby"."""
         authority = Authority(self.root, "ca")
         pair = authority.issue("member", "standby")
         (etcd,) = self.prepare(1)
@@ -290,8 +292,31 @@ class SecurityTest(FollowTest):
                         f"--trusted-ca-file={authority.certificate}", "--client-cert-auth").ready()
         (member,) = self.prepare(1, [
             f"--follow={url}", f"--follow-cacert={authority.certificate}", "--follow-admit-anyone",
-            f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}"])
-        start_steled(member).call("Auth", "UserAdd", name="standby", password="unused", options={})
+            f"--follow-cert={pair.certificate}", f"--follow-key={pair.key}", *flags])
+        flags_for_etcd = [f"--endpoints={url}", f"--cacert={authority.certificate}",
+                          f"--cert={pair.certificate}", f"--key={pair.key}"]
+        return flags_for_etcd, start_steled(member)
+
+    def test_a_corrected_password_counts_beside_a_certificate_without_permissions(self):
+        password = self.root / "password"
+        password.write_text("root's password")
+        at_etcd, member = self.follow_with_certificate("--follow-user=root",
+                                                       f"--follow-password-file={password}")
+        enable_auth([member])
+        member.put(b"k")
+        subprocess.run([Programs.steled.parent / "stele", *at_etcd, "--user=root:root's password",
+                        "user", "passwd", "root", "--interactive=false"],
+                       input=b"new\n", check=True, capture_output=True, timeout=PATIENCE_S)
+        self.await_problem([member], "the source refuses this member")
+        password.write_text("new")
+        client = WireClient(member.address)
+        self.addCleanup(client.close)
+        member.wait_until("served again", lambda: not failure_of(
+            lambda: (client.login("root", "new"), client.put(b"k"))))
+
+    def test_the_user_of_its_certificate_cannot_be_deleted_through_it(self):
+        _, member = self.follow_with_certificate()
+        member.call("Auth", "UserAdd", name="standby", password="unused", options={})
         member.call("Auth", "UserGrantRole", user="standby", role="root")
         enable_auth([member])
         member.call("Auth", "UserChangePassword", name="standby", password="still unused")
