@@ -382,8 +382,9 @@ void Forwarder::ConfirmLogin(const std::string& user, const std::string& passwor
                        [done, wrong, by_copy](const absl::StatusOr<std::string>& response) {
                          const absl::Status& status = response.status();
                          if (status.ok()) return done(status);
-                         if (status.message() == storage::AuthNotEnabledError().message())
+                         if (status.message() == storage::AuthNotEnabledError().message()) {
                            return done(by_copy);
+                         }
                          // The token would also work at the members that reach the source.
                          const bool is_answer =
                              !IsUnreachable(status) && !absl::IsUnavailable(status) &&

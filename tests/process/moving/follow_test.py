@@ -307,7 +307,7 @@ class SecurityTest(FollowTest):
         subprocess.run([Programs.steled.parent / "stele", *at_etcd, "--user=root:root's password",
                         "user", "passwd", "root", "--interactive=false"],
                        input=b"new\n", check=True, capture_output=True, timeout=PATIENCE_S)
-        self.await_problem([member], "the source refuses this member")
+        member.wait_for_log("follow: cannot reach the source")
         password.write_text("new")
         client = WireClient(member.address)
         self.addCleanup(client.close)
