@@ -136,6 +136,13 @@ std::string WhyNobodyAnswers(const std::vector<MemberState>& asked) {
   return text;
 }
 
+// Whether all members that have answered name the same leader, and that is one of them.
+bool AgreeOnLeader(const std::vector<MemberState>& members, std::uint64_t leader) {
+  return std::ranges::all_of(members, [leader](const MemberState& member) {
+    return member.report ? member.report->leader() == leader : member.id != leader;
+  });
+}
+
 }  // namespace
 
 Surveyor::Surveyor(std::vector<std::string> endpoints, Connect connect, absl::Duration timeout,
@@ -171,6 +178,19 @@ std::vector<MemberState> Surveyor::AskAll(const std::vector<std::string>& endpoi
   }
   for (std::future<MemberState>& member : asking) members.push_back(member.get());
   return members;
+}
+
+void Surveyor::RenewReports(std::vector<MemberState>* members) {
+  std::vector<std::string> endpoints;
+  for (const MemberState& member : *members) {
+    if (member.report) endpoints.push_back(member.endpoint);
+  }
+  for (MemberState& newer : AskAll(endpoints)) {
+    const auto member = std::ranges::find(*members, newer.id, &MemberState::id);
+    if (newer.report && member != members->end() && member->report) {
+      member->report = std::move(newer.report);
+    }
+  }
 }
 
 std::vector<std::string> Surveyor::Duplicates(
@@ -246,6 +266,10 @@ Survey Surveyor::Run() {
   if (!survey.has_quorum && informed->report->leader() != 0 && informed->report->has_follow()) {
     survey.lacks_source = survey.has_quorum =
         CallerOf(*informed).client->MemberList(/*linearizable=*/true, options_).ok();
+  }
+  // The read may have waited for an election, which the reports precede.
+  if (survey.has_quorum && !AgreeOnLeader(survey.members, informed->report->leader())) {
+    RenewReports(&survey.members);
   }
   AddAdoption(CallerOf(*informed), &survey);
   AddAlarms(CallerOf(*informed), *informed, &survey);

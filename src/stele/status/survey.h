@@ -40,6 +40,8 @@ class Surveyor {
  private:
   // Asks all endpoints at once.
   std::vector<MemberState> AskAll(const std::vector<std::string>& endpoints);
+  // Asks again the members that have a report.
+  void RenewReports(std::vector<MemberState>* members);
 
   // Of the `asked`, those that have a listed member's ID, but list themselves at other client URLs.
   std::vector<std::string> Duplicates(const std::vector<MemberState>& asked,

@@ -1,6 +1,7 @@
 """stele status, top, watchers and locks. usage: --server STELED"""
 
 import json
+import signal
 import threading
 
 from command_case import CommandCase, main
@@ -39,6 +40,13 @@ class StatusTest(CommandCase):
 
         self.cluster[0].end()
         self.assertEqual(json.loads(self.stele("status", "-w", "json", code=2))["members"], [])
+
+    def test_an_election_during_the_survey_leaves_no_outdated_report(self):
+        leader = self.eventually(lambda: next(filter(lambda m: m.leads(), self.cluster), None))
+        other = next(member for member in self.cluster if member is not leader)
+        self.environment.update(STELE_ENDPOINTS=other.address, STELE_COMMAND_TIMEOUT="5s")
+        leader.process.send_signal(signal.SIGSTOP)
+        self.assertRegex(self.status(1), r"\nm\d +\S+ +leader ")
 
 
 class LoginTest(CommandCase):
