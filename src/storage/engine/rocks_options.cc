@@ -13,6 +13,7 @@
 #include "rocksdb/rate_limiter.h"
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
+#include "rocksdb/version.h"
 #include "src/raft/check.h"
 #include "src/storage/engine/compaction_pace.h"
 #include "src/storage/engine/memtable_order.h"
@@ -138,6 +139,10 @@ rocksdb::DBOptions MakeDbOptions(const RocksEngineOptions& options) {
   // A close keeps its promise of being no more than a crash; whoever wants more calls Flush.
   db.avoid_flush_during_shutdown = true;
   db.paranoid_checks = true;
+  // When a snapshot is released, RocksDB rewrites each new file that overlaps no older one, only to
+  // zero its sequence numbers. That is every file of changes. With levelled compaction in 7.8, this
+  // option only turns that off. Later versions give it more effects, and have the delay below.
+  db.allow_ingest_behind = ROCKSDB_MAJOR == 7 && ROCKSDB_MINOR == 8;
   db.file_checksum_gen_factory = std::make_shared<TableChecksumFactory>();
   db.max_background_jobs = std::max(2, options.background_threads_max);
   db.max_subcompactions = 1;
@@ -168,7 +173,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
   result.target_file_size_base = options.table_file_bytes;
   // A compaction holds its inputs and its outputs on the disk until it ends.
   result.max_compaction_bytes = 8 * options.table_file_bytes;
-  result.sst_partitioner_factory = TableCutter();
+  EnableTableCuts(/*after_tombstones=*/family == Family::kRev, &result);
   result.force_consistency_checks = true;
   result.level_compaction_dynamic_level_bytes = true;
   result.compression = options.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
@@ -195,6 +200,16 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
   // overlap only while old versions are being removed.
   if (family == Family::kHistory || family == Family::kRev) {
     result.level0_file_num_compaction_trigger = 8;
+  }
+  if (family == Family::kRev) {
+    // A flush with tombstones is merged with the whole first level before it is split. New files
+    // leave a small level at once, and are only moved for that.
+    result.max_bytes_for_level_base = options.table_file_bytes / 4;
+    // Tombstones are then cut into parts that leave out the files in which nothing is removed.
+    result.max_compaction_bytes = 2 * options.table_file_bytes;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
+    result.bottommost_file_compaction_delay = 30 * 24 * 3600;
+#endif
   }
   if (family == Family::kKey) {
     // Every put asks for the key's previous version, and often it is not in the place asked.

@@ -57,6 +57,27 @@ struct Piece {
   }
 };
 
+// Whether moving the file down would free nothing, as with the newest changes.
+bool HidesNothing(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
+                  const rocksdb::ColumnFamilyMetaData& family, const rocksdb::SstFileMetaData& file,
+                  int file_level) {
+  for (const rocksdb::LevelMetaData& level : family.levels) {
+    if (level.level <= file_level) continue;
+    for (const rocksdb::SstFileMetaData& lower : level.files) {
+      if (lower.smallestkey <= file.largestkey && lower.largestkey >= file.smallestkey)
+        return false;
+    }
+  }
+  const std::string end = file.largestkey + '\0';
+  const rocksdb::Range range(file.smallestkey, end);
+  rocksdb::TablePropertiesCollection tables;
+  return db->GetPropertiesOfTablesInRange(handle, &range, 1, &tables).ok() &&
+         std::ranges::any_of(tables, [&file](const auto& table) {
+           return TableName(table.first) == file.relative_filename &&
+                  table.second->num_deletions == 0;
+         });
+}
+
 // The highest files that hold something not newer than `newest`, or are among `last`, but not
 // those that are `stuck`, to go where the next ones are. `singly`: of level 0, only the oldest.
 Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
@@ -82,6 +103,7 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
       const bool is_wanted = level.level == last_level ? last.contains(file.relative_filename)
                                                        : file.smallest_seqno <= newest;
       if (!is_wanted || stuck.contains(file.relative_filename)) continue;
+      if (level.level > 0 && HidesNothing(db, handle, family, file, level.level)) continue;
       if (singly) piece.files.clear();  // the newest comes first
       piece.Add(file);
       if (level.level > 0) break;  // those of level 0 overlap each other

@@ -37,6 +37,14 @@ bool IsFull(const IOStatus& status) {
 // Whether what this thread writes may go on, given the bytes available; null: always.
 thread_local std::function<bool(std::uint64_t)> may_go_on;
 
+void YieldToRequests() {
+  // On Linux this is the calling thread's. A quarter of the weight of others: never starved.
+  constexpr int kNice = 6;
+  // Relative to the main thread, whose nice value is the operator's choice.
+  ::setpriority(PRIO_PROCESS, 0,
+                ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid())) + kNice);
+}
+
 class TableFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   TableFile(std::unique_ptr<rocksdb::FSWritableFile> file, const std::string& path)
@@ -139,11 +147,7 @@ void WriteAsCompaction(rocksdb::DB* db, std::function<std::uint64_t()> room_for_
   may_go_on = [db, room = std::move(room_for_others)](std::uint64_t available) {
     return available >= UnflushedBytes(db) + room();
   };
-  // On Linux this is the calling thread's. A quarter of the weight of others: never starved.
-  constexpr int kNice = 6;
-  // Relative to the main thread, whose nice value is the operator's choice.
-  ::setpriority(PRIO_PROCESS, 0,
-                ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid())) + kNice);
+  YieldToRequests();
 }
 
 void WriteAsFlush(rocksdb::DB* db, std::function<void()> lacks_room) {
@@ -152,6 +156,7 @@ void WriteAsFlush(rocksdb::DB* db, std::function<void()> lacks_room) {
     return true;
   };
   may_go_on(AvailableBytes(db->GetName()));  // small files are written without another look
+  YieldToRequests();
 }
 
 }  // namespace stele::storage

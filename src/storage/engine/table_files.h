@@ -33,7 +33,7 @@ std::uint64_t UnflushedBytes(rocksdb::DB* db);
 void WriteAsCompaction(rocksdb::DB* db, std::function<std::uint64_t()> room_for_others);
 
 // ... belongs to flushes, which tell when the end of the disk is near, and go on with what room is
-// made before `lacks_room` returns; it may be null.
+// made before `lacks_room` returns; it may be null. The thread gets the same weight.
 void WriteAsFlush(rocksdb::DB* db, std::function<void()> lacks_room);
 
 }  // namespace stele::storage

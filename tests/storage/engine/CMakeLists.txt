@@ -1,7 +1,8 @@
 stele_test(stele_compaction_limiter_test
   SOURCES compaction_limiter_test.cc compaction_pace_test.cc
   LIBS stele_engine_rocks)
-stele_test(stele_reclaim_test SOURCES reclaim_test.cc memtable_order_test.cc LIBS stele_engine_rocks)
+stele_test(stele_reclaim_test SOURCES reclaim_test.cc memtable_order_test.cc removal_cost_test.cc
+  LIBS stele_engine_rocks)
 stele_test(stele_flush_test SOURCES flush_test.cc LIBS stele_engine_rocks)
 stele_test(stele_large_table_test SOURCES large_table_test.cc LIBS stele_engine_rocks)
 stele_test(stele_table_checksum_test SOURCES table_checksum_test.cc LIBS stele_engine_rocks)
