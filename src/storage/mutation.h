@@ -19,6 +19,7 @@ enum class Mutation : std::uint8_t {
   kStaleExpiryCounts,      // a leader's opinion about time outlives its term
   kPreviousLeftOut,        // events read from history lack what was before
   kCompactedReadAnswered,  // reads below the compact revision are answered
+  kLiveVersionRemoved,  // compaction removes a key's first version although nothing supersedes it
 
   kRetentionForgetsChunks,  // an archive keeps only the chunks of its newest checkpoint
 };

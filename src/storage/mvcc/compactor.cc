@@ -16,19 +16,10 @@ namespace stele::storage {
 namespace {
 
 // These bound the time and the memory of one read.
-constexpr std::uint64_t kCompactReadBytesMax = std::uint64_t{16} << 20U;
+constexpr std::uint64_t kCompactReadBytesMax = std::uint64_t{4} << 20U;
 constexpr std::size_t kCompactStepsMax = 32;
-
-// 0 if an earlier compaction has removed the version.
-absl::StatusOr<std::uint64_t> TakeSize(const EngineSnapshot& snapshot, Revision version,
-                                       VersionSizes* sizes) {
-  if (const std::optional<std::uint64_t> known = sizes->Take(version)) return *known;
-  std::string key;
-  EncodeRevisionKey(version, &key);
-  const absl::StatusOr<std::optional<std::string>> record = snapshot.Get(Family::kRev, key);
-  if (!record.ok()) return record.status();
-  return record->has_value() ? key.size() + (*record)->size() : 0;
-}
+// Of all reads before their steps are written.
+constexpr std::size_t kWaitingStepsMax = 2048;
 
 }  // namespace
 
@@ -58,9 +49,11 @@ void CompactionWalk::PrepareRead(std::shared_ptr<const EngineSnapshot> snapshot,
                                  std::int64_t target, const CompactionCursor& cursor) {
   STELE_CHECK(changes_per_step_ > 0 && needs_read() && snapshot_ == nullptr);
   snapshot_ = std::move(snapshot);
+  bytes_read_ = 0;
+  if (!steps_.empty()) return;
   target_ = target;
   cursor_ = cursor;
-  bytes_read_ = 0;
+  waiting_bytes_ = 0;
 }
 
 void CompactionWalk::Read() {
@@ -69,12 +62,26 @@ void CompactionWalk::Read() {
   std::unique_ptr<Iterator> changes = snapshot_->NewScan(Family::kRev, engine_key);
   EncodeRevisionKey(cursor_.next, &engine_key);
   changes->Seek(engine_key);
-  while (status_.ok() && cursor_.finished < target_ && steps_.size() < kCompactStepsMax &&
+  const std::size_t steps_max = steps_.size() + kCompactStepsMax;
+  while (status_.ok() && cursor_.finished < target_ && steps_.size() < steps_max &&
          bytes_read_ < kCompactReadBytesMax) {
     status_ = ReadStep(changes.get(), &steps_.emplace_back());
   }
+  reads_on_ = cursor_.finished < target_ && steps_.size() < kWaitingStepsMax &&
+              waiting_bytes_ < memory_bytes_;
   changes.reset();
   snapshot_.reset();
+}
+
+absl::StatusOr<std::uint64_t> CompactionWalk::TakeSize(Revision version) {
+  if (const std::optional<std::uint64_t> known = sizes_.Take(version)) return *known;
+  std::string key;
+  EncodeRevisionKey(version, &key);
+  const absl::StatusOr<std::optional<std::string>> record = snapshot_->Get(Family::kRev, key);
+  if (!record.ok()) return record.status();
+  const std::uint64_t bytes = record->has_value() ? key.size() + (*record)->size() : 0;
+  bytes_read_ += bytes;
+  return bytes;
 }
 
 absl::Status CompactionWalk::ReadStep(Iterator* changes, CompactionStep* step) {
@@ -90,17 +97,19 @@ absl::Status CompactionWalk::ReadStep(Iterator* changes, CompactionStep* step) {
     const auto remove = [&](Revision version, std::uint64_t freed) {
       step->removals.push_back({version, freed, {}});
       EncodeHistoryKey(change.key, version, &step->removals.back().history_key);
+      waiting_bytes_ +=
+          sizeof(CompactionStep::Removal) + step->removals.back().history_key.capacity();
     };
     const std::uint64_t bytes = changes->key().size() + changes->value().size();
     if (!change.tombstone) sizes_.Note(revision, bytes);
     bytes_read_ += bytes;
     const bool is_before = revision.main < target_ || Planted(Mutation::kTombstoneCompacted);
     if (change.tombstone && is_before) remove(revision, bytes);
+    if (change.prev.IsNone() && Planted(Mutation::kLiveVersionRemoved)) remove(revision, bytes);
     // A version at the target is still an event that a watcher from there must see.
     if (!change.prev.IsNone() && change.prev.main < target_) {
-      const absl::StatusOr<std::uint64_t> freed = TakeSize(*snapshot_, change.prev, &sizes_);
+      const absl::StatusOr<std::uint64_t> freed = TakeSize(change.prev);
       if (!freed.ok()) return freed.status();
-      bytes_read_ += *freed;
       remove(change.prev, *freed);
     }
     cursor_.next = Revision{revision.main, revision.sub + 1};

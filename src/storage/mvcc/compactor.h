@@ -48,15 +48,16 @@ struct CompactionStep {
 };
 
 // Reads the next steps ahead, so that the thread that writes them need not read. Records up to a
-// compact revision change only by these steps, so entries may be applied in between.
+// compact revision change only by these steps, so entries may be applied in between. It reads
+// far ahead, so that the tombstones end up in few flushes, whose files must each be rewritten once.
 // One thread at a time.
 class CompactionWalk {
  public:
   CompactionWalk(std::size_t changes_per_step, std::size_t memory_bytes)
-      : changes_per_step_(changes_per_step), sizes_(memory_bytes) {}
+      : changes_per_step_(changes_per_step), memory_bytes_(memory_bytes), sizes_(memory_bytes) {}
 
-  bool needs_read() const { return status_.ok() && steps_.empty(); }
-  // REQUIRES: needs_read(); `snapshot` has all earlier steps; cursor.finished < target
+  bool needs_read() const { return status_.ok() && (steps_.empty() || reads_on_); }
+  // REQUIRES: needs_read(); `snapshot` has all steps that were taken; cursor.finished < target
   void PrepareRead(std::shared_ptr<const EngineSnapshot> snapshot, std::int64_t target,
                    const CompactionCursor& cursor);
   void Read();
@@ -64,14 +65,19 @@ class CompactionWalk {
   absl::StatusOr<CompactionStep> TakeStep(std::int64_t target);
 
  private:
+  // 0 if an earlier compaction has removed the version.
+  absl::StatusOr<std::uint64_t> TakeSize(Revision version);
   absl::Status ReadStep(Iterator* changes, CompactionStep* step);
 
   const std::size_t changes_per_step_;
+  const std::size_t memory_bytes_;  // for the sizes, and as much for the steps
   VersionSizes sizes_;
   std::shared_ptr<const EngineSnapshot> snapshot_;  // until Read has ended
   std::int64_t target_ = 0;
   CompactionCursor cursor_;
   std::uint64_t bytes_read_ = 0;
+  std::size_t waiting_bytes_ = 0;
+  bool reads_on_ = false;
   absl::Status status_;
   std::deque<CompactionStep> steps_;
 };

@@ -502,7 +502,7 @@ absl::StatusOr<bool> Store::CountKeysStep() {
 absl::StatusOr<bool> Store::CompactStep() {
   STELE_CHECK(writes_ == nullptr);
   if (CompactionFinished(state_.compact_revision)) return false;
-  if (const std::function<void()> read = ReadForCompaction()) read();
+  while (const std::function<void()> read = ReadForCompaction()) read();
   const absl::StatusOr<CompactionStep> step = walk_.TakeStep(state_.compact_revision);
   if (!step.ok()) return step.status();
   for (const CompactionStep::Removal& removal : step->removals) {

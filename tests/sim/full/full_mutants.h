@@ -29,6 +29,7 @@ inline constexpr std::array kFullMutants = {
     Mutant("failed-txn-kept", storage::Mutation::kFailedTxnKept),
     Mutant("txn-reads-by-garbage", storage::Mutation::kTxnReadsByGarbage),
     Mutant("tombstone-compacted", storage::Mutation::kTombstoneCompacted),
+    Mutant("live-version-removed", storage::Mutation::kLiveVersionRemoved),
     Mutant("leases-not-loaded", storage::Mutation::kLeasesNotLoaded),
     Mutant("creation-forgotten", storage::Mutation::kCreationForgotten),
     Mutant("put-on-dead-lease", storage::Mutation::kPutOnDeadLease),

@@ -1,6 +1,7 @@
 // Random commands, readers, compactions, flushes and crashes: the store against a dumb model.
 #include "tests/storage/mvcc/store_model.h"
 
+#include <atomic>
 #include <cstdlib>
 #include <memory>
 #include <optional>
@@ -325,8 +326,58 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
     ASSERT_TRUE(store_->CompactionFinished(model_.compacted()));
   }
 
-  void Run(std::uint64_t seed, int steps) {
-    SCOPED_TRACE("seed " + std::to_string(seed));
+  // All keys at each revision from `from` on. `source` is the model or a view.
+  std::string KeysSince(std::int64_t from, const auto& source) const {
+    etcdserverpb::RangeRequest all;
+    all.set_key(std::string(1, '\0'));
+    all.set_range_end(all.key());
+    std::string text;
+    for (std::int64_t revision = from; revision <= model_.current(); ++revision) {
+      all.set_revision(revision);
+      etcdserverpb::RangeResponse response;
+      text += source.Range(all, &response).ToString();
+      text += response.SerializeAsString();
+    }
+    return text;
+  }
+
+  // Before each step of a removal and after the last, it looks at the store, an older view and a
+  // checkpoint, and then cuts the power. Returns the first one that differs, or nothing.
+  std::string FirstDifferenceInARemoval(std::uint64_t seed) {
+    Begin(seed);
+    while (model_.compacted() < 60) MakeEntry();
+    CatchUp();
+    const std::int64_t from = model_.compacted();
+    const std::string keys = KeysSince(from, model_);
+    const std::uint32_t hash = store_->View()->HashKv(0)->hash;
+    const auto agrees = [&](const ReadView& view) {
+      if (KeysSince(from, view) != keys || view.HashKv(0)->hash != hash) return false;
+      CheckEvents(view);
+      return true;
+    };
+    for (int step = 0; !store_->CompactionFinished(from); ++step) {
+      old_view_ = store_->View();
+      EXPECT_TRUE(store_->CompactStep().ok());
+      if (!agrees(*store_->View())) return "the store";
+      if (!agrees(*std::exchange(old_view_, nullptr))) return "an older view";
+      if (step % 2 == 1) {  // otherwise the power cut may undo the step
+        std::atomic<bool> given_up = false;
+        EXPECT_TRUE(engine_->engine().ReclaimSpace(&given_up).ok());
+        const std::string dir = engine_->SiblingDir("copy-" + std::to_string(step));
+        EXPECT_TRUE(engine_->engine().Checkpoint(dir).ok());
+        const std::unique_ptr<Engine> copy = engine_->OpenDir(dir);
+        if (!agrees(*StateMachine::Open(copy.get(), {}).value()->View())) return "a checkpoint";
+      }
+      Crash();
+      CatchUp();
+      if (!agrees(*store_->View())) return "the store after a power cut";
+    }
+    return "";
+  }
+
+  void Begin(std::uint64_t seed) {
+    old_view_.reset();
+    store_.reset();
     random_ = std::make_unique<RandomCommands>(seed);
     engine_ = MakeTestEngine(GetParam());
     model_ = StoreModel();
@@ -335,6 +386,11 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
     compacted_at_.clear();
     term_ = 2;
     Open();
+  }
+
+  void Run(std::uint64_t seed, int steps) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    Begin(seed);
     for (int i = 0; i < steps; ++i) {
       ASSERT_NO_FATAL_FAILURE(Step()) << "step " << i;
       if (random_->OneIn(12)) {
@@ -384,6 +440,14 @@ TEST_P(StoreModelTest, AgreesWithTheModelWhenDeletesSpill) {
     ASSERT_NO_FATAL_FAILURE(Run(seed, 60));
   }
   EXPECT_GT(large_batches_, 100);
+}
+
+TEST_P(StoreModelTest, AgreesWithTheModelAtEachStepOfARemoval) {
+  const std::uint64_t seeds = GetParam() == EngineKind::kMem ? SeedsInMemory() : 2;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    ASSERT_EQ(FirstDifferenceInARemoval(seed), "") << "seed " << seed;
+  }
+  EXPECT_GT(crashes_, 10);
 }
 
 INSTANTIATE_TEST_SUITE_P(Engines, StoreModelTest,
