@@ -45,6 +45,8 @@ class ConnectionProtocol {
   [[nodiscard]] virtual bool Receive(std::string_view bytes) = 0;
   // All that could be read in this turn was given to Receive: whole requests may run.
   virtual void OnReadEnd() {}
+  // The frames and messages since the last call; nullopt if they do not tell how much work came.
+  virtual std::optional<std::size_t> TakePieceCount() { return std::nullopt; }
   // False while input must wait for answers.
   virtual bool WantsInput() const = 0;
   // The input is that of one request alone, and more of it has come than a message may have.

@@ -329,6 +329,7 @@ void Http2Session::OnBadFrame(const nghttp2_frame& frame, int error) {
 }
 
 bool Http2Session::AdmitFrame(const nghttp2_frame_hd& header) {
+  CountPiece();
   const bool request = header.type == NGHTTP2_HEADERS || header.type == NGHTTP2_CONTINUATION;
   const bool body = header.type == NGHTTP2_DATA &&
                     (header.length > 0 || (header.flags & NGHTTP2_FLAG_END_STREAM) != 0);

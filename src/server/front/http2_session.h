@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -38,6 +39,7 @@ class Http2Session final : public ConnectionProtocol {
   bool Receive(std::string_view bytes) override;
   void OnReadEnd() override;
   bool WantsInput() const override { return !failed_; }
+  std::optional<std::size_t> TakePieceCount() override { return std::exchange(pieces_, 0); }
   std::size_t running_calls() const override { return running_calls_; }
   bool OnInputEnd() override { return false; }
   bool Produce(OutputBuffer* output) override;
@@ -62,6 +64,10 @@ class Http2Session final : public ConnectionProtocol {
   // A call begins; what its client says of its version counts for the whole connection.
   void CountCall(const RequestHead& head, bool unary);
   // A unary call is being carried out.
+  void CountPiece() {
+    if (pieces_) ++*pieces_;
+  }
+  void CountUnknownPieces() { pieces_.reset(); }
   RunningCalls::Period OnCallRuns() { return state_->running_calls.Begin(&running_calls_); }
   void OnCallRan(RunningCalls::Period begun) { state_->running_calls.End(&running_calls_, begun); }
   const std::shared_ptr<const PeerFacts>& peer() const { return host_->peer(); }
@@ -96,7 +102,8 @@ class Http2Session final : public ConnectionProtocol {
   OutputBuffer* output_ = nullptr;      // during Produce
 
   std::optional<std::size_t> client_version_;  // see ClientVersions
-  std::size_t running_calls_ = 0;              // our share of state_->running_calls
+  std::optional<std::size_t> pieces_ = 0;
+  std::size_t running_calls_ = 0;  // our share of state_->running_calls
   OpenCalls::Share open_calls_;
   Backlog unread_;
   std::size_t counted_frames_ = 0;  // bytes, in unread_ and state_->client_bytes

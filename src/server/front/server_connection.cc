@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/server/front/http1_session.h"
 #include "src/server/front/http2_session.h"
+#include "src/server/front/read_turn.h"
 #include "src/server/front/socket_stream.h"
 
 namespace stele::server {
@@ -16,9 +17,7 @@ namespace {
 
 // A connection with more to write, or more work in what it sends, waits for the others on its loop.
 constexpr std::size_t kWrittenPerTurn = 128 * 1024;
-constexpr std::int64_t kReadingTurnNs = 50'000;
 constexpr int kTurnsAfterStandstill = 1000;
-constexpr std::size_t kReadPerTurnMin = 1024;            // some ten small requests
 constexpr absl::Duration kRest = absl::Milliseconds(1);  // after a turn
 constexpr std::int64_t kLingerNs = 1'000'000'000;
 // Until the kernel is asked what became of our bytes.
@@ -222,7 +221,11 @@ void ServerConnection::ReadSome() {
   }
   const bool is_heard = phase_ == Phase::kOpen || phase_ == Phase::kFlushing;
   if (is_heard && protocol_ != nullptr) protocol_->OnReadEnd();
-  if (is_heard && protocol_ != nullptr) calls_after_read_ = protocol_->running_calls();
+  std::optional<std::size_t> pieces;
+  if (is_heard && protocol_ != nullptr) {
+    calls_after_read_ = protocol_->running_calls();
+    pieces = protocol_->TakePieceCount();
+  }
   if (!has_more) return;
   if (IsWasteful()) return Rest();
   if (state_->open_calls.crowded_out() == crowded_out) {
@@ -230,12 +233,8 @@ void ServerConnection::ReadSome() {
   } else {
     Rest();  // its calls only take the place of others
   }
-  const std::int64_t took_ns = EventLoop::SteadyNow() - began_ns;
-  if (took_ns > kReadingTurnNs) {
-    read_per_turn_ = std::max(read_per_turn_ / 2, kReadPerTurnMin);
-  } else if (took_ns < kReadingTurnNs / 2) {
-    read_per_turn_ = std::min(read_per_turn_ * 2, EventLoop::kScratchBytes);
-  }
+  read_per_turn_ = NextReadTurn({read_per_turn_, EventLoop::SteadyNow() - began_ns, pieces},
+                                EventLoop::kScratchBytes);
 }
 
 bool ServerConnection::IsWasteful() const {

@@ -95,11 +95,13 @@ void ServerStream::OnBody(std::string_view bytes) {
   if (exchange_ != nullptr) {
     // Where its messages end is not known here.
     if (exchange_->tolerates_stall()) state_->open_calls.EndSilence(this);
+    session_->CountUnknownPieces();
     exchange_->OnBody(bytes);
   } else if (is_grpc_ && method_ != nullptr) {
     state_->meters.received_bytes.Add(bytes.size());
     const absl::Status status =
         reader_.Feed(bytes, [this](std::string_view message, std::string* buffer) {
+          session_->CountPiece();
           return OnMessage(message, buffer);
         });
     if (!status.ok()) {

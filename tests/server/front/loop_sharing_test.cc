@@ -5,6 +5,7 @@
 
 #include "src/server/front/loop_choice.h"
 #include "src/server/front/loop_count.h"
+#include "src/server/front/read_turn.h"
 
 namespace stele::server {
 namespace {
@@ -66,6 +67,27 @@ TEST_F(LoopCountTest, WhatOthersUseCounts) {
   loops_[1].Set(20);
   loops_[2].Set(10);
   EXPECT_EQ(Fill(0), 70U);
+}
+
+// Where the turns of a connection settle if each request has that size and takes 20 microseconds.
+std::size_t SettledReadTurn(std::size_t request_bytes, std::size_t turn, bool is_counted = true) {
+  for (int i = 0; i < 20; ++i) {
+    const std::size_t requests = turn / request_bytes + 1;
+    turn = NextReadTurn({turn, static_cast<std::int64_t>(requests) * 20'000,
+                         is_counted ? std::optional(3 * requests) : std::nullopt},
+                        65536);
+  }
+  return turn;
+}
+
+TEST(ReadTurnTest, HasRoomForSeveralRequestsOfAnySize) {
+  EXPECT_EQ(SettledReadTurn(100, 65536), 1024U);
+  EXPECT_EQ(SettledReadTurn(1000, 65536), 8192U);
+  EXPECT_EQ(SettledReadTurn(10'000, 1024), 65536U);
+}
+
+TEST(ReadTurnTest, GoesByTimeAloneIfRequestsAreNotCounted) {
+  EXPECT_EQ(SettledReadTurn(1000, 65536, /*is_counted=*/false), 1024U);
 }
 
 }  // namespace
