@@ -33,8 +33,8 @@ std::vector<raft::Message> DecodeFrame(const std::string& bytes) {
   stelepb::PeerFrame frame;
   STELE_CHECK(frame.ParseFromString(bytes));
   std::vector<raft::Message> messages;
-  for (const stelepb::RaftMessage& wire : frame.messages()) {
-    std::optional<raft::Message> message = server::DecodeMessage(wire);
+  for (stelepb::RaftMessage& wire : *frame.mutable_messages()) {
+    std::optional<raft::Message> message = server::DecodeMessage(std::move(wire));
     STELE_CHECK(message.has_value());
     messages.push_back(*std::move(message));
   }

@@ -30,20 +30,20 @@ void EncodeAppendEntries(const raft::AppendEntries& body, RaftMessage::AppendEnt
   }
 }
 
-std::optional<raft::AppendEntries> DecodeAppendEntries(const RaftMessage::AppendEntries& wire) {
+std::optional<raft::AppendEntries> DecodeAppendEntries(RaftMessage::AppendEntries& wire) {
   raft::AppendEntries body;
   body.prev_entry = {raft::Index{wire.prev_log_index()}, raft::Term{wire.prev_log_term()}};
   body.leader_commit = raft::Index{wire.leader_commit()};
   body.commit_only = wire.commit_only();
   body.entries.reserve(static_cast<std::size_t>(wire.entries_size()));
   raft::EntryId previous = body.prev_entry;
-  for (const stelepb::RaftEntry& from : wire.entries()) {
+  for (stelepb::RaftEntry& from : *wire.mutable_entries()) {
     const raft::EntryId id{raft::Index{from.index()}, raft::Term{from.term()}};
     const bool follows = id.index > previous.index && id.index == previous.index.Next();
     if (!follows || id.term < previous.term) return std::nullopt;  // also no index wraps around
     if (from.type() > static_cast<std::uint32_t>(raft::EntryType::kConfChange)) return std::nullopt;
-    body.entries.push_back(
-        {id, static_cast<raft::EntryType>(from.type()), raft::Payload(from.data())});
+    body.entries.push_back({id, static_cast<raft::EntryType>(from.type()),
+                            raft::Payload(std::move(*from.mutable_data()))});
     previous = id;
   }
   return body;
@@ -74,14 +74,15 @@ raft::RequestVote DecodeRequestVote(const RaftMessage::RequestVote& wire) {
           wire.pre_vote(), wire.leader_transfer()};
 }
 
-std::optional<raft::MessageBody> DecodeBody(const RaftMessage& wire) {
+// Moves the entries' data out of `wire`.
+std::optional<raft::MessageBody> DecodeBody(RaftMessage& wire) {
   switch (wire.body_case()) {
     case RaftMessage::kRequestVote:
       return DecodeRequestVote(wire.request_vote());
     case RaftMessage::kVoteResponse:
       return raft::VoteResponse{wire.vote_response().granted(), wire.vote_response().pre_vote()};
     case RaftMessage::kAppendEntries:
-      if (auto body = DecodeAppendEntries(wire.append_entries())) return *std::move(body);
+      if (auto body = DecodeAppendEntries(*wire.mutable_append_entries())) return *std::move(body);
       return std::nullopt;
     case RaftMessage::kAppendResponse:
       return DecodeAppendResponse(wire.append_response());
@@ -101,10 +102,11 @@ std::optional<raft::MessageBody> DecodeBody(const RaftMessage& wire) {
     case RaftMessage::kTimeoutNow:
       return raft::TimeoutNow{wire.timeout_now().by_operator()};
     case RaftMessage::kForwardedProposal: {
-      const RaftMessage::ForwardedProposal& from = wire.forwarded_proposal();
+      RaftMessage::ForwardedProposal& from = *wire.mutable_forwarded_proposal();
       raft::ForwardedProposal body{{}, raft::Term{from.bound_to()}};
-      for (const std::string& data : from.bound_to() == 0 ? from.data() : from.bound_data()) {
-        body.data.emplace_back(data);
+      for (std::string& data :
+           from.bound_to() == 0 ? *from.mutable_data() : *from.mutable_bound_data()) {
+        body.data.emplace_back(std::move(data));
       }
       return body;
     }
@@ -168,7 +170,7 @@ void EncodeMessage(const raft::Message& message, stelepb::RaftMessage* wire) {
       message.body);
 }
 
-std::optional<raft::Message> DecodeMessage(const stelepb::RaftMessage& wire) {
+std::optional<raft::Message> DecodeMessage(stelepb::RaftMessage wire) {
   std::optional<raft::MessageBody> body = DecodeBody(wire);
   if (!body) return std::nullopt;
   return raft::Message{raft::NodeId{wire.from()}, raft::NodeId{wire.to()}, raft::Term{wire.term()},

@@ -12,7 +12,7 @@ namespace stele::server {
 void EncodeMessage(const raft::Message& message, stelepb::RaftMessage* wire);
 // nullopt: no body, entries that are not contiguous with each other and with the entry before them,
 // or an unknown entry type.
-std::optional<raft::Message> DecodeMessage(const stelepb::RaftMessage& wire);
+std::optional<raft::Message> DecodeMessage(stelepb::RaftMessage wire);
 
 void EncodeConfState(const raft::ConfState& conf_state, stelepb::RaftConfState* wire);
 raft::ConfState DecodeConfState(const stelepb::RaftConfState& wire);

@@ -91,8 +91,8 @@ class ExchangeStream final : public CallHandler {
     }
     std::vector<raft::Message> messages;
     messages.reserve(static_cast<std::size_t>(frame.messages_size()));
-    for (const stelepb::RaftMessage& wire : frame.messages()) {
-      std::optional<raft::Message> message = DecodeMessage(wire);
+    for (stelepb::RaftMessage& wire : *frame.mutable_messages()) {
+      std::optional<raft::Message> message = DecodeMessage(std::move(wire));
       if (!message || message->from.value != frame.from() || message->to != identity_.self) {
         return Refuse("a malformed message");
       }

@@ -8,6 +8,8 @@
 namespace stele::storage {
 namespace {
 
+constexpr std::size_t kSupersededBytesMax = std::size_t{2} << 20U;
+
 std::size_t KeptBytesOf(const mvccpb::KeyValue& kv) {
   constexpr std::size_t kOverheadBytes = 256;
   return kv.key().size() + kv.value().size() + kOverheadBytes;
@@ -38,15 +40,17 @@ std::vector<WrittenValues::Version> WrittenValues::FindAll(std::span<const Found
 
 std::size_t WrittenValues::Record(std::span<const EventBatch> batches) {
   const std::lock_guard lock(mutex_);
-  for (const Revision revision : superseded_) {
+  for (; superseded_bytes_ > std::min(bytes_max_ / 8, kSupersededBytesMax);
+       superseded_.pop_front()) {
+    const auto& [revision, bytes] = superseded_.front();
+    superseded_bytes_ -= bytes;
     if (const auto version = versions_.find(revision); version != versions_.end()) Erase(version);
   }
-  superseded_.clear();
   for (const EventBatch& batch : batches) {
     std::uint32_t sub = 0;
     for (const Event& event : batch.events) {
       const Revision revision{batch.revision, sub++};
-      if (!versions_.empty() && !event.prev.IsNone()) superseded_.push_back(event.prev);
+      if (!versions_.empty() && !event.prev.IsNone()) NoteSuperseded(event.prev);
       if (event.kv->value().size() < kValueBytesMin) continue;
       versions_.emplace_hint(versions_.end(), revision, event.kv);
       bytes_ += KeptBytesOf(*event.kv);
@@ -54,6 +58,12 @@ std::size_t WrittenValues::Record(std::span<const EventBatch> batches) {
   }
   while (bytes_ > bytes_max_) Erase(versions_.begin());
   return bytes_;
+}
+
+void WrittenValues::NoteSuperseded(Revision revision) {
+  const auto version = versions_.find(revision);
+  if (version == versions_.end()) return;
+  superseded_bytes_ += superseded_.emplace_back(revision, KeptBytesOf(*version->second)).second;
 }
 
 void WrittenValues::Erase(Versions::iterator version) {

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -32,19 +34,21 @@ class WrittenValues {
   // One for each of `found`, or none at all if nothing is kept.
   std::vector<Version> FindAll(std::span<const FoundKey> found) const;
 
-  // For the apply thread. Superseded versions stay until the next call, for the watchers of these
-  // events. Returns the bytes that are kept.
+  // For the apply thread. Superseded versions stay until the next call, and the last of them
+  // longer, because the watch hub may be a few calls behind. Returns the bytes that are kept.
   std::size_t Record(std::span<const EventBatch> batches);
 
  private:
   using Versions = absl::btree_map<Revision, Version>;
 
+  void NoteSuperseded(Revision revision);
   void Erase(Versions::iterator version);
 
   const std::size_t bytes_max_;
   mutable std::mutex mutex_;  // guards what follows
   Versions versions_;
-  std::vector<Revision> superseded_;
+  std::deque<std::pair<Revision, std::size_t>> superseded_;  // with their bytes
+  std::size_t superseded_bytes_ = 0;
   std::size_t bytes_ = 0;
 };
 

@@ -118,5 +118,21 @@ TEST(ReadMemoryTest, SaysWhatTheViewHolds) {
   }
 }
 
+TEST(WrittenValuesTest, KeepsTheLastSupersededVersionsForWatchersThatLag) {
+  constexpr std::size_t kBytesMax = 800'000;
+  WrittenValues written(kBytesMax);
+  const auto kv = std::make_shared<mvccpb::KeyValue>();
+  kv->set_value(std::string(10'000, 'v'));
+  for (std::int64_t revision = 2; revision <= 100; ++revision) {
+    EventBatch batch;
+    batch.revision = revision;
+    batch.events.emplace_back().kv = kv;
+    batch.events.back().prev = {revision - 1, 0};
+    EXPECT_LT(written.Record({&batch, 1}), kBytesMax / 6);
+  }
+  EXPECT_NE(written.Find({95, 0}), nullptr);
+  EXPECT_EQ(written.Find({80, 0}), nullptr);
+}
+
 }  // namespace
 }  // namespace stele::storage
