@@ -19,7 +19,8 @@ void CheckDirectory(sim::SimFileSystem* fs, bool complete, const stelepb::Snapsh
   if (!complete) return;
   const std::string store = std::string(kDir) + "/" + names->front();
   const auto files = fs->List(store);
-  STELE_CHECK(files.ok() && static_cast<int>(files->size()) == header.files_size());
+  STELE_CHECK(files.ok() &&
+              static_cast<int>(files->size()) == header.files_size() + header.kept_files_size());
   for (const stelepb::SnapshotFile& file : header.files()) {
     const auto size = fs->FileSize(store + "/" + file.name());
     STELE_CHECK(size.ok() && *size == file.size());

@@ -80,6 +80,15 @@ void Peers::MakeSnapshotSender() {
   around.sending = [this](raft::NodeId peer, raft::EntryId last) {
     replica_.raft_loop().Post(SnapshotSentInput{peer, last.index});
   };
+  around.is_outdated = [this](raft::EntryId last, std::function<void(bool)> done) {
+    replica_.raft_loop().Post(
+        LogInput{[last, done = std::move(done)](const storage::LogStore& log) {
+          // The rest of the bound is for what is written while the member catches up.
+          done(last.index.Next() < log.first_index() ||
+               log.DataBytes(last.index, log.last_index()) >
+                   LogRetention::Options().snapshot_hold_bytes / 4);
+        }});
+  };
   around.report = [this](raft::NodeId peer, bool installed) {
     replica_.raft_loop().Post(SnapshotReportInput{peer, installed});
   };

@@ -12,7 +12,7 @@ namespace stele::server {
 namespace {
 
 absl::Status CheckNames(const stelepb::SnapshotHeader& header) {
-  std::set<std::string_view> names;
+  std::set<std::string_view> names(header.kept_files().begin(), header.kept_files().end());
   for (const stelepb::SnapshotFile& file : header.files()) {
     if (file.name().empty() || file.name()[0] == '.' ||
         file.name().find('/') != std::string::npos || !names.insert(file.name()).second) {
@@ -34,15 +34,33 @@ SnapshotFiles::~SnapshotFiles() {
 }
 
 absl::Status SnapshotFiles::Begin(const stelepb::SnapshotHeader& header) {
-  if (!dir_.empty()) return absl::InvalidArgumentError("a second snapshot header");
   if (header.files().empty()) return absl::InvalidArgumentError("a snapshot without files");
   if (absl::Status names = CheckNames(header); !names.ok()) return names;
+  absl::Status status;
+  if (dir_.empty()) {
+    dir_ = fmt::format("{}/incoming-{}", store_dir_, header.meta().index());
+    if (fs_->Exists(dir_)) status = fs_->RemoveTree(dir_);
+    if (status.ok()) status = fs_->CreateDir(dir_);
+  }
+  if (status.ok()) status = RemoveAllButKept(header);
   header_ = header;
-  dir_ = fmt::format("{}/incoming-{}", store_dir_, header.meta().index());
-  absl::Status status = fs_->Exists(dir_) ? fs_->RemoveTree(dir_) : absl::OkStatus();
-  if (status.ok()) status = fs_->CreateDir(dir_);
+  file_number_ = 0;
   if (status.ok()) status = OpenNext();
   return status.ok() ? CompleteIfAllAreThere() : status;
+}
+
+absl::Status SnapshotFiles::RemoveAllButKept(const stelepb::SnapshotHeader& next) {
+  std::set<std::string> arrived(header_.kept_files().begin(), header_.kept_files().end());
+  for (int i = 0; i < file_number_; ++i) arrived.insert(header_.files(i).name());
+  for (const std::string& name : next.kept_files()) {
+    if (arrived.erase(name) == 0) return absl::InvalidArgumentError("a kept file has not arrived");
+  }
+  if (std::exchange(file_, nullptr) != nullptr) arrived.insert(header_.files(file_number_).name());
+  for (const std::string& name : arrived) {
+    absl::Status removed = fs_->Remove(fmt::format("{}/{}", dir_, name));
+    if (!removed.ok()) return removed;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status SnapshotFiles::Add(const stelepb::SnapshotChunk& chunk) {

@@ -28,7 +28,8 @@ class SnapshotFiles {
   SnapshotFiles(const SnapshotFiles&) = delete;
   SnapshotFiles& operator=(const SnapshotFiles&) = delete;
 
-  // After an error only destruction is allowed.
+  // After an error only destruction is allowed. Until the snapshot is complete, another header
+  // replaces it by a newer one.
   absl::Status Begin(const stelepb::SnapshotHeader& header);
   // Chunks come in order and without gaps. The last one completes the snapshot.
   absl::Status Add(const stelepb::SnapshotChunk& chunk);
@@ -38,6 +39,7 @@ class SnapshotFiles {
   const stelepb::SnapshotHeader& header() const { return header_; }
 
  private:
+  absl::Status RemoveAllButKept(const stelepb::SnapshotHeader& next);
   absl::Status OpenNext();
   absl::Status FinishFile();
   absl::Status CompleteIfAllAreThere();

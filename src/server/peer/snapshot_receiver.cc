@@ -36,6 +36,7 @@ struct Reception {
     if (record && files->complete()) receiver->outputs_.synced(record->age() - arrived);
     stelepb::SnapshotReceipt receipt;
     receipt.set_complete(files->complete());
+    receipt.set_takes_newer(true);
     if (files->complete()) Announce();
     call->Write(receipt.SerializeAsString());
     if (files->complete()) call->Finish(absl::OkStatus());
@@ -55,7 +56,7 @@ struct Reception {
       other->files.reset();
     }
     *current = this;
-    record = receiver->outputs_.record({header.from()});
+    if (!record) record = receiver->outputs_.record({header.from()});
     spdlog::info("receiving a snapshot at index {} from member {:x}", header.meta().index(),
                  header.from());
     receiver->outputs_.clean_up();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "fmt/format.h"
@@ -20,6 +21,9 @@ constexpr int kChunksUnderWay = 8;  // being read, or sent and not acknowledged
 // Beyond the pace. One is read while one is sent and one is written, so little waits in the
 // network.
 constexpr int kHurriedChunks = 3;
+// Of one transfer. Each has fewer new bytes than the last, unless clients write faster than the
+// link.
+constexpr int kCheckpointsMax = 5;
 
 using FileList = google::protobuf::RepeatedPtrField<stelepb::SnapshotFile>;
 
@@ -60,28 +64,30 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
       : sender_(sender),
         peer_(peer),
         number_(number),
-        dir_(fmt::format("{}/outgoing-{}", sender->options_.store_dir, number)),
         record_(sender->surroundings_.record(peer)) {}
 
   ~Transfer() override {
     if (stream_ != nullptr) stream_->Cancel();
     sender_->loop_->CancelTimer(&timer_);
-    sender_->work_->Post([fs = sender_->fs_, dir = dir_] { (void)fs->RemoveTree(dir); });
+    sender_->RemoveCheckpoint(dir_);
   }
 
   raft::NodeId peer() const { return peer_; }
   std::uint64_t number() const { return number_; }
-  const std::string& dir() const { return dir_; }
   TransferRecord& record() { return *record_; }
 
-  void Begin(const Made& made) {
-    sender_->surroundings_.sending(peer_, made.meta.last);
-    sender_->Work<absl::StatusOr<FileList>>(
-        *this, [fs = sender_->fs_, dir = dir_] { return ListFiles(fs, dir); },
-        [made](Transfer* self, absl::StatusOr<FileList> files) {
-          self->EndIfFailed(files.ok() ? self->SendHeader(made, *std::move(files))
-                                       : files.status());
-        });
+  void MakeCheckpoint() {
+    const std::string dir =
+        fmt::format("{}/outgoing-{}", sender_->options_.store_dir, sender_->next_number_++);
+    ++checkpoints_;
+    // The transfer may end before the checkpoint exists.
+    sender_->surroundings_.make(dir, [sender = sender_, peer = peer_, number = number_,
+                                      dir](const absl::StatusOr<Made>& made) {
+      sender->loop_->Post([sender, peer, number, dir, made] {
+        Transfer* const self = sender->Find(peer, number);
+        self != nullptr ? self->OnMade(dir, made) : sender->RemoveCheckpoint(dir);
+      });
+    });
   }
 
   void OnMessage(std::string_view bytes) override {
@@ -90,6 +96,7 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
       return EndLater(absl::InternalError("malformed receipt"));
     }
     --under_way_;
+    takes_newer_ = receipt.takes_newer();
     if (receipt.complete()) {
       complete_ = true;
       return EndLater(absl::OkStatus());
@@ -105,8 +112,42 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
   }
 
  private:
-  absl::Status SendHeader(const Made& made, FileList files) {
-    PeerLink* link = sender_->surroundings_.link(peer_);
+  enum class Stage : std::uint8_t { kTables, kDeciding, kRest };
+
+  // Within one term, this member has one store, in which the name of a table file is never reused.
+  void OnMade(const std::string& dir, const absl::StatusOr<Made>& made) {
+    const bool is_first = checkpoints_ == 1;
+    if (!made.ok() || (!is_first && made->term != made_.term)) {
+      sender_->RemoveCheckpoint(dir);
+      return is_first ? sender_->End(peer_, number_, made.status()) : SendRest();
+    }
+    sender_->RemoveCheckpoint(std::exchange(dir_, dir));
+    made_ = *made;
+    sender_->surroundings_.sending(peer_, made_.meta.last);
+    sender_->Work<absl::StatusOr<FileList>>(
+        *this, [fs = sender_->fs_, dir] { return ListFiles(fs, dir); },
+        [](Transfer* self, absl::StatusOr<FileList> files) {
+          self->EndIfFailed(files.ok() ? self->SendHeader(*files) : files.status());
+        });
+  }
+
+  // Table files come first, because their names begin with digits.
+  void OnTablesSent() {
+    if (!takes_newer_ || sent_tables_.empty() || checkpoints_ == kCheckpointsMax) return SendRest();
+    stage_ = Stage::kDeciding;
+    sender_->surroundings_.is_outdated(
+        made_.meta.last, sender_->OnLoop<bool>(*this, [](Transfer* self, bool is_outdated) {
+          is_outdated ? self->MakeCheckpoint() : self->SendRest();
+        }));
+  }
+
+  void SendRest() {
+    stage_ = Stage::kRest;
+    ReadMore();
+  }
+
+  absl::Status SendHeader(const FileList& files) {
+    PeerLink* link = checkpoints_ == 1 ? sender_->surroundings_.link(peer_) : nullptr;
     if (link != nullptr) stream_ = link->Open("/stelepb.Peer/InstallSnapshot", this);
     if (stream_ == nullptr) return absl::UnavailableError("the member cannot be reached");
     stelepb::SnapshotChunk first;
@@ -114,14 +155,22 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
     header->set_cluster_id(sender_->identity_.cluster_id);
     header->set_from(sender_->identity_.self.value);
     header->set_to(peer_.value);
-    header->set_term(made.term.value);
-    EncodeSnapshotMeta(made.meta, header->mutable_meta());
-    *header->mutable_files() = files;
-    files_ = std::move(files);
+    header->set_term(made_.term.value);
+    EncodeSnapshotMeta(made_.meta, header->mutable_meta());
+    for (const stelepb::SnapshotFile& file : files) {
+      if (sent_tables_.contains(file.name())) {
+        header->add_kept_files(file.name());
+      } else {
+        *header->add_files() = file;
+      }
+    }
+    files_ = header->files();
+    file_number_ = 0;
+    stage_ = Stage::kTables;
     std::uint64_t bytes = 0;
     for (const stelepb::SnapshotFile& file : files_) bytes += file.size();
     spdlog::info("sending a snapshot at index {} to member {:x}: {} files, {} bytes",
-                 made.meta.last.index.value, peer_.value, files_.size(), bytes);
+                 made_.meta.last.index.value, peer_.value, files_.size(), bytes);
     pace_.emplace(sender_->options_.bytes_per_second, Now());
     ++under_way_;
     return Write(first.SerializeAsString());
@@ -129,7 +178,12 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
 
   // Asks for chunks as long as the bounds allow; a timer goes on when it was the pace that did not.
   void ReadMore() {
+    if (stage_ == Stage::kDeciding) return;
     while (!ended_ && under_way_ < kChunksUnderWay && file_number_ < files_.size()) {
+      if (stage_ == Stage::kTables) {
+        if (!files_[file_number_].name().ends_with(".sst")) return OnTablesSent();
+        sent_tables_.insert(files_[file_number_].name());
+      }
       const std::uint64_t size = files_[file_number_].size();
       if (offset_ == size) {
         ++file_number_;
@@ -189,8 +243,13 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
   SnapshotSender* const sender_;
   const raft::NodeId peer_;
   const std::uint64_t number_;
-  const std::string dir_;
   const std::unique_ptr<TransferRecord> record_;
+  std::string dir_;  // of the checkpoint that is being sent
+  Made made_;
+  int checkpoints_ = 0;
+  Stage stage_ = Stage::kTables;
+  bool takes_newer_ = false;
+  std::set<std::string> sent_tables_;
   std::shared_ptr<ClientStream> stream_;
   FileList files_;
   int file_number_ = 0;       // of the next chunk to be read
@@ -222,34 +281,30 @@ SnapshotSender::Transfer* SnapshotSender::Find(raft::NodeId peer, std::uint64_t 
 }
 
 template <class Result>
+std::function<void(Result)> SnapshotSender::OnLoop(const Transfer& transfer,
+                                                   std::function<void(Transfer*, Result)> done) {
+  return [this, peer = transfer.peer(), number = transfer.number(),
+          done = std::move(done)](Result result) {
+    loop_->Post([this, peer, number, held = std::make_shared<Result>(std::move(result)), done] {
+      if (Transfer* found = Find(peer, number)) done(found, std::move(*held));
+    });
+  };
+}
+
+template <class Result>
 void SnapshotSender::Work(const Transfer& transfer, std::function<Result()> job,
                           std::function<void(Transfer*, Result)> done) {
-  work_->Post([this, peer = transfer.peer(), number = transfer.number(), job = std::move(job),
-               done = std::move(done)]() mutable {
-    auto result = std::make_shared<Result>(job());
-    loop_->Post([this, peer, number, result, done = std::move(done)] {
-      if (Transfer* found = Find(peer, number)) done(found, std::move(*result));
-    });
-  });
+  work_->Post([job = std::move(job), then = OnLoop(transfer, std::move(done))] { then(job()); });
 }
 
 void SnapshotSender::Send(raft::NodeId peer) {
   if (transfers_.contains(peer)) return;
-  const std::uint64_t number = next_number_++;
-  auto transfer = std::make_unique<Transfer>(this, peer, number);
-  const std::string dir = transfer->dir();
-  transfers_[peer] = std::move(transfer);
-  surroundings_.make(dir, [this, peer, number](const absl::StatusOr<Made>& made) {
-    loop_->Post([this, peer, number, made] { OnMade(peer, number, made); });
-  });
+  transfers_[peer] = std::make_unique<Transfer>(this, peer, next_number_++);
+  transfers_[peer]->MakeCheckpoint();
 }
 
-void SnapshotSender::OnMade(raft::NodeId peer, std::uint64_t number,
-                            const absl::StatusOr<Made>& made) {
-  Transfer* transfer = Find(peer, number);
-  if (transfer == nullptr) return;
-  if (!made.ok()) return End(peer, number, made.status());
-  transfer->Begin(*made);
+void SnapshotSender::RemoveCheckpoint(const std::string& dir) {
+  if (!dir.empty()) work_->Post([fs = fs_, dir] { (void)fs->RemoveTree(dir); });
 }
 
 void SnapshotSender::End(raft::NodeId peer, std::uint64_t number, const absl::Status& status) {

@@ -2,6 +2,10 @@
 // the store, file by file, with bounds on what is under way and on the pace. The outcome goes to
 // the core. One transfer to a member at a time.
 //
+// If much is written during a transfer, it goes on with a newer checkpoint. Table files never
+// change, so only the new ones are sent, and the log need not hold all entries since the first
+// checkpoint.
+//
 // Everything happens on the peer loop's thread, except the making of the checkpoint (apply loop)
 // and the reading and removing of files (`work`): neither heartbeats nor appends wait for the disk.
 #pragma once
@@ -42,6 +46,9 @@ class SnapshotSender {
     std::function<void(std::string dir, absl::AnyInvocable<void(absl::StatusOr<Made>)> done)> make;
     // From here on the log has to keep what follows `last`, until the report and some time longer.
     std::function<void(raft::NodeId, raft::EntryId last)> sending;
+    // Whether the log has released, or may soon release, what follows `last`; `done` from any
+    // thread.
+    std::function<void(raft::EntryId last, std::function<void(bool)> done)> is_outdated;
     std::function<void(raft::NodeId, bool installed)> report;
     std::function<std::unique_ptr<TransferRecord>(raft::NodeId)> record;
   };
@@ -63,7 +70,11 @@ class SnapshotSender {
   template <class Result>
   void Work(const Transfer& transfer, std::function<Result()> job,
             std::function<void(Transfer*, Result)> done);
-  void OnMade(raft::NodeId peer, std::uint64_t number, const absl::StatusOr<Made>& made);
+  // Returns a function for any thread, which runs `done` in the same way.
+  template <class Result>
+  std::function<void(Result)> OnLoop(const Transfer& transfer,
+                                     std::function<void(Transfer*, Result)> done);
+  void RemoveCheckpoint(const std::string& dir);
   void End(raft::NodeId peer, std::uint64_t number, const absl::Status& status);
 
   const Options options_;

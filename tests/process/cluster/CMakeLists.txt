@@ -10,6 +10,7 @@ stele_process_test(stele_force_new_cluster_test TIMEOUT 120 SHARDS 2
   SOURCES force_new_cluster_test.cc)
 
 stele_python_test(stele_member_list_test member_list_test.py TIMEOUT 120)
+stele_python_test(stele_snapshot_transfer_test snapshot_transfer_test.py TIMEOUT 300)
 stele_python_test(stele_golden_data_test golden_data_test.py TIMEOUT 180)
 stele_python_test(stele_upgrade_test upgrade_test.py TIMEOUT 300 WEIGHT 2 LONG
   ARGS --release ${last_release})

@@ -224,6 +224,64 @@ TEST(SnapshotInstallTest, ATransferThatBreaksOffLeavesNothing) {
   }
 }
 
+// Has received "1.sst" and "2.sst", and a part of "rest".
+class NewerSnapshotTest : public ::testing::Test {
+ protected:
+  NewerSnapshotTest() {
+    EXPECT_TRUE(fs_.CreateDir(kStoreDir).ok());
+    EXPECT_TRUE(Begin(10, {"1.sst", "2.sst", "rest"}, {}).ok());
+    Add(0, "one");
+    Add(1, "two");
+    Add(2, "o");
+  }
+
+  absl::Status Begin(std::uint64_t index, const std::vector<std::string>& sent,
+                     const std::vector<std::string>& kept) {
+    stelepb::SnapshotHeader header;
+    header.mutable_meta()->set_index(index);
+    for (const std::string& name : kept) header.add_kept_files(name);
+    for (const std::string& name : sent) {
+      header.add_files()->set_name(name);
+      header.mutable_files()->rbegin()->set_size(3);
+    }
+    return files_.Begin(header);
+  }
+  void Add(std::uint32_t number, const std::string& data) {
+    stelepb::SnapshotChunk chunk;
+    chunk.set_file_number(number);
+    chunk.set_data(data);
+    chunk.set_crc32c(storage::wal::Crc32c(data));
+    EXPECT_EQ(files_.Add(chunk), absl::OkStatus());
+  }
+
+  SimFileSystem fs_{1};
+  SnapshotFiles files_{&fs_, kStoreDir};
+};
+
+TEST_F(NewerSnapshotTest, HasExactlyTheKeptAndTheNewFilesAfterAPowerCut) {
+  ASSERT_TRUE(Begin(20, {"3.sst", "rest"}, {"2.sst"}).ok());
+  Add(0, "new");
+  ASSERT_TRUE(Begin(30, {"last"}, {"2.sst", "3.sst"}).ok());
+  Add(0, "end");
+  ASSERT_TRUE(files_.complete());
+  fs_.CutPower(PowerCut::kLoseAll);
+  EXPECT_EQ(NamesIn(&fs_), std::vector<std::string>{"store-30"});
+  const std::vector<std::string> names = fs_.List("/store/store-30").value();
+  std::string found;
+  for (const std::string& name : names) {
+    absl::StrAppend(&found, name, "=", fs_.ReadAll("/store/store-30/" + name).value(), " ");
+  }
+  EXPECT_EQ(found, "2.sst=two 3.sst=new last=end ");
+}
+
+TEST_F(NewerSnapshotTest, CannotKeepAnIncompleteFile) {
+  EXPECT_TRUE(absl::IsInvalidArgument(Begin(20, {"last"}, {"rest"})));
+}
+
+TEST_F(NewerSnapshotTest, CannotBothKeepAndSendAFile) {
+  EXPECT_TRUE(absl::IsInvalidArgument(Begin(20, {"1.sst"}, {"1.sst"})));
+}
+
 // The leader did not hear that its snapshot arrived and sends it again, while the first one is in
 // force or about to be.
 TEST(SnapshotInstallTest, ASecondCopyDoesNotTouchTheFirst) {
