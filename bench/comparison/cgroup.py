@@ -15,10 +15,10 @@ class CgroupUnavailable(Exception):
 class MemoryCgroup:
     """Use in a with statement. `prefix` goes before a command that is to run inside."""
 
-    def __init__(self, limit_bytes):
+    def __init__(self, limit_bytes, name="scale"):
         self._limit = limit_bytes
         self._old = (V1 / "memory.limit_in_bytes").exists()
-        self._directory = (V1 if self._old else V2) / f"stele-scale-{os.getpid()}"
+        self._directory = (V1 if self._old else V2) / f"stele-{name}-{os.getpid()}"
 
     def __enter__(self):
         limit = "memory.limit_in_bytes" if self._old else "memory.max"

@@ -185,6 +185,10 @@ class RunningLoad:
         if self._process.stderr:
             self._process.stderr.close()
 
+    def interrupt(self):
+        """Ends the load early. It still reports."""
+        self._process.terminate()
+
     def result(self, seconds_max):
         """The report, once the program has ended."""
         try:

@@ -20,7 +20,7 @@ namespace stele::load {
 class ApiServers {
  public:
   // Gets the response, and may start other calls.
-  using Done = std::function<void(const absl::StatusOr<std::string>&)>;
+  using Done = std::function<void(const absl::StatusOr<std::string_view>&)>;
 
   // `endpoints` outlive this, and are assigned to the `count` servers in turn.
   ApiServers(const std::vector<Endpoint>* endpoints, std::size_t count);

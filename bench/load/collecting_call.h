@@ -14,7 +14,12 @@ namespace stele::load {
 
 class CollectingCall final : public Call {
  public:
-  void OnData(std::string_view bytes) override { framed_.append(bytes); }
+  void OnData(std::string_view bytes) override {
+    if (framed_.empty() && bytes.size() >= kGrpcPrefixBytes) {
+      framed_.reserve(kGrpcPrefixBytes + DeclaredLength(bytes));
+    }
+    framed_.append(bytes);
+  }
   void OnEnd(const CallEnd& end) override {
     ended_ = true;
     if (end.ok()) return;
@@ -38,11 +43,11 @@ class CollectingCall final : public Call {
   const absl::Status& status() const { return status_; }
   // All messages, with their gRPC prefixes.
   std::string_view framed() const { return framed_; }
-  absl::StatusOr<std::string> Message() const {
+  absl::StatusOr<std::string_view> Message() const {
     if (!status_.ok()) return status_;
     const std::optional<std::string_view> message = UnframeGrpcMessage(framed_);
     if (!message.has_value()) return absl::DataLossError("the answer is not one gRPC message");
-    return std::string(*message);
+    return *message;
   }
 
  private:

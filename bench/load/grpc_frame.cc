@@ -22,13 +22,17 @@ std::size_t FirstFieldOffset(std::size_t bytes) {
   return kGrpcPrefixBytes + 1 + length_bytes;
 }
 
-std::optional<std::string_view> UnframeGrpcMessage(std::string_view framed) {
-  if (framed.size() < kGrpcPrefixBytes || framed[0] != '\0') return std::nullopt;
+std::size_t DeclaredLength(std::string_view framed) {
   std::size_t length = 0;
   for (std::size_t i = 1; i < kGrpcPrefixBytes; ++i) {
     length = (length << 8) | static_cast<unsigned char>(framed[i]);
   }
-  if (framed.size() - kGrpcPrefixBytes != length) return std::nullopt;
+  return length;
+}
+
+std::optional<std::string_view> UnframeGrpcMessage(std::string_view framed) {
+  if (framed.size() < kGrpcPrefixBytes || framed[0] != '\0') return std::nullopt;
+  if (framed.size() - kGrpcPrefixBytes != DeclaredLength(framed)) return std::nullopt;
   return framed.substr(kGrpcPrefixBytes);
 }
 

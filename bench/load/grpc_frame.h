@@ -24,4 +24,7 @@ std::optional<std::string_view> UnframeGrpcMessage(std::string_view framed);
 // The field's spelling of a status code, such as "ResourceExhausted"; "Code(n)" for unknown ones.
 std::string GrpcCodeName(int code);
 
+// Of the message whose prefix `framed` begins with.
+std::size_t DeclaredLength(std::string_view framed);
+
 }  // namespace stele::load

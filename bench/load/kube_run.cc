@@ -289,7 +289,7 @@ class KubeRun {
   }
 
   absl::Status Parse(google::protobuf::MessageLite* response) const {
-    const absl::StatusOr<std::string> message = call_.Message();
+    const absl::StatusOr<std::string> message(call_.Message());
     if (!message.ok()) return message.status();
     if (response->ParseFromString(*message)) return absl::OkStatus();
     return absl::DataLossError("a response cannot be parsed");

@@ -17,7 +17,7 @@ absl::StatusOr<std::string> CallOnce(const Endpoint& endpoint, std::string_view 
   absl::Status status = client.Connect();
   if (status.ok()) status = client.Invoke(&call, path, FrameGrpcMessage(message));
   if (!status.ok()) return status;
-  return call.Message();
+  return absl::StatusOr<std::string>(call.Message());
 }
 
 absl::StatusOr<Endpoint> FindLeader(const std::vector<Endpoint>& endpoints,

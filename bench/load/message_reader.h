@@ -24,9 +24,9 @@ class MessageReader {
       kept_.append(piece.substr(0, missing));
       if (missing > piece.size()) return;
       piece.remove_prefix(missing);
-      const std::string whole = std::move(kept_);
+      whole_.swap(kept_);
       kept_.clear();
-      if (!on_message(std::string_view(whole).substr(kGrpcPrefixBytes))) return;
+      if (!on_message(std::string_view(whole_).substr(kGrpcPrefixBytes))) return;
     }
     while (!piece.empty()) {
       const std::size_t size = FrameBytes({}, piece);
@@ -53,7 +53,8 @@ class MessageReader {
     return kGrpcPrefixBytes + length - kept.size();
   }
 
-  std::string kept_;  // the beginning of a frame whose end has not come yet
+  std::string kept_;   // the beginning of a frame whose end has not come yet
+  std::string whole_;  // the last such frame; the two take turns, and keep their memory
 };
 
 }  // namespace stele::load

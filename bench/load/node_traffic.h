@@ -37,7 +37,7 @@ class NodeTraffic {
   // The write with this number among those of its kind.
   ObjectWrite Write(ObjectKind kind, std::uint64_t number) const;
 
-  // Compresses about sixfold, as Kubernetes' objects do. It begins with `due_ns`.
+  // Compresses as Kubernetes' objects do. It begins with `due_ns`.
   void MakeValue(ObjectKind kind, std::int64_t due_ns, std::string* value);
   // 0 if the value is too short.
   static std::int64_t DueOf(std::string_view value);

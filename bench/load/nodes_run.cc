@@ -1,5 +1,7 @@
 #include "bench/load/nodes_run.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <map>
 #include <unordered_map>
@@ -9,6 +11,7 @@
 #include "bench/load/kube_objects.h"
 #include "bench/load/monotonic_clock.h"
 #include "bench/load/node_traffic.h"
+#include "bench/load/watch_message.h"
 #include "fmt/format.h"
 #include "proto/rpc.pb.h"
 
@@ -16,13 +19,16 @@ namespace stele::load {
 namespace {
 
 namespace pb = etcdserverpb;
-using Response = absl::StatusOr<std::string>;
+using Response = absl::StatusOr<std::string_view>;
 
 constexpr std::int64_t kSecondNs = 1'000'000'000;
 constexpr std::uint64_t kEventsPerLease = 1000;
 constexpr std::int64_t kListPageKeys = 500;
 constexpr std::size_t kFillCalls = 64;
 constexpr std::string_view kNodesRangePath = "/etcdserverpb.KV/Range";
+constexpr std::string_view kStoredPrefix = "/stele-bench/stored/";
+// One stored pod is updated for so many writes of other pods, which is once for each new pod.
+constexpr std::uint64_t kPodWritesPerStoredUpdate = 8;
 
 class NodesRun {
  public:
@@ -67,8 +73,9 @@ class NodesRun {
     earlier.set_range_end(KubeObjects::RangeOf(kNodesPrefix).range_end());
     servers_.Start("/etcdserverpb.KV/DeleteRange", earlier,
                    [this](const Response& r) { Check(r); });
+    bool goes_on = options_.stored_pods == 0 || FillStored();
     GrantLease();
-    bool goes_on = Await("filling", [this] { return servers_.calls_in_flight() == 0; });
+    goes_on = goes_on && Await("filling", [this] { return servers_.calls_in_flight() == 0; });
     for (const ObjectKind kind : kObjectKinds) {
       for (std::uint64_t i = 0; goes_on && i < traffic_.ResidentCount(kind); ++i) {
         Offer({kind, i}, MonotonicNs());
@@ -81,6 +88,37 @@ class NodesRun {
     }
     return goes_on ? absl::OkStatus()
                    : absl::DeadlineExceededError("the store could not be filled");
+  }
+
+  // Goes on where an earlier run has stopped.
+  bool FillStored() {
+    pb::RangeRequest count = KubeObjects::RangeOf(kStoredPrefix);
+    count.set_count_only(true);
+    // Not a local variable, because the response may come after a timeout.
+    servers_.Start(kNodesRangePath, count, [this](const Response& response) {
+      pb::RangeResponse counted;
+      if (Check(response) && counted.ParseFromString(std::string(*response))) {
+        stored_ = static_cast<std::uint64_t>(counted.count());
+      }
+    });
+    bool goes_on = Await("counting", [this] { return servers_.calls_in_flight() == 0; });
+    while (goes_on && stored_ < options_.stored_pods && result_.errors.total() == 0) {
+      PutStored(stored_++, MonotonicNs());
+      goes_on = Await("storing", [this] { return servers_.calls_in_flight() < kFillCalls; });
+    }
+    return goes_on;
+  }
+
+  // It also reads the previous value, as a watcher of the pod would.
+  void PutStored(std::uint64_t pod, std::int64_t due_ns) {
+    pb::PutRequest put;
+    put.set_key(
+        NodeTraffic::KeyOf({ObjectKind::kPod, pod}).replace(0, kNodesPrefix.size(), kStoredPrefix));
+    put.set_prev_kv(true);
+    traffic_.MakeValue(ObjectKind::kPod, due_ns, put.mutable_value());
+    servers_.Start("/etcdserverpb.KV/Put", put, [this, due_ns](const Response& response) {
+      if (Check(response)) writes_.Record(MonotonicNs() - due_ns);
+    });
   }
 
   void Measure() {
@@ -114,6 +152,7 @@ class NodesRun {
       Report("");
     }
     const auto missing = [this] { return watched_writes_ * servers_.size() - servers_.events(); };
+    is_draining_ = true;
     Await("draining", [&] { return servers_.calls_in_flight() == 0 && missing() == 0; });
     result_.elapsed = absl::Nanoseconds(MonotonicNs() - began_ns);
     result_.server_cpu = CpuOf(options_.server_pids) - server_before;
@@ -157,6 +196,9 @@ class NodesRun {
         }
         if (kind == ObjectKind::kEvent && (number + 1) % kEventsPerLease == 0) GrantLease();
         Offer(traffic_.Write(kind, number), due_ns);
+        if (stored_ > 0 && kind == ObjectKind::kPod && number % kPodWritesPerStoredUpdate == 0) {
+          PutStored(random_.Below(stored_), due_ns);
+        }
       }
     }
     if (now_ns - leased_ns_ > EventTtlSeconds() * kSecondNs / 2) GrantLease();
@@ -200,7 +242,7 @@ class NodesRun {
     object.due.erase(object.due.begin());
     answered_ns_ = std::max(answered_ns_, due_ns);
     pb::TxnResponse txn;
-    if (Check(response) && txn.ParseFromString(*response) && txn.succeeded()) {
+    if (Check(response) && txn.ParseFromString(std::string(*response)) && txn.succeeded()) {
       const std::int64_t latency_ns = MonotonicNs() - due_ns;
       writes_.Record(latency_ns);
       if (absl::Nanoseconds(latency_ns) >= options_.write_p99_limit) ++slow_writes_;
@@ -225,7 +267,7 @@ class NodesRun {
     leased_ns_ = MonotonicNs();
     servers_.Start("/etcdserverpb.Lease/LeaseGrant", request, [this](const Response& response) {
       pb::LeaseGrantResponse granted;
-      if (Check(response) && granted.ParseFromString(*response)) lease_ = granted.id();
+      if (Check(response) && granted.ParseFromString(std::string(*response))) lease_ = granted.id();
     });
   }
 
@@ -243,11 +285,12 @@ class NodesRun {
     request.set_limit(kListPageKeys);
     request.set_revision(revision);
     servers_.Start(kNodesRangePath, request, [this, revision, began_ns](const Response& response) {
-      pb::RangeResponse page;
-      if (!Check(response) || !page.ParseFromString(*response)) return;
-      if (!page.more()) return lists_.Record(MonotonicNs() - began_ns);
-      ListPage(page.kvs().rbegin()->key() + '\0',
-               revision != 0 ? revision : page.header().revision(), began_ns);
+      if (!Check(response)) return;
+      const std::optional<PageEnd> page = ReadPageEnd(*response);
+      if (!page) return result_.errors.Count("a malformed page");
+      if (!page->more) return lists_.Record(MonotonicNs() - began_ns);
+      ListPage(std::string(page->last_key) + '\0', revision != 0 ? revision : page->revision,
+               began_ns);
     });
   }
 
@@ -260,7 +303,7 @@ class NodesRun {
   bool Await(std::string_view phase, absl::FunctionRef<bool()> is_done) {
     const std::int64_t until_ns = MonotonicNs() + absl::ToInt64Nanoseconds(options_.timeout);
     while (!is_done()) {
-      if (stop_ || MonotonicNs() >= until_ns) return false;
+      if ((stop_ && !is_draining_) || MonotonicNs() >= until_ns) return false;
       servers_.Serve(MonotonicNs() + kSecondNs / 10);
       Report(phase);
     }
@@ -282,6 +325,9 @@ class NodesRun {
   const std::atomic<bool>& stop_;
   const OnProgress& on_progress_;
   NodeTraffic traffic_;
+  FastRandom random_{options_.seed};
+  std::uint64_t stored_ = 0;
+  bool is_draining_ = false;  // a signal then does not make the last calls count as unanswered
   pb::TxnRequest txn_;
   std::unordered_map<std::uint64_t, Object> objects_;
   std::map<ObjectKind, std::uint64_t> offered_;
@@ -303,6 +349,9 @@ class NodesRun {
 
 absl::StatusOr<RunResult> RunNodes(const Options& options, const std::vector<Endpoint>& endpoints,
                                    const std::atomic<bool>& stop, const OnProgress& on_progress) {
+  // Otherwise each page of a list is received into newly mapped memory.
+  ::mallopt(M_MMAP_THRESHOLD, 32 << 20);   // NOLINT(concurrency-mt-unsafe): there is one thread
+  ::mallopt(M_TRIM_THRESHOLD, 256 << 20);  // NOLINT(concurrency-mt-unsafe)
   return NodesRun(options, endpoints, stop, on_progress).Run();
 }
 

@@ -138,6 +138,8 @@ void AddKubeFlags(CLI::App* app, Options* options) {
   app->add_option("--nodes", options->nodes, "Kubernetes nodes whose traffic `nodes` sends")
       ->check(CLI::Range(10, 1'000'000))
       ->capture_default_str();
+  app->add_option("--stored-pods", options->stored_pods,
+                  "Pods that `nodes` stores once, keeps between runs, and updates at random");
   app->add_option("--api-servers", options->api_servers,
                   "API servers that `nodes` simulates (default: one for each endpoint)")
       ->check(CLI::Range(1, 100));

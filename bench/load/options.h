@@ -54,6 +54,7 @@ struct Options {
   std::vector<std::string> steps = {"fill", "list", "pages", "stream", "update"};
 
   std::uint64_t nodes = 5000;                           // of "nodes"
+  std::uint64_t stored_pods = 0;                        // that stay in the store between runs
   std::uint32_t api_servers = 0;                        // 0: one for each endpoint
   absl::Duration compact_every = absl::ZeroDuration();  // 0: a third of the duration
   // The run ends as soon as it can no longer stay under these.

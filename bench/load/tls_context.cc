@@ -13,9 +13,6 @@
 namespace stele::load {
 namespace {
 
-// Lets one system call read several records.
-constexpr std::size_t kReadAheadBytes = 64U << 10;
-
 absl::Status UnusableFile(std::string_view flag, const std::string& path, std::string_view wanted) {
   return absl::InvalidArgumentError(
       fmt::format("{} {}: {}; give a PEM file with {}", flag, path, TakeTlsError(), wanted));
@@ -49,8 +46,8 @@ absl::StatusOr<TlsContext> MakeTlsContext(const TlsFiles& files) {
   // HTTP/2 detects a truncated response by itself.
   SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_mode(raw, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  // The buffer keeps its default size, because OpenSSL moves all unread bytes after each record.
   SSL_CTX_set_read_ahead(raw, 1);
-  SSL_CTX_set_default_read_buffer_len(raw, kReadAheadBytes);
   constexpr std::array<unsigned char, 3> kAlpn = {2, 'h', '2'};
   STELE_CHECK(SSL_CTX_set_alpn_protos(raw, kAlpn.data(), kAlpn.size()) == 0);
   if (absl::Status status = LoadFiles(files, raw); !status.ok()) return status;

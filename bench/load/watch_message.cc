@@ -10,6 +10,12 @@ constexpr std::uint64_t kCancelReason = 6;
 constexpr std::uint64_t kEvents = 11;
 constexpr std::uint64_t kEventKv = 2;
 constexpr std::uint64_t kKvValue = 5;
+constexpr std::uint64_t kKvKey = 1;
+// Of RangeResponse and its header.
+constexpr std::uint64_t kHeader = 1;
+constexpr std::uint64_t kKvs = 2;
+constexpr std::uint64_t kMore = 3;
+constexpr std::uint64_t kHeaderRevision = 3;
 
 // One field after the other of a serialised message.
 class FieldScan {
@@ -103,6 +109,20 @@ std::optional<WatchMessage> ReadWatchMessage(std::string_view bytes,
   }
   if (scan.broken()) return std::nullopt;
   return message;
+}
+
+std::optional<PageEnd> ReadPageEnd(std::string_view bytes) {
+  PageEnd end;
+  for (FieldScan header(FieldOf(bytes, kHeader)); header.Next();) {
+    if (header.number == kHeaderRevision) end.revision = static_cast<std::int64_t>(header.value);
+  }
+  FieldScan scan(bytes);
+  while (scan.Next()) {
+    if (scan.number == kKvs) end.last_key = FieldOf(scan.text, kKvKey);
+    if (scan.number == kMore) end.more = scan.value != 0;
+  }
+  if (scan.broken()) return std::nullopt;
+  return end;
 }
 
 }  // namespace stele::load

@@ -21,4 +21,13 @@ struct WatchMessage {
 std::optional<WatchMessage> ReadWatchMessage(std::string_view bytes,
                                              std::vector<std::string_view>* values);
 
+struct PageEnd {
+  std::int64_t revision = 0;
+  std::string_view last_key;
+  bool more = false;
+};
+
+// What a list needs of a RangeResponse to go on; nullopt if the bytes are none.
+std::optional<PageEnd> ReadPageEnd(std::string_view bytes);
+
 }  // namespace stele::load
