@@ -176,6 +176,9 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
   EnableTableCuts(/*after_tombstones=*/family == Family::kRev, &result);
   result.force_consistency_checks = true;
   result.level_compaction_dynamic_level_bytes = true;
+  // Flushes are merged with the whole first level. Beside large values they have few keys, and
+  // would rewrite millions of others. New files of changes leave a small level without a rewrite.
+  result.max_bytes_for_level_base = options.table_file_bytes / 4;
   result.compression = options.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
 
   rocksdb::BlockBasedTableOptions table;
@@ -202,10 +205,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
     result.level0_file_num_compaction_trigger = 8;
   }
   if (family == Family::kRev) {
-    // A flush with tombstones is merged with the whole first level before it is split. New files
-    // leave a small level at once, and are only moved for that.
-    result.max_bytes_for_level_base = options.table_file_bytes / 4;
-    // Tombstones are then cut into parts that leave out the files in which nothing is removed.
+    // Tombstones are cut into parts that leave out the files in which nothing is removed.
     result.max_compaction_bytes = 2 * options.table_file_bytes;
 #if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
     result.bottommost_file_compaction_delay = 30 * 24 * 3600;
