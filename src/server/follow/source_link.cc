@@ -133,9 +133,15 @@ void SourceLink::OnLoggedIn(const absl::Status& status) {
   for (const auto& then : std::exchange(awaiting_login_, {})) then(status);
 }
 
-void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Done done) {
+void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Done done,
+                      int attempts) {
   const auto finish = std::make_shared<Source::Done>(std::move(done));
-  CallOnce(*call, [this, call, finish](absl::StatusOr<std::string> bytes) {
+  CallOnce(*call, [this, call, finish, attempts](absl::StatusOr<std::string> bytes) {
+    // etcd refuses a call with a certificate if the users change meanwhile. It has had no effect.
+    if (token_.empty() && attempts > 1 &&
+        bytes.status().message() == storage::AuthOldRevisionError().message()) {
+      return Call(call, std::move(*finish), attempts - 1);
+    }
     // Without a token, the source takes the call for that of the certificate's user.
     const bool needs_login =
         token_.empty() ? LacksRootRole(bytes.status()) : IsRefusedToken(bytes.status());

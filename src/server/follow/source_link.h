@@ -46,7 +46,7 @@ class SourceLink final : private ConnectionOwner {
   absl::Status Usable() const;
 
   // Logs in again if the token has ended.
-  void Call(const std::shared_ptr<const SourceCall>& call, Source::Done done);
+  void Call(const std::shared_ptr<const SourceCall>& call, Source::Done done, int attempts = 8);
   // `is_last`: no request follows this one.
   void Open(const SourceCall& call, bool is_last, Listener listener);
 

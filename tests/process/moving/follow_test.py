@@ -2,6 +2,7 @@
 
 usage: follow_test.py [--etcd ETCD] --server STELED [TEST...]"""
 
+import contextlib
 import random
 import shutil
 import signal
@@ -323,6 +324,22 @@ class SecurityTest(FollowTest):
         self.assertIn("would lock this cluster out",
                       str(failure_of(lambda: member.call("Auth", "UserDelete", name="standby"))))
         member.put(b"k")
+
+    def test_a_change_of_users_during_a_call_is_no_refusal_of_its_certificate(self):
+        _, member = self.follow_with_certificate()
+        client = member.connect()
+
+        def repeat(service, method, field):
+            return Repeater(lambda i: failure_of(
+                lambda: client.call(service, method, **{field: b"%d" % i})), pause=0)
+
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(repeat("Auth", "RoleAdd", "name"))
+            readers = [stack.enter_context(repeat("KV", "Range", "key")) for _ in range(4)]
+            time.sleep(8)
+        outcomes = {outcome for reader in readers for outcome in reader.results}
+        self.assertIn(None, outcomes)
+        self.assertNotRegex(str(outcomes), "revision of auth store|refuses this member")
 
     def test_it_stops_when_the_source_begins_to_require_certificates(self):
         authority = Authority(self.root, "ca")
