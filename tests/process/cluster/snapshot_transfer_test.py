@@ -25,7 +25,7 @@ class TransferTest(CommandCase):
         self.call("cluster/member/add", peerURLs=[self.learner.peer_url], isLearner=True)
         self.learner.initial_cluster += "," + self.leader.initial_cluster
         self.learner.state = "existing"
-        self.leader.process.send_signal(signal.SIGSTOP)
+        self.leader.pause()
         self.learner.launch([*slow_syncs.prefix(self.root), *self.learner.command()],
                             env={**self.environment, **self.learner.environment})
         slow_syncs.set_delay(self.root, self.learner.process.pid, 3600, "files")

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <pthread.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -56,8 +57,11 @@ extern "C" ssize_t pread(int fd, void* buffer, size_t size, off_t offset) {
   return pread64(fd, buffer, size, offset);
 }
 
-// The engine gives the threads of its compactions less weight than others have.
+// The engine gives the threads of its compactions and flushes less weight than others have.
 static bool InCompaction() {
+  char name[16] = {};
+  pthread_getname_np(pthread_self(), name, sizeof(name));
+  if (std::string_view(name).starts_with("rocksdb:high")) return false;  // it flushes
   return getpriority(PRIO_PROCESS, 0) > getpriority(PRIO_PROCESS, static_cast<id_t>(getpid()));
 }
 

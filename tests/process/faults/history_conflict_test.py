@@ -24,7 +24,7 @@ class HistoryConflictTest(MembersTest):
             self.assertEqual(member.count("old"), 50)
             member.wait_until_synced()
         for member in late:
-            member.process.send_signal(signal.SIGSTOP) if pause else member.end()
+            member.pause() if pause else member.end()
         for member in wiped:
             member.wipe()
         start_all(wiped)

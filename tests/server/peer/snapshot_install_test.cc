@@ -229,6 +229,7 @@ class NewerSnapshotTest : public ::testing::Test {
  protected:
   NewerSnapshotTest() {
     EXPECT_TRUE(fs_.CreateDir(kStoreDir).ok());
+    EXPECT_TRUE(fs_.SyncDir("/").ok());
     EXPECT_TRUE(Begin(10, {"1.sst", "2.sst", "rest"}, {}).ok());
     Add(0, "one");
     Add(1, "two");

@@ -1,7 +1,6 @@
 """stele status, top, watchers and locks. usage: --server STELED"""
 
 import json
-import signal
 import threading
 
 from command_case import CommandCase, main
@@ -45,7 +44,7 @@ class StatusTest(CommandCase):
         leader = self.eventually(lambda: next(filter(lambda m: m.leads(), self.cluster), None))
         other = next(member for member in self.cluster if member is not leader)
         self.environment.update(STELE_ENDPOINTS=other.address, STELE_COMMAND_TIMEOUT="5s")
-        leader.process.send_signal(signal.SIGSTOP)
+        leader.pause()
         self.assertRegex(self.status(1), r"\nm\d +\S+ +leader ")
 
 

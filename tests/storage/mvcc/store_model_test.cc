@@ -361,6 +361,7 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
       if (!agrees(*store_->View())) return "the store";
       if (!agrees(*std::exchange(old_view_, nullptr))) return "an older view";
       if (step % 2 == 1) {  // otherwise the power cut may undo the step
+        CheckKeyCount();    // an unfinished count is a reader, and keeps what was removed
         std::atomic<bool> given_up = false;
         EXPECT_TRUE(engine_->engine().ReclaimSpace(&given_up).ok());
         const std::string dir = engine_->SiblingDir("copy-" + std::to_string(step));

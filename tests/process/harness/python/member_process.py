@@ -49,6 +49,12 @@ class MemberProcess:
     def stop(self):
         self.end(signal.SIGTERM)
 
+    def pause(self):
+        """Returns when all threads have stopped. They go on until one of them takes the signal."""
+        self.process.send_signal(signal.SIGSTOP)
+        self.wait_until("stopped", lambda: os.waitid(
+            os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT))
+
     def has_exited(self):
         return self.process.poll() is not None
 
