@@ -47,8 +47,9 @@ class CutsFactory final : public rocksdb::SstPartitionerFactory {
       const rocksdb::SstPartitioner::Context& /*context*/) const override {
     std::vector<std::string> keys = CutsOfThread();
     const std::lock_guard lock(mutex_);
-    if (!lasting_cut_.empty())
+    if (!lasting_cut_.empty()) {
       keys.insert(std::ranges::upper_bound(keys, lasting_cut_), lasting_cut_);
+    }
     return keys.empty() ? nullptr : std::make_unique<Cuts>(std::move(keys));
   }
 
