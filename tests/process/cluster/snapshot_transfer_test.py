@@ -37,7 +37,7 @@ class TransferTest(CommandCase):
         slow_syncs.set_delay(self.root, self.learner.process.pid, 0)
         self.learner.ready()
         learner = self.learner.call("maintenance/status")["header"]["member_id"]
-        self.call("cluster/member/promote", ID=learner)
+        self.leader.call("cluster/member/promote", ID=learner)  # repeats until it has caught up
         self.assertEqual(self.learner.count("old"), 12)
         self.assertEqual(*(member.call("maintenance/hashkv")["hash"]
                            for member in (self.leader, self.learner)))
