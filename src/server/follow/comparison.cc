@@ -42,7 +42,7 @@ absl::StatusOr<MemberComparison> CompareHashes(const FollowMember& member, int e
   }
   const Reader::View view = member.View();
   if (view->compact_revision() > std::max<std::int64_t>(theirs->compact_revision(), 0)) {
-    return absl::UnavailableError(
+    return absl::AbortedError(
         fmt::format("the source is not yet compacted at revision {}", view->compact_revision()));
   }
   const absl::StatusOr<storage::KvHash> ours = view->HashKvAsSource(revision);

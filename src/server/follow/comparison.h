@@ -23,7 +23,8 @@ struct Comparison {
 Comparison JudgeMembers(const std::vector<std::string>& endpoints, const MemberComparisons& results,
                         bool by_hashes);
 
-// On the leader; blocks. Records the result in the plan. Fails if no member could be compared.
+// On the leader; blocks. Records the result in the plan. Fails if no member could be compared,
+// with Aborted if a compaction has not reached the source yet.
 // Pauses spread a comparison of keys over up to `spread`.
 absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member,
                                              absl::Duration spread = absl::ZeroDuration());

@@ -23,7 +23,6 @@ constexpr absl::Duration kLookInterval = absl::Milliseconds(300);
 // Time for each member to try three endpoints of the source.
 constexpr absl::Duration kOthersPatience = absl::Seconds(8);
 constexpr absl::Duration kLevelTimeMax = absl::Seconds(30);
-// A compaction that has just been made takes a second to reach the other cluster.
 constexpr int kComparisonsMax = 4;
 constexpr absl::Duration kComparisonPause = absl::Milliseconds(700);
 constexpr int kUserCopiesMax = 3;
@@ -194,7 +193,11 @@ absl::StatusOr<double> Switchover::AwaitUnusedSource(bool ignores_clients) const
 absl::Status Switchover::RequireEqualHashes() const {
   member_.board->SetActivity("comparing the data");
   absl::StatusOr<Comparison> comparison = CompareWithSource(member_);
-  for (int i = 1; i < kComparisonsMax && !comparison.ok(); ++i) {
+  const absl::Duration end = member_.Now() + kLevelTimeMax;
+  for (int i = 1; !comparison.ok(); ++i) {
+    // A compaction is sent after the revisions that are waiting, so it may lag as long as they may.
+    const bool is_lagging = absl::IsAborted(comparison.status()) && member_.Now() < end;
+    if (i >= kComparisonsMax && !is_lagging) break;
     member_.replica.host->Sleep(kComparisonPause);
     comparison = CompareWithSource(member_);
   }
@@ -245,6 +248,8 @@ absl::Status Switchover::PrepareReturn() const {
   member_.board->SetActivity("waiting until the source is current");
   absl::Status status = AwaitShipped(kLevelTimeMax);
   if (status.ok()) status = RequireEqualHashes();
+  // The comparison has slowed the source. The last wait shows that it catches up within a hold.
+  if (status.ok()) status = AwaitShipped(kLevelTimeMax);
   return status.ok() ? AwaitShipped(kHoldMax) : status;
 }
 

@@ -7,6 +7,7 @@ import random
 import shutil
 import signal
 import subprocess
+import threading
 import time
 import urllib.request
 
@@ -14,6 +15,7 @@ from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
 from moving_case import (EVERYTHING, PATIENCE_S, Member, Programs, enable_auth, end_all, main,
                          write_history)
+from recording_proxy import RecordingProxy
 from secure_members import Repeater
 from tls_certificates import Authority
 from waiting import eventually
@@ -373,6 +375,16 @@ class SwitchTest(FollowTest):
             clients.await_writes()
         self.expect_undisturbed(clients, source[0])
         self.expect_equal(members, source)
+
+    def test_the_return_waits_for_a_compaction_that_reaches_the_source_late(self):
+        proxy = RecordingProxy(*self.etcd_cluster(1))
+        self.addCleanup(proxy.cut)
+        (member,) = members = self.follow([proxy])
+        self.at(members, "follow", "promote", "--keep-source", "--ignore-clients")
+        proxy.refused = {"Compact"}
+        member.call("KV", "Compact", revision=member.put(b"k"))
+        threading.Timer(5, proxy.refused.clear).start()
+        self.at(members, "follow", "back")
 
     def test_a_lease_id_that_is_used_again_has_its_new_ttl_after_the_return(self):
         (etcd,) = source = self.etcd_cluster(1)
