@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "rocksdb/perf_context.h"
 #include "rocksdb/perf_level.h"
+#include "src/storage/engine/read_ahead.h"
 #include "src/storage/file_system.h"
 
 // Since RocksDB 8, cache.h only declares the class Cache.
@@ -171,7 +172,7 @@ class RocksSnapshot : public EngineSnapshot {
   std::unique_ptr<Iterator> NewScan(Family family, std::string_view upper_bound) const override {
     rocksdb::ReadOptions options;
     options.fill_cache = false;
-    options.readahead_size = std::size_t{256} << 10U;
+    options.readahead_size = kScanReadBytes;
     return std::make_unique<RocksIterator>(db_, handles_[Slot(family)], snapshot_, upper_bound,
                                            /*counts_removed=*/false, /*removed_max=*/0, damaged_,
                                            options);

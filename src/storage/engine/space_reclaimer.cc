@@ -57,6 +57,11 @@ struct Piece {
   }
 };
 
+bool Overlaps(const rocksdb::SstFileMetaData& file, const std::string& smallest,
+              const std::string& largest) {
+  return file.smallestkey <= largest && file.largestkey >= smallest;
+}
+
 // Whether moving the file down would free nothing, as with the newest changes.
 bool HidesNothing(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
                   const rocksdb::ColumnFamilyMetaData& family, const rocksdb::SstFileMetaData& file,
@@ -64,8 +69,7 @@ bool HidesNothing(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
   for (const rocksdb::LevelMetaData& level : family.levels) {
     if (level.level <= file_level) continue;
     for (const rocksdb::SstFileMetaData& lower : level.files) {
-      if (lower.smallestkey <= file.largestkey && lower.largestkey >= file.smallestkey)
-        return false;
+      if (Overlaps(lower, file.smallestkey, file.largestkey)) return false;
     }
   }
   const std::string end = file.largestkey + '\0';
@@ -92,8 +96,7 @@ Piece NextPiece(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle,
       piece.output_level = level.level;
       if (level.files.empty()) continue;
       for (const rocksdb::SstFileMetaData& file : level.files) {
-        const bool is_met = file.smallestkey <= piece.largest && file.largestkey >= piece.smallest;
-        if (is_met) piece.met.push_back(file);
+        if (Overlaps(file, piece.smallest, piece.largest)) piece.met.push_back(file);
       }
       break;
     }

@@ -13,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "rocksdb/file_system.h"
+#include "src/storage/engine/read_ahead.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::storage {
@@ -120,6 +121,14 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
       *file = std::make_unique<TableFile>(std::move(*file), path);
     }
     return made;
+  }
+
+  IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                               std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                               IODebugContext* debug) override {
+    IOStatus opened = target()->NewRandomAccessFile(path, options, file, debug);
+    if (opened.ok()) *file = WithReadAhead(std::move(*file));
+    return opened;
   }
 };
 
