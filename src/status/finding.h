@@ -70,6 +70,7 @@ inline constexpr auto kKinds = std::to_array<KindRow>({
     {"client-certificates", KindRow::kNote, KindRow::kMember},
     {"ca-rotation", KindRow::kNote, KindRow::kMember},
     {"replacement-hold", KindRow::kNote, KindRow::kMember},
+    {"rollout", KindRow::kNote, KindRow::kClient},
     {"mixed-versions", KindRow::kNote, KindRow::kClient},
     {"not-finalized", KindRow::kNote, KindRow::kMember},
 });

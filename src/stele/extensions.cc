@@ -6,6 +6,7 @@
 #include "src/stele/cluster/commands.h"
 #include "src/stele/console/commands.h"
 #include "src/stele/delivery/commands.h"
+#include "src/stele/delivery/rollout_survey.h"
 #include "src/stele/follow/commands.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/quota/commands.h"
@@ -57,7 +58,8 @@ std::vector<Command> ExtensionCommands() {
   auto* const file_commands = +[] {
     return history::FileCommands({delivery::CheckRolloutAccess, delivery::AwaitRollouts});
   };
-  auto* const status_commands = +[] { return status::StatusCommands(kFleet.read_status); };
+  auto* const status_commands =
+      +[] { return status::StatusCommands(kFleet.read_status, delivery::RolloutFindings); };
   auto* const console_commands = +[] { return console::Commands(kFleet.console_calls); };
   for (auto* group : {history::HistoryCommands,
                       history::UndoCommands,

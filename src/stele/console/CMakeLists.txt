@@ -3,7 +3,7 @@ stele_library(stele_console
   SOURCES access_calls.cc
           api.cc cluster_calls.cc commands.cc guard.cc history_calls.cc key_calls.cc plans.cc
           web_server.cc wire.cc
-  LIBS stele_status stele_http)
+  LIBS stele_delivery stele_status stele_http)
 stele_optimize(0 stele_console)
 
 # The assets are a translation unit of their own, so that changing one compiles nothing else.

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "src/stele/delivery/rollout_survey.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/list_json.h"
 #include "src/stele/status/quota_use.h"
@@ -26,7 +28,12 @@ constexpr std::size_t kQueuePlacesMax = 200;
 Answer Members::Overview() {
   const std::lock_guard lock(mutex_);
   const status::Survey survey = surveyor_.Run();
-  Json overview = {{"status", status::StatusJson(survey, status::Judge(survey, absl::Now()))}};
+  status::Verdict verdict = status::Judge(survey, absl::Now());
+  if (survey.has_quorum && !survey.lacks_source) {
+    std::ranges::move(delivery::RolloutFindings(surveyor_.BestCaller(survey)),
+                      std::back_inserter(verdict.findings));
+  }
+  Json overview = {{"status", status::StatusJson(survey, verdict)}};
   const auto activity = status::ClusterActivity(surveyor_, survey);
   if (activity.ok()) {
     overview["activity"] = status::ActivityJson(*activity);

@@ -39,13 +39,7 @@ class Execution {
 
   // Returns when the program has ended, with its exit code.
   absl::Status Run(Replica& replica, const Snapshot& first) {
-    absl::StatusOr<text::Words> variables = VariablesOf(first);
-    if (!variables.ok() && options_.program.policy.repeats) {
-      const Condition failure = {Health::kFailing, std::string(variables.status().message())};
-      if (const std::optional<Snapshot> good = replica.Step(failure)) {
-        variables = VariablesOf(*good);
-      }
-    }
+    const absl::StatusOr<text::Words> variables = VariablesOf(first);
     if (!variables.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(variables.status().message()));
     }

@@ -127,7 +127,8 @@ absl::StatusOr<Snapshot> Feed::Read() {
   if (!keys.ok()) return keys;
   Snapshot snapshot = *std::move(keys);
   if (!options_.rollout.empty()) {
-    auto records = ReadPrefix(caller_, RolloutPrefix(options_.rollout), snapshot.revision);
+    auto records = ReadPrefix(caller_, RolloutPrefix(options_.rollout), snapshot.revision,
+                              &snapshot.cluster_id);
     if (!records.ok()) return records.status();
     snapshot.rollout = *std::move(records);
   } else if (absl::Status filled = options_.RefuseEmpty(snapshot); !filled.ok()) {

@@ -128,10 +128,12 @@ absl::Status Replica::Take(Snapshot snapshot) {
   newest_ = std::move(snapshot);
   absl::StatusOr<RolloutView> view = DecodeRollout(options_.rollout, newest_.rollout);
   if (!view.ok()) return view.status();
+  view->cluster_id = newest_.cluster_id;
   const Configuration good = view->GoodOf(group_);
   absl::Status unusable = options_.RefuseEmpty(newest_);
   unusable.Update(CheckCopySize(newest_.keys));
-  if (!unusable.ok() && good.digest.empty()) return unusable;
+  const bool is_foreign = view->IsForeign(good) && good.digest != running_.digest;
+  if (!unusable.ok() && (good.digest.empty() || is_foreign)) return unusable;
   if (std::exchange(unusable_, unusable) != unusable && !unusable.ok()) {
     Log(absl::StrCat("keeping the last good configuration: ", unusable.message()));
   }

@@ -10,6 +10,10 @@ namespace stele::delivery {
 namespace {
 
 constexpr absl::Duration kPauseAfterSkip = absl::Seconds(30);
+// Each attempt at a rejected configuration restarts a healthy program twice, so the pauses grow.
+constexpr absl::Duration kRetryPauseMin = absl::Minutes(5);
+constexpr absl::Duration kRetryPauseMax = absl::Hours(24);
+constexpr char kDisappeared[] = "the replica disappeared during its turn";
 
 bool IsAttemptAt(const std::optional<Attempt>& attempt, const std::string& digest) {
   return attempt && attempt->digest == digest;
@@ -35,7 +39,7 @@ const Attempt* RolloutState::RejectionOf(const std::string& group) const {
 
 Configuration RolloutView::GoodOf(const std::string& group) const {
   const auto found = good.find(group);
-  return found == good.end() ? Configuration() : found->second;
+  return found == good.end() || found->second.is_expired ? Configuration() : found->second;
 }
 
 text::Words RolloutView::LostOf(const std::string& group) const {
@@ -53,20 +57,30 @@ ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
                                                 const Configuration& latest,
                                                 const Condition& condition, absl::Duration now) {
   Orders orders;
-  const Configuration good = view.GoodOf(group_);
   if (running_.digest.empty()) {
     Begin(view, latest, orders);
     return orders;
   }
+  Configuration good = view.GoodOf(group_);
+  if (good.saved_revision == unused_copy_) {
+    good.is_expired = true;
+    orders.good = std::exchange(good, {});
+  }
+  if (good.cluster_id == view.cluster_id) saved_for_ = view.cluster_id;
   condition_ = condition;
   if (running_.digest == good.digest) running_.revision = good.revision;
   if (now >= skipped_until_) skipped_.reset();
   JudgeTrial(good, now, orders);
   RolloutState state = view.state;
-  UpdateRejections(view, latest, state);
+  UpdateRejections(view, latest, good, state);
+  RetryRejected(view, now, state);
   const bool is_rejected = state.RejectionOf(group_) != nullptr;
   const bool is_healthy = condition_.health == Health::kHealthy;
   if (good.digest.empty() && is_healthy && !(is_rejected && running_.digest == latest.digest)) {
+    orders.good = running_;
+  }
+  // Only once for each cluster, because a follower and its source share their keys.
+  if (is_healthy && running_.digest == good.digest && saved_for_ != view.cluster_id) {
     orders.good = running_;
   }
   UseTurn(view, is_rejected ? good : latest, state, orders);
@@ -87,7 +101,7 @@ ReplicaRecord ReplicaDecisions::Record() const {
           .skipped = skipped_};
 }
 
-// A good configuration that no replica runs may be long out of date, so it is only the way back.
+// A copy that is not in use may be long out of date, and name a database that has moved.
 void ReplicaDecisions::Begin(const RolloutView& view, const Configuration& latest, Orders& orders) {
   const Configuration good = view.GoodOf(group_);
   if (good.digest.empty()) return Run(latest, orders);
@@ -97,9 +111,9 @@ void ReplicaDecisions::Begin(const RolloutView& view, const Configuration& lates
   const bool is_another_behind = std::ranges::any_of(view.replicas, [&](const auto& each) {
     return each.second.group == group_ && each.second.digest != latest.digest;
   });
-  if (is_in_doubt || is_another_behind || latest.digest == good.digest) return Run(good, orders);
-  fallback_ = good;
-  was_healthy_ = true;
+  const bool is_in_use = (is_in_doubt || is_another_behind) && !view.IsForeign(good);
+  if (is_in_use || latest.digest == good.digest) return Run(good, orders);
+  unused_copy_ = good.saved_revision;
   Run(latest, orders);
 }
 
@@ -128,16 +142,16 @@ void ReplicaDecisions::JudgeTrial(const Configuration& good, absl::Duration now,
 }
 
 void ReplicaDecisions::UpdateRejections(const RolloutView& view, const Configuration& latest,
-                                        RolloutState& state) {
+                                        const Configuration& good, RolloutState& state) {
   // The configuration may have taken the whole machine down.
   if (state.turn && !view.replicas.contains(state.turn->replica)) {
-    state.turn->reason = "the replica disappeared during its turn";
+    state.turn->reason = kDisappeared;
     Reject(*state.turn, state);
     state.turn.reset();
   }
   const auto is_obsolete = [&](const Attempt& attempt) {
     return attempt.group == group_ &&
-           (attempt.digest != latest.digest || attempt.digest == view.GoodOf(group_).digest);
+           (attempt.digest != latest.digest || attempt.digest == good.digest);
   };
   std::erase_if(state.rejections, is_obsolete);
   const Attempt* const stored = view.state.RejectionOf(group_);
@@ -146,6 +160,23 @@ void ReplicaDecisions::UpdateRejections(const RolloutView& view, const Configura
     unreported_.reset();
   }
   if (unreported_) Reject(*unreported_, state);
+}
+
+// The cause may have been outside the keys. The same write gives this replica the turn.
+void ReplicaDecisions::RetryRejected(const RolloutView& view, absl::Duration now,
+                                     RolloutState& state) {
+  const Attempt* const rejection = state.RejectionOf(group_);
+  if (rejection == nullptr || rejection->reason == kDisappeared) return;
+  if (retry_.digest != rejection->digest) retry_ = {rejection->digest, now};
+  if (std::exchange(retry_.state_revision, view.state_revision) != view.state_revision) {
+    retry_.due =
+        now + std::clamp(3 * (now - retry_.rejected_since), kRetryPauseMin, kRetryPauseMax);
+  }
+  if (now < retry_.due || condition_.health == Health::kStarting || state.turn || unreported_ ||
+      !view.replicas.contains(id_)) {
+    return;
+  }
+  std::erase_if(state.rejections, [this](const Attempt& each) { return each.group == group_; });
 }
 
 void ReplicaDecisions::UseTurn(const RolloutView& view, const Configuration& target,

@@ -25,6 +25,10 @@ struct Configuration {
   std::int64_t revision = 0;  // for people
   std::shared_ptr<const text::StringMap> keys = {};
   Layers layers = {};  // not in the digest, which must be the same as in release 0.4.0
+  // The rest describes a copy in the store.
+  std::uint64_t cluster_id = 0;  // that saved it; 0 before release 0.6.0
+  std::int64_t saved_revision = 0;
+  bool is_expired = false;  // a replica has started while it was not in use
 };
 
 // A replica's attempt at a configuration. A group is the replicas that have the same prefixes.
@@ -67,8 +71,13 @@ struct RolloutView {
   std::map<std::string, ReplicaRecord> replicas = {};  // by ID
   // The group and the prefixes of each replica that has started and has not stopped cleanly.
   std::map<std::string, ReplicaRecord> roster = {};
+  std::uint64_t cluster_id = 0;
 
+  // None if it has expired.
   Configuration GoodOf(const std::string& group) const;
+  bool IsForeign(const Configuration& copy) const {
+    return copy.cluster_id != 0 && copy.cluster_id != cluster_id;
+  }
   // The IDs on the roster whose leases have expired. Their programs may still run.
   text::Words LostOf(const std::string& group) const;
 };
@@ -96,7 +105,9 @@ class ReplicaDecisions {
   void Begin(const RolloutView& view, const Configuration& latest, Orders& orders);
   void Run(const Configuration& configuration, Orders& orders);
   void JudgeTrial(const Configuration& good, absl::Duration now, Orders& orders);
-  void UpdateRejections(const RolloutView& view, const Configuration& latest, RolloutState& state);
+  void UpdateRejections(const RolloutView& view, const Configuration& latest,
+                        const Configuration& good, RolloutState& state);
+  void RetryRejected(const RolloutView& view, absl::Duration now, RolloutState& state);
   void UseTurn(const RolloutView& view, const Configuration& target, RolloutState& state,
                Orders& orders);
   bool HaveOthersTaken(const RolloutView& view, const std::string& digest) const;
@@ -110,7 +121,17 @@ class ReplicaDecisions {
   std::optional<Attempt> unreported_;      // a rejection that the store does not have yet
   std::optional<Attempt> skipped_;
   absl::Duration skipped_until_;
-  std::int64_t used_turn_ = -1;  // the revision of the state
+  std::int64_t used_turn_ = -1;    // the revision of the state
+  std::int64_t unused_copy_ = -1;  // the `saved_revision` of one that was not in use at the start
+  std::uint64_t saved_for_ = 0;    // the last cluster that was seen to own the copy
+
+  struct Retry {
+    std::string digest;
+    absl::Duration rejected_since;
+    std::int64_t state_revision = -1;  // when `due` was set
+    absl::Duration due = {};
+  };
+  Retry retry_;
 };
 
 // The result of rolling `digest` out to a group; none while that is under way.

@@ -1,8 +1,6 @@
 // stele rollout status, retry and forget, and the waiting of apply --wait.
 #include <algorithm>
-#include <iterator>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +8,7 @@
 #include "src/command/listing.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/rollout_store.h"
+#include "src/stele/delivery/rollout_survey.h"
 #include "src/text/printable.h"
 
 namespace stele::delivery {
@@ -17,47 +16,6 @@ namespace {
 
 constexpr char kNoReader[] =
     "no replica with --rollout reads these keys, so nothing has checked them";
-
-// A group of replicas of one rollout.
-struct GroupReport {
-  std::string name;
-  std::string group;
-  std::map<std::string, ReplicaRecord> replicas;
-  Configuration latest;
-  Configuration good;
-  std::optional<absl::Status> result;
-  text::Words lost;  // these are among `replicas`
-
-  const char* State() const { return !result ? "rolling" : result->ok() ? "complete" : "failed"; }
-
-  std::string Headline(bool hides_reason = false) const {
-    if (hides_reason && result && absl::IsAborted(*result)) {
-      return "Rollout " + text::Printable(name) + ": failed; `stele rollout status` says why";
-    }
-    if (result && !result->ok()) {
-      return text::Printable(absl::StrCat("Rollout ", name, ": ", result->message()));
-    }
-    const auto count = std::ranges::count_if(replicas, [this](const auto& each) {
-      return each.second.digest == latest.digest && each.second.health == Health::kHealthy;
-    });
-    return absl::StrCat("Rollout ", text::Printable(name), ": ", count, " of ", replicas.size(),
-                        " replicas run the newest configuration");
-  }
-};
-
-bool Overlaps(const text::Words& prefixes, const std::string& prefix) {
-  return std::ranges::any_of(prefixes, [&prefix](const std::string& each) {
-    return each.starts_with(prefix) || prefix.starts_with(each);
-  });
-}
-
-// A grant for all rollouts would show the user the copies of other teams' secrets.
-absl::Status AllRolloutsDenied() {
-  return cli::WithGrantAdvice(
-      absl::PermissionDeniedError("the user may not read all rollouts, so name one, as in `stele "
-                                  "apply --rollout NAME` or `stele rollout status NAME`"),
-      {cli::KeyGrant::Read(RolloutPrefix("NAME"))});
-}
 
 // How far a key gets in a group. A larger value is better.
 enum class Reach : std::uint8_t { kUnread, kOverridden, kDelivered };
@@ -96,49 +54,6 @@ absl::Status CheckReach(const text::Words& keys, const std::vector<GroupReport>&
   }
   if (keys.empty() || std::ranges::max(reaches) != Reach::kUnread) return absl::OkStatus();
   return cli::Failure(cli::kExitError, kNoReader);
-}
-
-// The groups that have a replica which reads keys under `prefix`. An empty name is all rollouts.
-// A refusal also names the missing ones of `needed`.
-absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& caller,
-                                                        const std::string& only,
-                                                        const std::string& prefix,
-                                                        std::vector<cli::KeyGrant> needed = {}) {
-  const auto records = ReadPrefix(caller, only.empty() ? kRolloutsRoot : RolloutPrefix(only), 0);
-  if (only.empty() && absl::IsPermissionDenied(records.status())) return AllRolloutsDenied();
-  if (!records.ok()) {
-    needed.push_back(cli::KeyGrant::Read(RolloutPrefix(only)));
-    return cli::WithMissingGrants(records.status(), caller, needed);
-  }
-  std::set<std::string> names;
-  for (const fleet::Entry& entry : records->entries) {
-    const std::string rest = entry.key.substr(std::string_view(kRolloutsRoot).size());
-    names.insert(rest.substr(0, rest.find('/')));
-  }
-  std::vector<GroupReport> reports;
-  for (const std::string& name : names) {
-    const absl::StatusOr<RolloutView> view = DecodeRollout(name, *records);
-    if (!view.ok()) return view.status();
-    std::map<std::string, std::map<std::string, ReplicaRecord>> groups;
-    std::map<std::string, ReplicaRecord> known = view->replicas;
-    known.insert(view->roster.begin(), view->roster.end());
-    for (const auto& [id, replica] : known) {
-      if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
-    }
-    for (const auto& [group, replicas] : groups) {
-      const text::Words& prefixes = replicas.begin()->second.prefixes;
-      const auto keys = ReadKeys(caller, prefixes, records->revision);
-      if (!keys.ok()) {
-        std::ranges::transform(prefixes, std::back_inserter(needed), cli::KeyGrant::Read);
-        return cli::WithMissingGrants(keys.status(), caller, needed);
-      }
-      const Configuration good = view->GoodOf(group);
-      const Configuration latest = ConfigurationOf(*keys, good);
-      reports.push_back({name, group, replicas, latest, good, ResultOf(*view, group, latest.digest),
-                         view->LostOf(group)});
-    }
-  }
-  return reports;
 }
 
 // Follows the groups to their results, and prints each step.

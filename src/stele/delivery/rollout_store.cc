@@ -63,7 +63,8 @@ Configuration WithDigest(text::StringMap keys, const Layers& layers, std::int64_
 }
 
 // Names and values may be any bytes, so this is not JSON.
-std::string EncodeCopy(const text::StringMap& keys, const Layers& layers, std::int64_t revision) {
+etcdserverpb::RangeResponse CopyOf(const text::StringMap& keys, const Layers& layers,
+                                   std::int64_t revision) {
   etcdserverpb::RangeResponse copy;
   copy.mutable_header()->set_revision(revision);
   for (const auto& [name, value] : keys) {
@@ -72,12 +73,12 @@ std::string EncodeCopy(const text::StringMap& keys, const Layers& layers, std::i
     kv.set_value(value);
     if (layers.contains(name)) kv.set_version(layers.at(name));
   }
-  return copy.SerializeAsString();
+  return copy;
 }
 
-bool DecodeCopy(const std::string& value, Configuration& configuration) {
+bool DecodeCopy(const fleet::Entry& entry, Configuration& configuration) {
   etcdserverpb::RangeResponse copy;
-  if (!copy.ParseFromString(value) || !copy.has_header()) return false;
+  if (!copy.ParseFromString(entry.value.value_or("")) || !copy.has_header()) return false;
   text::StringMap keys;
   Layers layers;
   for (const mvccpb::KeyValue& kv : copy.kvs()) {
@@ -85,6 +86,9 @@ bool DecodeCopy(const std::string& value, Configuration& configuration) {
     if (kv.version() > 0) layers[kv.key()] = kv.version();
   }
   configuration = WithDigest(std::move(keys), layers, copy.header().revision());
+  configuration.cluster_id = copy.header().cluster_id();
+  configuration.saved_revision = entry.mod_revision;
+  configuration.is_expired = copy.more();
   return true;
 }
 
@@ -127,7 +131,7 @@ Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& goo
 }
 
 absl::Status CheckCopySize(const text::StringMap& keys) {
-  if (EncodeCopy(keys, {}, 0).size() <= std::size_t{1} << 20U) return absl::OkStatus();
+  if (CopyOf(keys, {}, 0).ByteSizeLong() <= std::size_t{1} << 20U) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       "the keys have more than 1 MiB, which is too much for --rollout; use a longer prefix");
 }
@@ -152,7 +156,7 @@ absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const fleet::
       is_valid = DecodeJson(*entry.value, view.roster[std::string(rest)]);
       view.roster[std::string(rest)].joined_revision = entry.mod_revision;
     } else if (absl::ConsumePrefix(&rest, kCopiesFolder)) {
-      is_valid = DecodeCopy(*entry.value, view.good[std::string(rest)]);
+      is_valid = DecodeCopy(entry, view.good[std::string(rest)]);
     }
     if (!is_valid) {
       return absl::DataLossError(text::Quoted(entry.key) + " is malformed; delete that key");
@@ -169,8 +173,10 @@ absl::Status WriteRollout(const client::Caller& caller, const std::string& name,
   txn.When(client::ModRevisionOf(prefix + kStateName) == view.state_revision)
       .Then(client::PutOf(prefix + kStateName, text::JsonText(text::ToJson(state))));
   if (good) {
-    txn.Then(client::PutOf(absl::StrCat(prefix, kCopiesFolder, group),
-                           EncodeCopy(*good->keys, good->layers, good->revision)));
+    etcdserverpb::RangeResponse copy = CopyOf(*good->keys, good->layers, good->revision);
+    copy.mutable_header()->set_cluster_id(view.cluster_id);
+    copy.set_more(good->is_expired);
+    txn.Then(client::PutOf(absl::StrCat(prefix, kCopiesFolder, group), copy.SerializeAsString()));
   }
   const auto response = txn.Commit(*caller.client, caller.options);
   if (!response.ok() || response->succeeded()) return response.status();

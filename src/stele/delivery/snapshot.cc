@@ -31,7 +31,7 @@ absl::StatusOr<bool> IsPlaceInQueue(const client::Caller& caller, const fleet::E
 }  // namespace
 
 absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
-                                          std::int64_t revision) {
+                                          std::int64_t revision, std::uint64_t* cluster_id) {
   constexpr std::size_t kBytesMax = std::size_t{64} << 20U;
   fleet::Changes keys{.is_snapshot = true};
   client::RangeReader reader(caller, client::KeyRange::Prefix(prefix), revision);
@@ -53,6 +53,7 @@ absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const st
   }
   if (!reader.status().ok()) return reader.status();
   keys.revision = reader.revision();
+  if (cluster_id != nullptr) *cluster_id = reader.cluster_id();
   return keys;
 }
 

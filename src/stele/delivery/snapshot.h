@@ -27,12 +27,14 @@ struct Snapshot {
   Layers layers = {};               // of `keys`
   std::int64_t last_put = 0;        // the highest revision of `keys`
   text::Words empty_prefixes = {};
-  fleet::Changes rollout = {};  // its records
+  fleet::Changes rollout = {};   // its records
+  std::uint64_t cluster_id = 0;  // that has these records
 };
 
 // Revision 0 is the newest. These two fail for more than 64 MiB under a prefix.
 absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
-                                          std::int64_t revision);
+                                          std::int64_t revision,
+                                          std::uint64_t* cluster_id = nullptr);
 // A name under a later prefix replaces the same name under an earlier one.
 absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Words& prefixes,
                                   std::int64_t revision);

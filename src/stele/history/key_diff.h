@@ -30,7 +30,8 @@ class RangeReader {
   void Next() { ++position_; }
 
   const absl::Status& status() const { return status_; }
-  // These two are known after the first Peek.
+  // These are known after the first Peek.
+  std::uint64_t cluster_id() const { return page_.header().cluster_id(); }
   std::int64_t revision() const { return request_.revision(); }
   std::int64_t key_count() const { return key_count_; }
 

@@ -4,14 +4,18 @@
 #include <vector>
 
 #include "src/command/command.h"
+#include "src/status/finding.h"
 #include "src/stele/status/fleet_section.h"
 #include "src/stele/status/survey.h"
 
 namespace stele::status {
 
-std::vector<cli::Command> StatusCommands(ReadFleet read_fleet);  // status
-std::vector<cli::Command> TopCommands();                         // top
-std::vector<cli::Command> ListCommands();                        // watchers, locks
+using ReadRollouts = std::vector<Finding> (*)(const client::Caller& caller);
+
+std::vector<cli::Command> StatusCommands(ReadFleet read_fleet,
+                                         ReadRollouts read_rollouts);  // status
+std::vector<cli::Command> TopCommands();                               // top
+std::vector<cli::Command> ListCommands();                              // watchers, locks
 
 // With the session's endpoints and credentials. The session must outlive it.
 Surveyor SurveyorOf(const cli::Session& session);

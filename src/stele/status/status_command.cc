@@ -1,4 +1,7 @@
 // stele status.
+#include <algorithm>
+#include <iterator>
+
 #include "absl/time/clock.h"
 #include "src/status/verdict.h"
 #include "src/stele/history/command_parts.h"
@@ -12,7 +15,8 @@ namespace {
 
 class StatusCommand {
  public:
-  explicit StatusCommand(ReadFleet read_fleet) : read_fleet_(read_fleet) {}
+  StatusCommand(ReadFleet read_fleet, ReadRollouts read_rollouts)
+      : read_fleet_(read_fleet), read_rollouts_(read_rollouts) {}
 
   void Register(cli::FlagSet& flags) {
     flags.Add("fleet", &counts_fleet_,
@@ -26,10 +30,12 @@ class StatusCommand {
     }
     Surveyor surveyor = SurveyorOf(session);
     const Survey survey = surveyor.Run();
-    const Verdict verdict = Judge(survey, absl::Now());
+    Verdict verdict = Judge(survey, absl::Now());
     std::optional<FleetSection> fleet;
     if (survey.has_quorum && !survey.lacks_source) {
       fleet = read_fleet_(*surveyor.BestCaller(survey).client);
+      std::ranges::move(read_rollouts_(surveyor.BestCaller(survey)),
+                        std::back_inserter(verdict.findings));
     }
     if (session.format() == cli::Format::kJson) {
       nlohmann::json json = StatusJson(survey, verdict);
@@ -50,6 +56,9 @@ class StatusCommand {
 
   std::string Text(const Survey& survey, Verdict verdict,
                    const std::optional<FleetSection>& fleet) const {
+    if (std::ranges::count(verdict.findings, "rollout", &Finding::kind) > 0) {
+      verdict.headline += "; but a rollout is incomplete";
+    }
     // Such a user cannot tell whether there is a fleet at all, and its scripts get no new line.
     const bool is_hidden = fleet && absl::IsPermissionDenied(fleet->error) && !counts_fleet_ &&
                            !cli::OutputIsTerminal();
@@ -59,6 +68,7 @@ class StatusCommand {
   }
 
   const ReadFleet read_fleet_;
+  const ReadRollouts read_rollouts_;
   bool counts_fleet_ = false;
 };
 
@@ -70,13 +80,14 @@ Surveyor SurveyorOf(const cli::Session& session) {
           session.flags().command_timeout, [&session] { return session.LearnedEndpoints(); }};
 }
 
-std::vector<cli::Command> StatusCommands(ReadFleet read_fleet) {
+std::vector<cli::Command> StatusCommands(ReadFleet read_fleet, ReadRollouts read_rollouts) {
   return {{"status", "", "Says whether the cluster is all right, and what to do if not",
            "Exits with 0 if the cluster is healthy, 1 if it is degraded and 2 if it is "
            "unavailable.\n"
            "Problems of the fleet are listed too, but change the exit code only with --fleet.\n",
-           [read_fleet](cli::FlagSet& flags) {
-             return cli::PrepareGiven(std::make_shared<StatusCommand>(read_fleet), flags);
+           [read_fleet, read_rollouts](cli::FlagSet& flags) {
+             return cli::PrepareGiven(std::make_shared<StatusCommand>(read_fleet, read_rollouts),
+                                      flags);
            }}};
 }
 

@@ -129,17 +129,47 @@ class RolloutTest(DeliveryCase):
         self.wait_for_replicas(1)
         self.assertIn("outside their prefixes", self.apply(2, code=1))
 
+    def stop_last(self, replica):
+        replica.terminate()
+        replica.wait(PATIENCE_S)
+        self.eventually(lambda: not self.values("/stele/rollouts/shop/replicas/"))
+        for mark in self.directory.glob("a.*"):
+            mark.unlink()
+
     def test_a_lone_replica_starts_with_the_current_keys_unless_they_were_refused(self):
-        for pool in "1", "2", "crash", "crash", "zero\0":
+        for pool in "1", "2", "crash":
             self.put_all(pool=pool)
             replica = self.replica("a")
             self.wait_for_replicas(1)
-            replica.terminate()
-            replica.wait(PATIENCE_S)
-            self.eventually(lambda: not self.values("/stele/rollouts/shop/replicas/"))
-            for mark in self.directory.glob("a.*"):
-                mark.unlink()
-        self.assertEqual(self.starts(), ["1", "2", "crash", "2", "2", "2"])
+            self.assertEqual("rollout shop" in self.stele("status"), pool == "crash")
+            if pool == "2":
+                self.apply("crash", code=1)
+            self.stop_last(replica)
+        self.assertEqual(self.starts(), ["1", "2", "crash", "2", "2"])
+
+    def test_a_copy_that_nobody_uses_is_no_way_back(self):
+        self.put_all(pool="1")
+        replica = self.replica("a")
+        self.wait_for_replicas(1)
+        self.stop_last(replica)
+        self.put_all(pool="crash")
+        self.replica("a")
+        self.eventually(lambda: len(self.starts()) >= 3)
+        self.assertEqual(self.starts()[:3], ["1", "crash", "crash"])
+        self.eventually(lambda: "a rollout is incomplete" in self.stele("status"))
+
+    def test_the_copy_of_another_cluster_is_not_used(self):
+        self.put_all(pool="1")
+        replica = self.replica("a")
+        self.wait_for_replicas(1)
+        self.apply("crash", code=1)
+        self.stop_last(replica)
+        ((key, copy),) = self.values("/stele/rollouts/shop/secrets/").items()
+        self.assertEqual(copy[2], 8)  # the tag of the cluster ID
+        self.put(key, copy[:3] + bytes([copy[3] ^ 1]) + copy[4:])
+        self.replica("a")
+        self.eventually(lambda: len(self.starts()) >= 5)
+        self.assertEqual(self.starts()[3:5], ["crash", "crash"])
 
     def test_a_correction_revives_a_replica_that_never_worked(self):
         self.put_all(pool="crash")

@@ -1,0 +1,111 @@
+#include "src/stele/delivery/rollout_survey.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "src/stele/delivery/rollout_store.h"
+#include "src/text/printable.h"
+
+namespace stele::delivery {
+namespace {
+
+bool Overlaps(const text::Words& prefixes, const std::string& prefix) {
+  return std::ranges::any_of(prefixes, [&prefix](const std::string& each) {
+    return each.starts_with(prefix) || prefix.starts_with(each);
+  });
+}
+
+// A grant for all rollouts would show the user the copies of other teams' secrets.
+absl::Status AllRolloutsDenied() {
+  return cli::WithGrantAdvice(
+      absl::PermissionDeniedError("the user may not read all rollouts, so name one, as in `stele "
+                                  "apply --rollout NAME` or `stele rollout status NAME`"),
+      {cli::KeyGrant::Read(RolloutPrefix("NAME"))});
+}
+
+}  // namespace
+
+std::string GroupReport::Headline(bool hides_reason) const {
+  if (hides_reason && result && absl::IsAborted(*result)) {
+    return "Rollout " + text::Printable(name) + ": failed; `stele rollout status` says why";
+  }
+  if (result && !result->ok()) {
+    return text::Printable(absl::StrCat("Rollout ", name, ": ", result->message()));
+  }
+  const auto count = std::ranges::count_if(replicas, [this](const auto& each) {
+    return each.second.digest == latest.digest && each.second.health == Health::kHealthy;
+  });
+  return absl::StrCat("Rollout ", text::Printable(name), ": ", count, " of ", replicas.size(),
+                      " replicas run the newest configuration");
+}
+
+absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& caller,
+                                                        const std::string& only,
+                                                        const std::string& prefix,
+                                                        std::vector<cli::KeyGrant> needed) {
+  const auto records = ReadPrefix(caller, only.empty() ? kRolloutsRoot : RolloutPrefix(only), 0);
+  if (only.empty() && absl::IsPermissionDenied(records.status())) return AllRolloutsDenied();
+  if (!records.ok()) {
+    needed.push_back(cli::KeyGrant::Read(RolloutPrefix(only)));
+    return cli::WithMissingGrants(records.status(), caller, needed);
+  }
+  std::set<std::string> names;
+  for (const fleet::Entry& entry : records->entries) {
+    const std::string rest = entry.key.substr(std::string_view(kRolloutsRoot).size());
+    names.insert(rest.substr(0, rest.find('/')));
+  }
+  std::vector<GroupReport> reports;
+  for (const std::string& name : names) {
+    const absl::StatusOr<RolloutView> view = DecodeRollout(name, *records);
+    if (!view.ok()) return view.status();
+    std::map<std::string, std::map<std::string, ReplicaRecord>> groups;
+    std::map<std::string, ReplicaRecord> known = view->replicas;
+    known.insert(view->roster.begin(), view->roster.end());
+    for (const auto& [id, replica] : known) {
+      if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
+    }
+    for (const auto& [group, replicas] : groups) {
+      const text::Words& prefixes = replicas.begin()->second.prefixes;
+      const auto keys = ReadKeys(caller, prefixes, records->revision);
+      if (!keys.ok()) {
+        std::ranges::transform(prefixes, std::back_inserter(needed), cli::KeyGrant::Read);
+        return cli::WithMissingGrants(keys.status(), caller, needed);
+      }
+      const Configuration good = view->GoodOf(group);
+      const Configuration latest = ConfigurationOf(*keys, good);
+      reports.push_back({name, group, replicas, latest, good, ResultOf(*view, group, latest.digest),
+                         view->LostOf(group)});
+    }
+  }
+  return reports;
+}
+
+std::vector<status::Finding> RolloutFindings(const client::Caller& caller) {
+  const auto reports = SurveyRollouts(caller, "", "");
+  if (absl::IsDataLoss(reports.status()) || absl::IsResourceExhausted(reports.status())) {
+    return {status::Found("rollout", "",
+                          absl::StrCat("the rollouts cannot be read: ", reports.status().message()),
+                          "correct that, then run: stele rollout status")};
+  }
+  std::vector<status::Finding> findings;
+  if (!reports.ok()) return findings;
+  for (const GroupReport& report : *reports) {
+    const auto behind = std::ranges::count_if(report.replicas, [&report](const auto& each) {
+      return each.second.digest != report.latest.digest || each.second.health == Health::kFailing;
+    });
+    if (behind == 0) continue;
+    // The name comes from a key, and the fix may be pasted into a shell.
+    const std::string name = ValidateRolloutName(report.name).ok() ? report.name : "NAME";
+    findings.push_back(
+        status::Found("rollout", text::Printable(report.name),
+                      absl::StrCat(behind, " of ", report.replicas.size(),
+                                   " replicas of the rollout ", text::Printable(report.name),
+                                   " do not run the stored keys", report.result ? "" : " yet"),
+                      "see why with: stele rollout status " + name));
+  }
+  return findings;
+}
+
+}  // namespace stele::delivery
