@@ -101,6 +101,7 @@ class TreeBuilder final : public YAML::EventHandler {
     if (has_anchor) unused_anchors_[anchor] = node.line;
     if (!node.text.empty()) {
       node.kind = Node::Kind::kScalar;
+      node.is_null_word = true;
       Note(node.line, PitfallOfScalar(From(mark), "?", node.text, InFlow()));
     } else if (!open_.empty()) {
       const Collection& parent = open_.back();

@@ -23,6 +23,7 @@ struct Node {
   // For callers that merge files. `!reset` is a null that overrides.
   bool overrides = false;
   uint16_t source = 0;
+  bool is_null_word = false;  // `null` or `~` without quotes, which is kept as text
 };
 
 // Replaces the variables in a value that stands in this line.

@@ -105,7 +105,8 @@ Answer Plans::PreviewEdit(Fields& fields) {
         kv == nullptr ? stored.status() : values::AfterEditing(kv->value(), &wanted[range.key]);
     if (!valid.ok()) return valid;
   }
-  absl::StatusOr<client::ChangePlan> plan = client::PlanValues(caller_, range, wanted, deletes);
+  absl::StatusOr<client::ChangePlan> plan =
+      client::PlanValues(caller_, range, wanted, [deletes](const std::string&) { return deletes; });
   if (!plan.ok()) return plan.status();
   if (fields.Has("mod_revision") && !plan->changes.empty()) {
     const std::optional<mvccpb::KeyValue>& before = plan->changes.front().before;

@@ -8,6 +8,7 @@
 #include "src/discovery/service_record.h"
 #include "src/records/store.h"
 #include "src/stele/delivery/layers.h"
+#include "src/stele/history/own_records.h"
 #include "src/text/words.h"
 
 namespace stele::client {
@@ -16,7 +17,7 @@ struct Caller;
 
 namespace stele::delivery {
 
-inline constexpr char kRolloutsRoot[] = "/stele/rollouts/";
+using history::kRolloutsRoot;
 
 // All of it is from one revision.
 struct Snapshot {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/stele/history/own_records.h"
 
 namespace stele::client {
 namespace {
@@ -86,11 +87,17 @@ absl::Status Conflict(const ChangePlan& plan) {
 
 bool HasLease(const std::optional<mvccpb::KeyValue>& kv) { return kv && kv->lease() != 0; }
 
+bool IsNeeded(const KeyChange& change, const KeyFilter& prunes) {
+  if (!change.after) return prunes && prunes(change.key());
+  return !change.before || change.before->value() != change.after->value();
+}
+
 // Whether another client's change makes the plan out of date.
 bool Conflicts(const ChangePlan& plan, const KeyChange& other) {
   const bool is_only_leased =
       (!other.before || HasLease(other.before)) && (!other.after || HasLease(other.after));
-  return (plan.guards_range && !is_only_leased) ||
+  return (plan.guards_range && !is_only_leased &&
+          !history::IsUnnamedOwnRecord(plan.range.key, other.key())) ||
          std::ranges::binary_search(plan.changes, other.key(), {}, &KeyChange::key);
 }
 
@@ -174,6 +181,12 @@ absl::Status Planner::Restore(const Caller& caller, KeyChange change, bool inclu
   return absl::OkStatus();
 }
 
+bool Planner::Omits(const std::string& key) {
+  const bool omits = history::IsUnnamedOwnRecord(plan_.range.key, key);
+  plan_.omits_own_records |= omits;
+  return omits;
+}
+
 ChangePlan Planner::Finish(std::int64_t revision, std::int64_t key_count) {
   plan_.revision = revision;
   plan_.key_count = key_count;
@@ -186,6 +199,7 @@ absl::StatusOr<ChangePlan> PlanRevert(const Caller& caller, const KeyRange& rang
   RangeReader current(caller, range, 0);
   RangeReader target(caller, range, revision);
   const absl::Status status = DiffKeys(&current, &target, [&](KeyChange change) {
+    if (planner.Omits(change.key())) return absl::OkStatus();
     return planner.Restore(caller, std::move(change), includes_leased);
   });
   if (!status.ok()) return status;
@@ -193,8 +207,8 @@ absl::StatusOr<ChangePlan> PlanRevert(const Caller& caller, const KeyRange& rang
 }
 
 absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& range,
-                                      const std::map<std::string, std::string>& wanted, bool prunes,
-                                      PlanSize size) {
+                                      const std::map<std::string, std::string>& wanted,
+                                      const KeyFilter& prunes, PlanSize size) {
   Planner planner(range, size);
   RangeReader current(caller, range, 0);
   for (auto next = wanted.begin();;) {
@@ -215,10 +229,9 @@ absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& rang
       after.set_value(next->second);
       after.set_lease(change.before ? change.before->lease() : 0);
       ++next;
-      if (change.before && change.before->value() == after.value()) continue;
-    } else if (!prunes) {
-      continue;
-    } else if (change.before->lease() != 0) {
+    }
+    if (!IsNeeded(change, prunes) || planner.Omits(change.key())) continue;
+    if (!is_wanted && HasLease(change.before)) {
       planner.Skip(change.key());
       continue;
     }

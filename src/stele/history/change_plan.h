@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -27,6 +28,7 @@ struct ChangePlan {
   // Whether a change of any key in the range makes the plan out of date, or only one of a key that
   // the plan writes.
   bool guards_range = true;
+  bool omits_own_records = false;  // that would otherwise change (own_records.h)
 };
 
 // How large a plan may be.
@@ -44,6 +46,8 @@ class Planner {
   // Adds a change that restores an earlier version, or skips it for a lease as PlanRevert does.
   absl::Status Restore(const Caller& caller, KeyChange change, bool includes_leased);
   void Skip(const std::string& key) { plan_.skipped.push_back(key); }
+  // Whether the key is one of Stele's own that the range does not name. The plan notes that.
+  bool Omits(const std::string& key);
   // The range had `key_count` keys at `revision`.
   ChangePlan Finish(std::int64_t revision, std::int64_t key_count);
 
@@ -61,10 +65,14 @@ absl::StatusOr<ChangePlan> PlanRevert(const Caller& caller, const KeyRange& rang
                                       std::int64_t revision, bool includes_leased = false,
                                       PlanSize size = PlanSize::kOneRevision);
 
+using KeyFilter = std::function<bool(const std::string& key)>;
+
 // Gives the `wanted` keys, all of which are in the range, their values. Keys keep their leases.
-// `prunes` also deletes the other keys of the range, but skips those with a lease.
+// Deletes the other keys of the range that `prunes` selects, but skips those with a lease. `prunes`
+// may be null.
 absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& range,
-                                      const std::map<std::string, std::string>& wanted, bool prunes,
+                                      const std::map<std::string, std::string>& wanted,
+                                      const KeyFilter& prunes,
                                       PlanSize size = PlanSize::kOneRevision);
 
 // Returns the new revision. Aborted: the range has changed since the plan was made, and nothing was

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/text/printable.h"
 #include "src/text/utf8.h"
 
 namespace stele::history {
@@ -26,7 +27,10 @@ class JsonTree final : public nlohmann::json_sax<nlohmann::json> {
   explicit JsonTree(Depth depth) : depth_(depth) {}
 
   bool null() override {
-    return Add({depth_ == Depth::kAny ? Kind::kNull : Kind::kScalar, 0, key_, "null"});
+    return Add({.kind = depth_ == Depth::kAny ? Kind::kNull : Kind::kScalar,
+                .key = key_,
+                .text = "null",
+                .is_null_word = true});
   }
   bool boolean(bool value) override { return Scalar(value ? "true" : "false"); }
   // Only a number with a minus sign comes here.
@@ -139,6 +143,15 @@ std::optional<std::vector<Node>> ParseJsonOrYaml(const std::string& text, const 
                 absl::StrCat("invalid JSON at column ", read.size() - (read.rfind('\n') + 1),
                              "; check the commas, quotes and brackets before it"));
   return std::nullopt;
+}
+
+void WarnOfNull(const text::Node& value, const std::string& name, const std::string& file,
+                text::Report* report) {
+  if (!value.is_null_word) return;
+  report->Warn(
+      {file, value.line},
+      absl::StrCat(text::Quoted(name), " is stored as the text ", value.text,
+                   "; put that in quotes, write \"\" for an empty value, or leave the key out"));
 }
 
 std::string WithEscapesInUtf8(std::string_view rest) {

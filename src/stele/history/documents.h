@@ -23,6 +23,10 @@ std::optional<std::vector<text::Node>> ParseJsonOrYaml(const std::string& text,
                                                        const std::string& file, Depth depth,
                                                        text::Report* report);
 
+// The store has no null, and files that rely on the text must keep their meaning.
+void WarnOfNull(const text::Node& value, const std::string& name, const std::string& file,
+                text::Report* report);
+
 // yaml-cpp gives the escapes \_ and \N as one byte of Latin-1 each. The file itself is UTF-8.
 std::string WithEscapesInUtf8(std::string_view rest);
 

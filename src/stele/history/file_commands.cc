@@ -12,7 +12,9 @@
 #include "src/stele/history/commands.h"
 #include "src/stele/history/key_file.h"
 #include "src/stele/history/key_source.h"
+#include "src/stele/history/list_changes.h"
 #include "src/stele/history/open_prefix.h"
+#include "src/stele/history/own_records.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/values/secrets.h"
 #include "src/text/printable.h"
@@ -41,9 +43,14 @@ class ExportCommand {
     client::RangeReader reader(caller, client::KeyRange::Prefix(file.prefix), *at);
     std::size_t leased = 0;
     std::size_t bytes = 0;
+    bool omits_own_records = false;
     for (mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr; reader.Next(), kv = reader.Peek()) {
       if (kv->lease() != 0) {
         ++leased;
+        continue;
+      }
+      if (IsUnnamedOwnRecord(file.prefix, kv->key())) {
+        omits_own_records = true;
         continue;
       }
       bytes += kv->key().size() - file.prefix.size() + kv->value().size();
@@ -58,6 +65,7 @@ class ExportCommand {
     if (text.size() > kFileMebibytesMax << 20U) return too_large;
     cli::Session::Write(text);
     if (!std::cout || std::ferror(stdout) != 0) return absl::DataLossError("cannot write the file");
+    if (omits_own_records) std::cerr << kOwnRecordsNote;
     if (leased > 0) std::cerr << "Keys left out because they have a lease: " << leased << "\n";
     if (IsOpenPrefix(file.prefix)) Warn(OpenPrefixWarning(file.prefix));
     if (file.values.size() > client::kPlannedKeysMax) {
@@ -122,9 +130,7 @@ class ApplyCommand {
         return allowed;
       }
     }
-    absl::StatusOr<client::ChangePlan> plan =
-        client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes_,
-                           checks_ ? client::PlanSize::kBatches : review_.size());
+    absl::StatusOr<client::ChangePlan> plan = Plan(caller, *source);
     if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});
     review->view.secret_keys = PairedSecrets(file, *plan);
     plan->message = review_.message();
@@ -132,7 +138,6 @@ class ApplyCommand {
     review->past_verb = "Applied";
     review->target = SourceName(path);
     review->skip_reason = "it has a lease";
-    if (!prunes_) WarnOfLongerLists(caller, *source);
     if (checks_) return Check(caller, *plan, *review);
     if (has_prefix() && file.prefix.empty() && prunes_) {
       // As with --prefix "$UNSET".
@@ -140,7 +145,7 @@ class ApplyCommand {
           absl::StrCat("The prefix is empty, so --prune covers the whole store.\nApply ",
                        PlanSummary(*plan), "?"),
           &*review);
-    } else if (!review_.is_confirmed()) {
+    } else if (prunes_ && !review_.is_confirmed()) {
       GuardDeletes(file.prefix, *plan, &*review);
     }
     for (const client::KeyChange& change : plan->changes) {
@@ -201,19 +206,22 @@ class ApplyCommand {
                                                       "; apply would write ", PlanSummary(plan)));
   }
 
-  // A list that has become shorter leaves its last items behind.
-  static void WarnOfLongerLists(const client::Caller& caller, const KeySource& source) {
-    if (source.lists.empty()) return;
-    client::RangeReader reader(caller, client::KeyRange::Prefix(source.keys.prefix), 0,
-                               /*keys_only=*/true);
-    for (const mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr;
-         reader.Next(), kv = reader.Peek()) {
-      if (IsLeftInList(source, kv->key())) {
-        return Warn(
-            absl::StrCat(text::Quoted(kv->key()),
-                         " is no longer in its list, and stays in the store; --prune deletes it"));
-      }
+  absl::StatusOr<client::ChangePlan> Plan(const client::Caller& caller,
+                                          const KeySource& source) const {
+    client::KeyFilter prunes;
+    if (prunes_ || !source.lists.empty()) {
+      prunes = [&](const std::string& key) { return prunes_ || IsInList(source, key); };
     }
+    absl::StatusOr<client::ChangePlan> plan =
+        client::PlanValues(caller, client::KeyRange::Prefix(source.keys.prefix), source.keys.values,
+                           prunes, checks_ ? client::PlanSize::kBatches : review_.size());
+    if (!plan.ok() || prunes_) return plan;
+    if (const auto spared = SpareAddedFields(source, &plan->changes); !spared.empty()) {
+      Warn(text::Quoted(spared.front()) +
+           " is not in the file, and stays until its item changes or its list gets shorter; "
+           "--prune deletes it");
+    }
+    return plan;
   }
 
   // A terminal is asked about any delete. A script needs --yes only to delete neighbours.

@@ -64,6 +64,7 @@ class KeyFileReader {
       if (RepeatsPrefixTooOften(keys_)) break;
       const std::string key = keys_.prefix + (section.key == "keys" ? WithEscapesInUtf8(entry.key)
                                                                     : FromBase64(entry, entry.key));
+      WarnOfNull(entry, entry.key, file_, &report_);
       if (key.empty()) Error(entry, "a key cannot be empty");
       if (!keys_.values.emplace(key, BytesOf(entry)).second) {
         Error(entry, absl::StrCat("key ", text::Quoted(entry.key), " is there twice"));

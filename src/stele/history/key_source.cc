@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "src/stele/history/documents.h"
 #include "src/stele/history/key_directory.h"
+#include "src/stele/history/own_records.h"
 #include "src/stele/history/spring_profiles.h"
 #include "src/text/env_file.h"
 #include "src/text/printable.h"
@@ -106,6 +107,8 @@ class SourceReader {
     const absl::StatusOr<KeyFile> exported = ParseKeyFile(text_, file_, &source_.warnings);
     if (!exported.ok()) return exported.status();
     for (const auto& [key, value] : exported->values) {
+      if (source_.keys.prefix != exported->prefix && IsUnnamedOwnRecord(exported->prefix, key))
+        continue;
       Add(0, key.substr(exported->prefix.size()), value);
     }
     if (!report_.status().ok()) return report_.status();
@@ -186,6 +189,14 @@ class SourceReader {
     }
   }
 
+  void AddScalar(const Node& node, const std::string& name) {
+    WarnOfNull(node, name, file_, &report_);
+    // This is what remains of a list when its last item is removed.
+    if (node.text.empty() || node.is_null_word)
+      source_.lists.insert(source_.keys.prefix + name + "/");
+    Add(node.line, name, WithEscapesInUtf8(node.text));
+  }
+
   void AddChildren(const Node& parent, const std::string& folder) {
     if (!Spend(folder)) return;
     if (parent.kind == Kind::kList) source_.lists.insert(source_.keys.prefix + folder);
@@ -204,7 +215,7 @@ class SourceReader {
       if (!names.insert(name).second) {
         Error(child.line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
       } else if (child.kind == Kind::kScalar || child.kind == Kind::kNull) {
-        Add(child.line, name, WithEscapesInUtf8(child.text));
+        AddScalar(child, name);
       } else if (has_binary_tag_ && child.children.size() == 1 &&
                  child.children[0].key == "base64") {
         Add(child.line, name, Decoded(child.children[0], name));
@@ -313,15 +324,6 @@ absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::str
                                "choose with --format properties or --format nested");
   }
   return source;
-}
-
-bool IsLeftInList(const KeySource& source, const std::string& key) {
-  if (source.keys.values.contains(key)) return false;
-  for (std::size_t slash = key.find('/'); slash != std::string::npos;
-       slash = key.find('/', slash + 1)) {
-    if (source.lists.contains(key.substr(0, slash + 1))) return true;
-  }
-  return false;
 }
 
 }  // namespace stele::history

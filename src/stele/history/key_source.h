@@ -41,7 +41,4 @@ absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::str
                                          const std::string& prefix, SourceFormat format,
                                          const std::vector<std::string>& profiles = {});
 
-// Whether the key is in the folder of a list, and not in the source.
-bool IsLeftInList(const KeySource& source, const std::string& key);
-
 }  // namespace stele::history

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iostream>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "src/command/confirm.h"
 #include "src/command/progress.h"
 #include "src/stele/history/batches.h"
+#include "src/stele/history/own_records.h"
 #include "src/stele/history/paired_secrets.h"
 #include "src/text/printable.h"
 
@@ -186,6 +188,7 @@ void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, con
         absl::StrCat("Skipped ", text::Printable(key), ": ", review.skip_reason, "\n"));
   }
   if (!plan.skipped.empty()) cli::Session::Write(review.skip_note);
+  if (plan.omits_own_records) std::cerr << kOwnRecordsNote;
   if (plan.changes.empty()) cli::Session::Write("Nothing to change.\n");
 }
 

@@ -29,10 +29,15 @@ TEST(KeySourceTest, EmptyListsStoreNothingAndWarnOnce) {
 }
 
 TEST(KeySourceTest, NestedValuesStayAsTyped) {
-  const std::string expected = "/p/db/on=no /p/db/zip=010 /p/l/0=1.50 /p/l/1/a=null ";
-  EXPECT_EQ(SourceText("db: {zip: 010, on: no}\nl:\n- 1.50\n- a: null\nnone: {}"), expected);
+  const std::string expected = "/p/db/on=no /p/db/zip=010 /p/l/0=1.50 /p/l/1/a=null f";
+  const std::string warning =
+      ": \"l/1/a\" is stored as the text null; put that in quotes, write \"\" for an empty value, "
+      "or leave the key out";
+  EXPECT_EQ(SourceText("a: 'null'"), "/p/a=null ");
+  EXPECT_EQ(SourceText("db: {zip: 010, on: no}\nl:\n- 1.50\n- a: null\nnone: {}"),
+            expected + ":4" + warning);
   EXPECT_EQ(SourceText(R"({"db": {"zip": "010", "on": "no"}, "l": [1.50, {"a": null}]})"),
-            expected);
+            expected + warning);
   EXPECT_EQ(SourceText("a: &x {b: 1}\nc: {<<: *x}"), "/p/a/b=1 /p/c/b=1 ");
   EXPECT_EQ(SourceText("a: !!binary aGk="), "/p/a=hi ");
   EXPECT_EQ(SourceText("a: {base64: true}"), "/p/a/base64=true ");

@@ -183,10 +183,46 @@ class FormatTest(BulkCase):
                       self.stele("apply", self.file("a: 2"), "--prefix=", "--prune", code=1))
         self.assertEqual(self.revision(), 2)
 
-    def test_a_shorter_list_is_noticed(self):
-        self.stele("apply", "-f", self.file("l: [a, b]"), "--prefix", "/c/")
-        self.assertIn('"/c/l/1" is no longer in its list',
-                      self.stele("apply", "-f", self.file("l: [b]"), "--prefix", "/c/"))
+    def apply_text(self, text, *flags, code=0):
+        return self.stele("apply", "-f", self.file(text), "--prefix", "/c/", *flags, code=code)
+
+    def test_a_list_is_one_value(self):
+        kept = {b"/c/other": b"x", b"/c/l/note": b"x", b"/c/ids/7": b"x"}
+        for key, value in kept.items():
+            self.put(key, value)
+        for text, listed in (("l: [{n: b}]", {b"/c/l/0/n": b"b"}),
+                             ("l: [{n: a}]", {b"/c/l/0/n": b"a"}),
+                             ("l: [{n: c}, {n: b}]", {b"/c/l/0/n": b"c", b"/c/l/1/n": b"b"}),
+                             ("l: []\nother: x", {}),
+                             ("l:\nids:", {b"/c/l": b"", b"/c/ids": b""})):
+            self.apply_text("l: [{n: a, role: admin}, {n: b}]")
+            self.apply_text(text, "--check", code=1)
+            self.apply_text(text)
+            self.assertEqual(self.values("/c/"), kept | listed)
+            self.apply_text(text, "--check")
+
+    def test_a_key_beside_an_unchanged_item_stays(self):
+        self.apply_text("l: [{n: a}]")
+        self.put("/c/l/0/password", "x")
+        self.assertIn('"/c/l/0/password" is not in the file', self.apply_text("l: [{n: a}, b]"))
+        self.apply_text("l[2]=c", "--format=properties")
+        self.assertEqual(len(self.values("/c/")), 4)
+
+    def test_steles_own_records_count_only_if_the_prefix_names_them(self):
+        first = self.put("/stele/mine", "1")
+        own = {b"/stele/rollouts/r/state": b"{}", b"/stele/fleet/jobs/j": b"{}"}
+        for key, value in own.items():
+            self.put(key, value)
+        self.assertNotIn("/state", self.stele("export", "--prefix=/"))
+        self.assertIn("/state", self.stele("export", "--prefix=/stele/"))
+        earlier = self.file("prefix: /\nkeys: {stele/mine: 2, stele/rollouts/r/state: old}")
+        self.assertIn("were left out", self.stele("apply", "-f", earlier, "--prune", "-y"))
+        self.stele("apply", "-f", earlier, "--prefix=/c/")
+        self.assertEqual(self.values("/"), own | {b"/stele/mine": b"2", b"/c/stele/mine": b"2"})
+        self.stele("revert", "--prefix=/", "--to", first, "-y")
+        self.assertEqual(self.values("/"), own | {b"/stele/mine": b"1"})
+        self.stele("revert", "--prefix=/stele/", "--to", first, "-y")
+        self.assertEqual(self.values("/"), {b"/stele/mine": b"1"})
 
 
 if __name__ == "__main__":
