@@ -10,6 +10,6 @@ stele_library(stele_history_commands
   SOURCES command_parts.cc diff_text.cc documents.cc edit_command.cc file_commands.cc
           history_commands.cc key_directory.cc key_file.cc key_file_text.cc key_source.cc list_changes.cc
           open_prefix.cc paired_secrets.cc plan_review.cc spring_profiles.cc undo_command.cc
-  LIBS stele_history_plans stele_text_files stele_values)
+  LIBS stele_history_plans stele_section_files stele_values)
 target_include_directories(stele_history_commands SYSTEM PRIVATE ${DTL_INCLUDE_DIR})
 stele_optimize(0 stele_history_commands)

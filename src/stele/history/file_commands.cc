@@ -90,9 +90,9 @@ class ApplyCommand {
     flags.Shorthand('f');
     flags.AddRepeated("prefix", &prefix_,
                       "Where the keys go; not needed for a file from `stele export`");
-    flags.Add(
-        "format", &format_,
-        "With --prefix: nested, env, properties, consul or export; by default it is detected");
+    flags.Add("format", &format_,
+              "With --prefix: nested, toml, ini, env, properties, consul or export; by default it "
+              "is detected");
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
     flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
     flags.Add("no-values", &hides_values_, "List the keys that change, and print no value at all");
@@ -182,7 +182,7 @@ class ApplyCommand {
     const std::optional<SourceFormat> format = SourceFormatNamed(format_);
     if (!format) {
       return cli::Failure(cli::kExitBadArguments,
-                          "--format must be nested, env, properties, consul or export");
+                          "--format must be nested, toml, ini, env, properties, consul or export");
     }
     if (prefix_.size() > 1 || (!has_prefix() && !profiles_.empty()) ||
         (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {
@@ -280,7 +280,8 @@ std::vector<cli::Command> FileCommands(RolloutWaiter waiter) {
       {"apply", "-f <file>", "Makes the keys under a prefix match a file",
        "  stele apply -f config.yaml --dry-run\n"
        "  stele apply -f config.yaml --prune -m \"release 12\"\n"
-       "  stele apply -f values.yaml --prefix /config/    also JSON, .env, Consul's export, a "
+       "  stele apply -f values.yaml --prefix /config/    also JSON, TOML, INI, .env, Consul's "
+       "export, a "
        "directory\n"
        "  stele apply -f config/ --prefix /config/ --prune --check\n\n"
        "Shows the diff and applies it in one revision, or fails if the keys change meanwhile.\n"

@@ -9,15 +9,18 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "src/stele/history/documents.h"
 #include "src/stele/history/key_directory.h"
 #include "src/stele/history/own_records.h"
 #include "src/stele/history/spring_profiles.h"
 #include "src/text/env_file.h"
+#include "src/text/ini_file.h"
 #include "src/text/printable.h"
 #include "src/text/properties_file.h"
 #include "src/text/text_file.h"
+#include "src/text/toml_file.h"
 
 namespace stele::history {
 namespace {
@@ -51,14 +54,27 @@ bool HasEnvName(const std::string& file) {
   return absl::EndsWithIgnoreCase(name, ".env") || absl::StartsWithIgnoreCase(name, ".env.");
 }
 
+// The name of the format, for those whose files are first tried as YAML; or empty.
+std::string FormatByExtension(const std::string& file) {
+  for (const char* name : {"properties", "toml", "ini"}) {
+    if (absl::EndsWithIgnoreCase(file, absl::StrCat(".", name))) return name;
+  }
+  return "";
+}
+
+bool HasSectionLine(const std::string& text) {
+  const auto lines = absl::StrSplit(text, '\n');
+  return std::any_of(lines.begin(), lines.end(), [](absl::string_view line) {
+    return line.size() > 2 && line.front() == '[' && line.back() == ']' &&
+           line.find_first_of("{,") == std::string::npos;
+  });
+}
+
 class SourceReader {
  public:
   SourceReader(const std::string& text, const std::string& file, const std::string& prefix,
                const text::Words& profiles)
-      : text_(text),
-        file_(file),
-        profiles_(profiles),
-        has_binary_tag_(absl::StrContains(text, "!!binary")) {
+      : text_(text), file_(file), profiles_(profiles) {
     source_.keys.prefix = prefix;
   }
 
@@ -70,6 +86,10 @@ class SourceReader {
       ReadEnv();
     } else if (format == SourceFormat::kProperties) {
       ReadProperties();
+    } else if (format == SourceFormat::kToml) {
+      AddDocument(text::ParseToml(text_, file_, report_));
+    } else if (format == SourceFormat::kIni) {
+      AddDocument(text::ParseIni(text_, file_, report_));
     } else if (format != SourceFormat::kExport) {
       format = ReadDocument(format);
     }
@@ -129,6 +149,7 @@ class SourceReader {
 
   // Returns the format, and reads all but kExport.
   SourceFormat ReadDocument(SourceFormat format) {
+    has_binary_tag_ = absl::StrContains(text_, "!!binary");
     const auto documents = ParseJsonOrYaml(text_, file_, Depth::kAny, &report_);
     if (!documents || documents->empty()) return format;
     if ((format == SourceFormat::kDetect || format == SourceFormat::kNested) &&
@@ -156,7 +177,8 @@ class SourceReader {
     if (document.kind == Kind::kMap) {
       AddChildren(document, "");
     } else {
-      Error(document.line, "expected `name: value` pairs; for NAME=value lines, add --format env");
+      Error(document.line,
+            "expected `name: value` pairs; for NAME=value lines, add --format env, toml or ini");
     }
   }
 
@@ -260,7 +282,7 @@ class SourceReader {
   const std::string& file_;
   const text::Words& profiles_;
   // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
-  const bool has_binary_tag_;
+  bool has_binary_tag_ = false;
   bool has_empty_list_ = false;
   bool has_profiles_ = false;
   text::Report report_;
@@ -273,8 +295,8 @@ class SourceReader {
 std::optional<SourceFormat> SourceFormatNamed(const std::string& name) {
   using enum SourceFormat;
   const std::map<std::string, SourceFormat> formats = {
-      {"", kDetect}, {"export", kExport}, {"nested", kNested},
-      {"env", kEnv}, {"consul", kConsul}, {"properties", kProperties}};
+      {"", kDetect},       {"export", kExport},         {"nested", kNested}, {"env", kEnv},
+      {"consul", kConsul}, {"properties", kProperties}, {"toml", kToml},     {"ini", kIni}};
   const auto found = formats.find(name);
   return found == formats.end() ? std::nullopt : std::optional(found->second);
 }
@@ -299,6 +321,9 @@ absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
   if (prefix) return ParseKeySource(*text, name, *prefix, format, profiles);
   KeySource source;
   absl::StatusOr<KeyFile> keys = ParseKeyFile(*text, name, &source.warnings);
+  if (!keys.ok() && (!FormatByExtension(name).empty() || HasSectionLine(*text))) {
+    return absl::InvalidArgumentError(name + " is not from `stele export`; add --prefix");
+  }
   if (!keys.ok()) return keys.status();
   source.keys = *std::move(keys);
   return source;
@@ -308,20 +333,25 @@ absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::str
                                          const std::string& prefix, SourceFormat format,
                                          const text::Words& profiles) {
   absl::StatusOr<KeySource> source = SourceReader(text, file, prefix, profiles).Read(format);
-  if (format != SourceFormat::kDetect || !absl::EndsWithIgnoreCase(file, ".properties")) {
-    return source;
+  if (format != SourceFormat::kDetect) return source;
+  const std::string extension = FormatByExtension(file);
+  if (extension.empty()) {
+    if (source.ok() || !HasSectionLine(text)) return source;
+    return absl::InvalidArgumentError(
+        file + " has [sections]; name its format with --format ini or --format toml");
   }
-  absl::StatusOr<KeySource> properties =
-      SourceReader(text, file, prefix, profiles).Read(SourceFormat::kProperties);
+  absl::StatusOr<KeySource> named = SourceReader(text, file, prefix, profiles)
+                                        .Read(SourceFormatNamed(extension).value_or(format));
   const auto has_equals = [&prefix](const auto& each) {
     return each.first.find('=', prefix.size()) != std::string::npos;
   };
-  if (!source.ok() || std::ranges::any_of(source->keys.values, has_equals)) return properties;
+  if (!source.ok() || std::ranges::any_of(source->keys.values, has_equals)) return named;
   // Earlier releases read a file of `name: value` lines as YAML, and its keys must not change.
-  if (properties.ok() && properties->keys != source->keys) {
-    source->warnings.push_back(file +
-                               ": read as YAML, which gives other keys or values than Java would; "
-                               "choose with --format properties or --format nested");
+  if (named.ok() && named->keys != source->keys) {
+    source->warnings.push_back(absl::StrCat(file,
+                                            ": read as YAML, which gives other keys or values than "
+                                            "its name suggests; choose with --format ",
+                                            extension, " or --format nested"));
   }
   return source;
 }

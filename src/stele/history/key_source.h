@@ -16,7 +16,16 @@ namespace stele::history {
 // Of a file, or of all files in a directory.
 inline constexpr std::size_t kFileMebibytesMax = 16;
 
-enum class SourceFormat : std::uint8_t { kDetect, kExport, kNested, kEnv, kConsul, kProperties };
+enum class SourceFormat : std::uint8_t {
+  kDetect,
+  kExport,
+  kNested,
+  kEnv,
+  kConsul,
+  kProperties,
+  kToml,
+  kIni
+};
 
 // By the value of --format; "" is kDetect.
 std::optional<SourceFormat> SourceFormatNamed(const std::string& name);

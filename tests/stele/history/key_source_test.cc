@@ -60,6 +60,44 @@ TEST(KeySourceTest, PropertiesAreReadAsJavaReadsThem) {
   EXPECT_THAT(read("a: 'b'"), testing::StartsWith("/p/a=b a.properties: read as YAML"));
 }
 
+TEST(KeySourceTest, TomlGivesTheValuesThatItMeans) {
+  const auto read = [](const std::string& text) { return SourceText(text, "a.toml"); };
+  EXPECT_EQ(
+      read("n = 1_000\n[db]\na.b = 0x10 # c\nf = [1.10, 2e0]\n[[u]]\nt = 2026-01-02 03:04:05Z"),
+      "/p/db/a/b=16 /p/db/f/0=1.1 /p/db/f/1=2.0 /p/n=1000 /p/u/0/t=2026-01-02T03:04:05Z ");
+  EXPECT_EQ(read("title = 'Note: one'"), "/p/title=Note: one ");
+  for (const char* secret : {"trustno1", "99999999999999999999"}) {
+    EXPECT_THAT(read(absl::StrCat("[db]\npassword = ", secret)),
+                testing::AllOf(testing::StartsWith("a.toml:2: invalid TOML"),
+                               testing::Not(testing::HasSubstr(std::string(secret, 4)))));
+  }
+  for (const char* broken : {"[", "[.]", "[[#", "a = [}", "a = 1\na = 2"}) {
+    EXPECT_THAT(read(broken), testing::HasSubstr("invalid TOML"));
+  }
+  std::string key = "a";
+  for (int i = 0; i < 1000; ++i) key += ".a";
+  EXPECT_THAT(read(key + ".a = 1"), testing::HasSubstr("dots"));
+  std::string value = "1";
+  for (int i = 0; i < 7; ++i) value = absl::StrCat("[\n{", key, " = ", value, "}]");
+  EXPECT_THAT(read(absl::StrCat("[", key, "]\n", key, " = ", value)), testing::HasSubstr("deep"));
+}
+
+TEST(KeySourceTest, IniSectionsAreFolders) {
+  const auto read = [](const std::string& text) { return SourceText(text, "a.ini"); };
+  EXPECT_EQ(read("top=1\n; c\n[db] ; c\n\tHost = a;b\n\tport: 010\n[m]\nl = x\n\n  y\ne ="),
+            "/p/db/Host=a;b /p/db/port=010 /p/m/e= /p/m/l=x\n\ny /p/top=1 ");
+  const std::string word(250, 'w');
+  EXPECT_EQ(read(absl::StrCat("[", word, "]\n", word, "=", word)),
+            absl::StrCat("/p/", word, "/", word, "=", word, " "));
+  EXPECT_THAT(read("[s]\na = 1 ; c"), testing::StartsWith("/p/s/a=1 ; c a.ini:2: what follows"));
+  EXPECT_THAT(read("[s]\na = \"1\""), testing::HasSubstr("quotes are part"));
+  EXPECT_THAT(read("[s]\na = 1\n b = 2"), testing::HasSubstr("continues the value"));
+  for (const char* broken : {"word\n more", "[t", "[t] b = 1", "= 1", "a = 2"}) {
+    EXPECT_THAT(read(absl::StrCat("[s]\na = 1\n", broken)), testing::StartsWith("a.ini:3: "));
+  }
+  EXPECT_THAT(SourceText("[s]\na = 1", "a.conf"), testing::HasSubstr("--format ini"));
+}
+
 TEST(KeySourceTest, AnExportMovesToThePrefix) {
   EXPECT_EQ(SourceText("prefix: /old/\nkeys:\n  a: 1"), "/p/a=1 ");
   EXPECT_THAT(SourceText("prefix: /old/\nkeys:\n"), testing::HasSubstr("needs indented lines"));
