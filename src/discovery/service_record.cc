@@ -6,6 +6,7 @@
 #include <array>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -43,6 +44,15 @@ void Fields(Visitor& field, SkyDnsValue& value) {
   field("mail", value.mail);
 }
 
+// The package naming/endpoints of etcd's Go client writes {"Op":0,"Addr":"HOST:PORT"}.
+bool TakeEndpointAddress(const std::string& address, SkyDnsValue& value) {
+  const size_t colon = address.rfind(':');
+  value.host =
+      std::string(absl::StripSuffix(absl::StripPrefix(address.substr(0, colon), "["), "]"));
+  return absl::SimpleAtoi(address.substr(colon + 1), &value.port) && value.port > 0 &&
+         HostAndPort(value.host, value.port) == address;
+}
+
 absl::StatusOr<SkyDnsValue> ParseSkyDnsValue(const std::string& text) {
   Json written = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!written.is_object()) return absl::InvalidArgumentError("not a JSON object");
@@ -54,6 +64,10 @@ absl::StatusOr<SkyDnsValue> ParseSkyDnsValue(const std::string& text) {
   SkyDnsValue value;
   const std::string problem = FromJson(object, value);
   if (!problem.empty()) return absl::InvalidArgumentError(problem.substr(1));
+  if (value.host.empty() && object["addr"].is_string() &&
+      !TakeEndpointAddress(object["addr"].get<std::string>(), value)) {
+    return absl::InvalidArgumentError("Addr must be HOST:PORT");
+  }
   if (std::max({value.port, value.priority, value.weight}) > UINT16_MAX) {
     return absl::InvalidArgumentError("port, priority and weight must be at most 65535");
   }

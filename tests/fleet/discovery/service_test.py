@@ -97,6 +97,25 @@ class ServiceTest(MembersTest):
         self.assertIn("not found", self.run_stele(*register, "no-such-program", code=1).stderr)
         self.assertEqual((self.hosts(), self.leases()), ([], []))
 
+    def test_an_edited_record_keeps_the_edit_and_ends_with_the_command(self):
+        key = "/skydns/internal/fleet/web/192-0-2-1-80"
+        edit = ["put", key, '{"host":"192.0.2.1","port":80,"weight":7}']
+        register = ["service", "register", "web", "192.0.2.1:80"]
+        self.run_stele(*register, "--ttl=1h", "--", *self.command, *edit)
+        self.assertEqual(self.hosts(), [])
+        self.start(*register)
+        eventually(self.hosts)
+        self.run_stele(*edit)
+        eventually(lambda: '"lease"' in self.run_stele("get", key, "-wjson").stdout)
+        self.assertIn('"weight":7', self.run_stele("get", key).stdout)
+
+    def test_records_of_the_go_client_are_listed(self):
+        for address in "192.0.2.1:80", "[fd00::1]:80", "no-port":
+            self.run_stele("put", f"/skydns/internal/fleet/web/{address}",
+                           json.dumps({"Op": 0, "Addr": address, "Metadata": None}))
+        self.assertCountEqual(self.hosts(), ["192.0.2.1", "fd00::1"])
+        self.assertIn("Addr must be", self.run_stele("service", "list").stderr)
+
     def test_a_signal_reaches_the_command_after_the_record_is_gone(self):
         for number in (signal.SIGTERM, signal.SIGINT):
             register, output = self.start_wrapped()

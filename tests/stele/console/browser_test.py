@@ -180,6 +180,17 @@ class KeysTest(BrowserCase):
         page.wait_for(".value", "mine")
         self.assertEqual(self.values("k"), {b"k": b"mine"})
 
+    def test_text_with_crlf_is_edited_as_text_and_keeps_its_line_ends(self):
+        self.put("k", "one\r\ntwo\r\n")
+        page = self.browser
+        self.visit("keys?key=k", "--allow-writes")
+        page.click("#edit")
+        page.fill("textarea", "one\nthree\n")
+        page.click("#preview")
+        page.click(COMMIT)
+        page.wait_for(".value", "three")
+        self.assertEqual(self.values("k"), {b"k": b"one\r\nthree\r\n"})
+
     def test_a_key_is_created_deleted_and_brought_back(self):
         page = self.browser
         self.visit("keys?folder=/app/", "--allow-writes")

@@ -13,8 +13,9 @@ import {linkTo} from './routes.js';
 export function editKey(key, current) {
   const value = atob(current?.value ?? '');
   const modRevision = current?.mod_revision ?? 0;
-  // A text field would change other bytes, such as carriage returns.
-  const isHex = !isPlainText(value);
+  // A text field drops carriage returns. They can be put back only if every line had one.
+  const lineEnd = value.includes('\r\n') && !/(?<!\r)\n/.test(value) ? '\r\n' : '\n';
+  const isHex = !isPlainText(value.replaceAll(lineEnd, '\n'));
   const name = el('input.grow.mono', {id: 'name', 'aria-label': 'Name of the key', placeholder: 'name'});
   const field = el('textarea', {'aria-label': 'Value', spellcheck: 'false'});
   field.value = isHex ? toHex(value, ' ').replace(/ (.{47})/g, '$1\n').replace(/^ /m, '') : toText(value) ?? '';
@@ -29,7 +30,7 @@ export function editKey(key, current) {
       isHex && el('p.muted', 'This value is not plain text, so it is edited in hex.'), field,
       isJson.checked && el('label.row.muted', isJson, 'Check the JSON, and save it in the layout that it had')),
     async ask(isRetry) {
-      const edited = isHex ? fromHex(field.value) : fromText(field.value);
+      const edited = isHex ? fromHex(field.value) : fromText(field.value.replaceAll('\n', lineEnd));
       if (edited === null) throw new Error('write two hex digits for each byte');
       return call('preview-edit', {
         key: btoa(fullKey()), value: btoa(edited), mod_revision: isRetry ? undefined : modRevision,
