@@ -175,6 +175,30 @@ absl::Status Ownership::FindAncestors(const Lineage& lineage) {
   return absl::OkStatus();
 }
 
+// The member that was forced may have been behind the leader that wrote the former archive.
+absl::Status Ownership::FindAbandonedWrites() {
+  const Origin& origin = progress_.origin();
+  const std::uint64_t index = around_.process->forced_index;
+  // The cause is RESTORED if the member was restarted without the flag before its first upload.
+  if (abandoned_ || index == 0 || origin.parent().empty() ||
+      (origin.cause() != Origin::FORCED && origin.cause() != Origin::RESTORED) ||
+      around_.config->unencrypted_cluster_id() == origin.owner()) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<Catalog> catalog = Archive(*around_.location, origin.parent()).List();
+  if (!catalog.ok()) return catalog.status();
+  const Position end = catalog->Newest();
+  abandoned_ = "";
+  if (end.index <= index && end.revision <= origin.revision()) return absl::OkStatus();
+  abandoned_ = absl::StrCat("archive ", origin.parent(), " goes up to revision ", end.revision,
+                            " and has entries that the member lacked at --force-new-cluster; "
+                            "restore it with --archive-id ",
+                            origin.parent(),
+                            ", or run `stele backup enable URL --yes` to go on without them");
+  source_.Warn(*abandoned_);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Ownership::Fork> Ownership::Watch() {
   absl::StatusOr<Lineage> lineage = Lineage::Read(*around_.location);
   if (!lineage.ok()) return lineage.status();
@@ -186,6 +210,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
   if (status.ok()) status = Object(&*lineage);
   if (status.ok()) status = PublishSettings(&*lineage);
   if (status.ok()) status = FindAncestors(*lineage);
+  if (status.ok()) status = FindAbandonedWrites();
   if (!status.ok()) return status;
   around_.process->watched_ms = source_.ElapsedMs();
   const Standing standing = lineage->Standings()[progress_.archive_id()];
@@ -197,6 +222,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
                        Describe(standing),
                        "); on production run `stele backup enable URL --take-over`, and on a copy "
                        "`stele backup disable`");
+  if (problem_.empty()) problem_ = abandoned_.value_or("");
   return Fork();
 }
 

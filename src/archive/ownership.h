@@ -59,6 +59,7 @@ class Ownership {
   absl::Status PublishSettings(Lineage* lineage) const;
   absl::Status Object(Lineage* lineage) const;
   absl::Status FindAncestors(const Lineage& lineage);
+  absl::Status FindAbandonedWrites();
 
   const Surroundings around_;
   UploadSource& source_;
@@ -67,7 +68,8 @@ class Ownership {
   std::optional<std::int64_t> claimed_ms_;
   std::string refusal_;  // the name of one that has yet to be written
   std::string problem_;
-  std::set<std::string> folders_;  // at the last FindAncestors
+  std::optional<std::string> abandoned_;  // the problem of FindAbandonedWrites, once it has looked
+  std::set<std::string> folders_;         // at the last FindAncestors
 };
 
 }  // namespace stele::archive

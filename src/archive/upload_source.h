@@ -55,6 +55,8 @@ struct UploadProcess {
   std::uint64_t cluster_id = 0;
   bool is_forced = false;  // the cluster began with --force-new-cluster
   bool is_drill = false;   // it was restored with --drill
+  // The survivor's last entry, if the cluster was forced and that is known.
+  std::uint64_t forced_index = 0;
   // When it last read the lineage as the owner, by ElapsedMs.
   std::optional<std::int64_t> watched_ms;
   // Keys that the cluster has used, which a new archive may need for its parent.

@@ -12,18 +12,24 @@ namespace {
 constexpr char kRestoredMark[] = " restored from ";
 constexpr char kForcedMark[] = " forced ";
 constexpr std::string_view kParentMark = " after history ";
+constexpr std::string_view kIndexMark = " at index ";
+
+std::uint64_t NumberAfter(std::string_view mark, const std::string& salt) {
+  std::uint64_t number = 0;
+  if (const std::size_t at = salt.rfind(mark); at != std::string::npos) {
+    std::from_chars(salt.data() + at + mark.size(), salt.data() + salt.size(), number);
+  }
+  return number;
+}
 
 }  // namespace
 
 DataOrigin DataOrigin::OfSalt(const std::string& salt) {
   if (salt.empty()) return {};
   if (ImportOfSalt(salt)) return {.kind = Kind::kImported};
-  DataOrigin origin = {.kind = salt.starts_with(kForcedMark) ? Kind::kForced : Kind::kRestored};
-  if (const std::size_t mark = salt.rfind(kParentMark); mark != std::string::npos) {
-    std::from_chars(salt.data() + mark + kParentMark.size(), salt.data() + salt.size(),
-                    origin.parent_history_id);
-  }
-  return origin;
+  return {.kind = salt.starts_with(kForcedMark) ? Kind::kForced : Kind::kRestored,
+          .parent_history_id = NumberAfter(kParentMark, salt),
+          .forced_index = NumberAfter(kIndexMark, salt)};
 }
 
 DataOrigin DataOrigin::Of(const stelepb::BootRecord& boot) {
@@ -36,7 +42,9 @@ DataOrigin DataOrigin::Of(const stelepb::BootRecord& boot) {
 
 std::string SaltOfRestore(const std::string& distinction) { return kRestoredMark + distinction; }
 
-std::string SaltOfForce(const std::string& distinction) { return kForcedMark + distinction; }
+std::string SaltOfForce(const std::string& distinction, std::uint64_t last_index) {
+  return fmt::format("{}{}{}{}", kForcedMark, distinction, kIndexMark, last_index);
+}
 
 std::string WithParent(const std::string& salt, std::uint64_t history_id) {
   return fmt::format("{}{}{}", salt, kParentMark, history_id);

@@ -29,6 +29,8 @@ struct DataOrigin {
   Kind kind = Kind::kFounded;
   // Of the cluster that was restored or forced. 0 if unknown, as before release 0.5.0.
   std::uint64_t parent_history_id = 0;
+  // The last entry of the member that was forced. 0 if unknown, as before release 0.6.0.
+  std::uint64_t forced_index = 0;
   // False from a restore or --force-new-cluster until the member's first admission.
   bool is_confirmed = true;
   bool began_alone = false;
@@ -38,7 +40,7 @@ struct DataOrigin {
 
 // `distinction` tells the new cluster from all others.
 std::string SaltOfRestore(const std::string& distinction);
-std::string SaltOfForce(const std::string& distinction);
+std::string SaltOfForce(const std::string& distinction, std::uint64_t last_index);
 // Add this after the IDs are computed, so that all releases restore a backup to the same cluster.
 std::string WithParent(const std::string& salt, std::uint64_t history_id);
 

@@ -147,6 +147,7 @@ void Archiver::Run() {
   process_.self.set_place(PlaceOf(member_.store_dir));
   process_.cluster_id = member_.facts->cluster_id();
   process_.is_forced = member_.is_forced;
+  process_.forced_index = member_.forced_index;
   std::optional<stelepb::BackupConfig> former;
   for (bool is_last = false; !is_last;) {
     is_last = give_up_at_ns_ != 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "spdlog/spdlog.h"
 #include "src/server/enrolment/used_directory.h"
 #include "src/server/flags/tls_options.h"
 
@@ -20,6 +21,22 @@ std::vector<std::string> WithTls(std::vector<std::string> urls) {
 }
 
 }  // namespace
+
+void DeclineAdoptionOfTwo(Options* options) {
+  const stelepb::BootRecord boot = BootRecordIn(options->data_dir);
+  if (std::ranges::count(boot.members(), false, &stelepb::MemberRecord::is_learner) != 2) return;
+  const absl::StatusOr<stelepb::MemberRecord> own = FindAdoptingMember(*options);
+  if (!options->init && own.ok() && own->is_learner()) return;
+  spdlog::error(
+      "--adopt is ignored, and this member serves as before, WITHOUT managed TLS: a cluster of two "
+      "voters would lose its quorum. Add a third voter before the adoption, or remove one and let "
+      "it "
+      "join afterwards (secure_cluster.md)");
+  options->adopt = options->init = false;
+  options->join.clear();
+  options->join_token_file.clear();
+  options->advertise.clear();
+}
 
 std::vector<std::string> DropFormerFlags(Options* options) {
   for (std::string* text :

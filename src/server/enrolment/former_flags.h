@@ -11,6 +11,10 @@
 
 namespace stele::server {
 
+// A member needs a quorum of the others to get the CAs, so one of two voters would wait for ever.
+// A refused start would keep that cluster down too, so this logs an error and removes --adopt.
+void DeclineAdoptionOfTwo(Options* options);
+
 // Removes those flags. Returns the hosts of --advertise-client-urls, for the member's certificate.
 std::vector<std::string> DropFormerFlags(Options* options);
 

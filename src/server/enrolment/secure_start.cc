@@ -234,9 +234,10 @@ void SetCluster(const stelepb::Enrolment& state, Options* options) {
 absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
                                                          const SecureStart& start) {
   const std::string directory = PkiDirectory(options->data_dir);
+  const bool has_state = access((directory + "/state").c_str(), F_OK) == 0;
+  if (options->adopt && !has_state) DeclineAdoptionOfTwo(options);
   const bool has_own_tls = OwnTlsFlag(*options) != nullptr && !options->adopt;
-  if (!options->init && options->join.empty() &&
-      (access((directory + "/state").c_str(), F_OK) != 0 || has_own_tls)) {
+  if (!options->init && options->join.empty() && (!has_state || has_own_tls)) {
     const char* const useless = FirstSet({{"adopt", options->adopt},
                                           {"advertise", !options->advertise.empty()},
                                           {"join-token-file", !options->join_token_file.empty()}});

@@ -209,7 +209,8 @@ absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up
   member.forced = true;
   member.wal_dir = wal_location_.wal_dir();
   member.id_salt =
-      SaltOfForce(fmt::format("{:016x}{:016x}", host_.RandomBits(), host_.RandomBits()));
+      SaltOfForce(fmt::format("{:016x}{:016x}", host_.RandomBits(), host_.RandomBits()),
+                  log_->last_index().value);
   const InitialMember self = OnlyMember();
   member.plan = PlanFounding({self}, self.name, options_.initial_cluster_token, member.id_salt);
   const std::string dir = data_dir_.restoring();

@@ -9,6 +9,7 @@ import unittest
 
 from etcdctl_cluster import PATIENCE_S, dying_with_parent
 from members import MembersTest
+from waiting import eventually
 
 PREFIX = "/skydns/internal/fleet/"
 

@@ -343,6 +343,7 @@ class LineTest(LineageCase):
         member.stop()
         member.start("--force-new-cluster")
         write("forced")
+        self.assertNotIn("the member lacked", member.log())
         abandoned = self.put_archived(member, "k", "bad")
         for _ in range(2):
             seen = self.put_archived(member, "other", "y")
@@ -359,6 +360,24 @@ class LineTest(LineageCase):
         self.assertEqual(self.changed_revisions(self.ask(member, "history", *words)), expected)
         member.end()
         self.assertEqual(self.changed_revisions(self.at_url("history", key, *words)), expected)
+
+    def test_a_forced_member_that_was_behind_names_the_archive_that_has_more(self):
+        member = self.production()
+        (former,) = self.await_states("production")
+        member.stop()
+        shutil.copytree(member.data_dir, self.root / "behind")
+        self.put_archived(member.start().ready(), "k", "later")
+        member.stop()
+        shutil.rmtree(member.data_dir)
+        (self.root / "behind").rename(member.data_dir)
+        for flags in ["--force-new-cluster"], []:
+            put(member.start(*flags).ready(), "other", "x")
+            self.await_problem(member, f"--archive-id {former}")
+            member.stop()
+        self.enable(member.start().ready(), "--yes")
+        self.put_archived(member, "other", "y")
+        self.ask_ok(member, "backup", "status")
+        self.assertEqual(self.archived_value("k", "--archive-id", former), "later")
 
     def test_a_restore_does_not_end_encryption(self):
         member = self.production()

@@ -20,9 +20,9 @@ from tls_certificates import Authority
 
 
 class AdoptionTest(SecureTest):
-    def start_cluster(self, scheme, *flags, client_flags=()):
+    def start_cluster(self, scheme, *flags, client_flags=(), size=3):
         self.scheme, self.client_flags = scheme, list(client_flags)
-        self.members = [self.member() for _ in range(3)]
+        self.members = [self.member() for _ in range(size)]
         self.first = self.members[0]
         self.adopted = set()
         peers = {each.name: each.peer_url.replace("https", scheme) for each in self.members}
@@ -145,6 +145,14 @@ class AdoptionTest(SecureTest):
         shutil.rmtree(authority.directory)
         self.first.stop()
         self.assertFalse(self.answers(self.former_peer(self.first.start().ready(), context)))
+
+    def test_a_cluster_of_two_stays_up_as_it_is(self):
+        self.start_cluster("http", size=2)
+        for member, flag in zip(self.members, ("--init", f"--join={self.first.address}")):
+            member.stop()
+            member.flags += ["--adopt", flag]
+            self.check_writes(member.start().ready())
+            self.assertIn("--adopt is ignored", member.log())
 
     def finish_without_the_second_member(self):
         first, second, third = self.members
