@@ -109,7 +109,7 @@ class ChartValuesTest(unittest.TestCase):
 
     def test_as_a_dependency(self):
         parent = self.scratch()
-        shutil.copytree(CHART, parent / "charts/stele")
+        shutil.copytree(CHART, parent / "charts/stele", symlinks=True)
         (parent / "Chart.yaml").write_text(yaml.dump({
             "apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [
                 {"name": "stele", "version": "*", "alias": "etcd", "condition": "etcd.enabled"}]}))
@@ -117,6 +117,22 @@ class ChartValuesTest(unittest.TestCase):
         self.assertIn("r/stele:", yaml.dump(self.objects(values, chart=parent)))
         self.assertIn("backup.uri", render(values + ",etcd.backup.uri=x", chart=parent).stderr)
         self.assertEqual(self.objects("etcd.enabled=false,etcd.backup.uri=x", chart=parent), {})
+
+        (parent / "templates").mkdir()
+        (parent / "templates/names.yaml").write_text("""kind: Names
+store: {{ include "common.names.fullname" .Subcharts.etcd }}
+secret: {{ include "etcd.secretName" .Subcharts.etcd }}
+own: {{ include "common.names.name" . }}""")
+        objects = self.objects(values, chart=parent)
+        self.assertEqual(objects["Names"], {
+            "kind": "Names", "store": objects["StatefulSet"]["metadata"]["name"],
+            "secret": "store-etcd", "own": "parent"})
+        library = parent / "charts/sibling/charts/common"
+        (library / "templates").mkdir(parents=True)
+        for chart in library, library.parents[1]:
+            (chart / "Chart.yaml").write_text(f"apiVersion: v2\nname: {chart.name}\nversion: 1.0.0")
+        (library / "templates/_names.tpl").write_text('{{ define "common.names.name" }}x{{ end }}')
+        self.assertEqual(self.objects(values, chart=parent)["Names"]["own"], "x")
 
     def test_network_policy(self):
         objects = self.objects("networkPolicy.allowExternal=false,"

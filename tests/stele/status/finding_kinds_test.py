@@ -24,6 +24,11 @@ class FindingKindsTest(unittest.TestCase):
             self.assertEqual(list(documented(severity)),
                              [name for name, each, _ in KINDS if each == severity])
 
+    def test_the_chart_has_a_copy_of_the_alerts(self):
+        copy = ROOT / "contrib/helm/stele/files/stele-alerts.yml"
+        self.assertFalse(copy.is_symlink(), "a link would break when the chart is copied")
+        self.assertEqual(copy.read_text(), (ROOT / "contrib/prometheus" / copy.name).read_text())
+
     def test_each_problem_of_the_cluster_has_an_alert(self):
         self.assertEqual([kind for kind, alert in documented("Problem").items()
                           if alert not in RULES], ["access-refused"])
