@@ -107,6 +107,33 @@ class TableFile final : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus full_;  // not ok: the disk was full, and the file is worth nothing
 };
 
+// RocksDB's own log also writes on after a failure. Its lines are lost while the disk is full.
+class InfoLogFile final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  using FSWritableFileOwnerWrapper::Append;
+  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+
+  IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
+    target()->Append(data, options, debug).PermitUncheckedError();
+    return IOStatus::OK();
+  }
+};
+
+class InfoLogFileSystem final : public rocksdb::FileSystemWrapper {
+ public:
+  InfoLogFileSystem() : FileSystemWrapper(FileSystem::Default()) {}
+
+  const char* Name() const override { return "InfoLogFileSystem"; }
+
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file,
+                           IODebugContext* debug) override {
+    IOStatus made = target()->NewWritableFile(path, options, file, debug);
+    if (made.ok()) *file = std::make_unique<InfoLogFile>(std::move(*file));
+    return made;
+  }
+};
+
 class TableFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   TableFileSystem() : FileSystemWrapper(FileSystem::Default()) {}
@@ -121,6 +148,12 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
       *file = std::make_unique<TableFile>(std::move(*file), path);
     }
     return made;
+  }
+
+  // Unlike a wrapper's, the base class's function opens the file through its own object.
+  IOStatus NewLogger(const std::string& path, const IOOptions& options,
+                     std::shared_ptr<rocksdb::Logger>* logger, IODebugContext* debug) override {
+    return InfoLogFileSystem().FileSystem::NewLogger(path, options, logger, debug);
   }
 
   IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,

@@ -3,7 +3,7 @@ stele_test(stele_compaction_limiter_test
   LIBS stele_engine_rocks)
 stele_test(stele_reclaim_test SOURCES reclaim_test.cc memtable_order_test.cc removal_cost_test.cc
   LIBS stele_engine_rocks)
-stele_test(stele_flush_test SOURCES flush_test.cc LIBS stele_engine_rocks)
+stele_test(stele_flush_test SOURCES flush_test.cc info_log_test.cc LIBS stele_engine_rocks)
 stele_test(stele_large_table_test SOURCES large_table_test.cc LIBS stele_engine_rocks)
 stele_test(stele_table_checksum_test SOURCES table_checksum_test.cc LIBS stele_engine_rocks)
 stele_add_test(stele_newer_rocksdb_test TIMEOUT 900 LONG WEIGHT 2
