@@ -4,8 +4,6 @@
 
 #include <string_view>
 
-#include "src/records/fleet_root.h"
-
 namespace stele::history {
 
 inline constexpr char kRolloutsRoot[] = "/stele/rollouts/";
@@ -16,7 +14,7 @@ inline constexpr char kOwnRecordsNote[] =
 // Whether a command for `prefix` passes over the key.
 inline bool IsUnnamedOwnRecord(std::string_view prefix, std::string_view key) {
   return !prefix.starts_with("/stele") &&
-         (key.starts_with(kRolloutsRoot) || key.starts_with(fleet::kRoot));
+         (key.starts_with(kRolloutsRoot) || key.starts_with("/stele/fleet/"));
 }
 
 }  // namespace stele::history
