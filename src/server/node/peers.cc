@@ -80,13 +80,15 @@ void Peers::MakeSnapshotSender() {
   around.sending = [this](raft::NodeId peer, raft::EntryId last) {
     replica_.raft_loop().Post(SnapshotSentInput{peer, last.index});
   };
-  around.is_outdated = [this](raft::EntryId last, std::function<void(bool)> done) {
+  using Backlog = SnapshotSender::Backlog;
+  around.backlog = [this](raft::EntryId last, std::function<void(Backlog)> done) {
     replica_.raft_loop().Post(
         LogInput{[last, done = std::move(done)](const storage::LogStore& log) {
+          if (last.index.Next() < log.first_index()) return done(Backlog::kReleased);
           // The rest of the bound is for what is written while the member catches up.
-          done(last.index.Next() < log.first_index() ||
-               log.DataBytes(last.index, log.last_index()) >
-                   LogRetention::Options().snapshot_hold_bytes / 4);
+          const bool is_large = log.DataBytes(last.index, log.last_index()) >
+                                LogRetention::Options().snapshot_hold_bytes / 4;
+          done(is_large ? Backlog::kLarge : Backlog::kSmall);
         }});
   };
   around.report = [this](raft::NodeId peer, bool installed) {

@@ -70,6 +70,7 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
     if (stream_ != nullptr) stream_->Cancel();
     sender_->loop_->CancelTimer(&timer_);
     sender_->RemoveCheckpoint(dir_);
+    sender_->RemoveCheckpoint(next_dir_);
   }
 
   raft::NodeId peer() const { return peer_; }
@@ -121,23 +122,41 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
       sender_->RemoveCheckpoint(dir);
       return is_first ? sender_->End(peer_, number_, made.status()) : SendRest();
     }
-    sender_->RemoveCheckpoint(std::exchange(dir_, dir));
-    made_ = *made;
-    sender_->surroundings_.sending(peer_, made_.meta.last);
+    next_dir_ = dir;
+    if (!can_continue_) sender_->surroundings_.sending(peer_, made->meta.last);
     sender_->Work<absl::StatusOr<FileList>>(
         *this, [fs = sender_->fs_, dir] { return ListFiles(fs, dir); },
-        [](Transfer* self, absl::StatusOr<FileList> files) {
-          self->EndIfFailed(files.ok() ? self->SendHeader(*files) : files.status());
+        [made = *made](Transfer* self, const absl::StatusOr<FileList>& files) {
+          files.ok() ? self->OnListed(made, *files) : self->EndIfFailed(files.status());
         });
+  }
+
+  // Compactions may have rewritten the files that were sent. The transfer would then never end.
+  void OnListed(const Made& made, const FileList& files) {
+    std::uint64_t bytes = 0;
+    for (const stelepb::SnapshotFile& file : files) {
+      if (!sent_tables_.contains(file.name())) bytes += file.size();
+    }
+    const std::string dir = std::exchange(next_dir_, "");
+    if (can_continue_ && bytes > bytes_ / 2) {
+      sender_->RemoveCheckpoint(dir);
+      return SendRest();
+    }
+    if (can_continue_) sender_->surroundings_.sending(peer_, made.meta.last);
+    sender_->RemoveCheckpoint(std::exchange(dir_, dir));
+    made_ = made;
+    bytes_ = bytes;
+    EndIfFailed(SendHeader(files));
   }
 
   // Table files come first, because their names begin with digits.
   void OnTablesSent() {
     if (!takes_newer_ || sent_tables_.empty() || checkpoints_ == kCheckpointsMax) return SendRest();
     stage_ = Stage::kDeciding;
-    sender_->surroundings_.is_outdated(
-        made_.meta.last, sender_->OnLoop<bool>(*this, [](Transfer* self, bool is_outdated) {
-          is_outdated ? self->MakeCheckpoint() : self->SendRest();
+    sender_->surroundings_.backlog(
+        made_.meta.last, sender_->OnLoop<Backlog>(*this, [](Transfer* self, Backlog backlog) {
+          self->can_continue_ = backlog != Backlog::kReleased;
+          backlog != Backlog::kSmall ? self->MakeCheckpoint() : self->SendRest();
         }));
   }
 
@@ -167,10 +186,8 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
     files_ = header->files();
     file_number_ = 0;
     stage_ = Stage::kTables;
-    std::uint64_t bytes = 0;
-    for (const stelepb::SnapshotFile& file : files_) bytes += file.size();
     spdlog::info("sending a snapshot at index {} to member {:x}: {} files, {} bytes",
-                 made_.meta.last.index.value, peer_.value, files_.size(), bytes);
+                 made_.meta.last.index.value, peer_.value, files_.size(), bytes_);
     pace_.emplace(sender_->options_.bytes_per_second, Now());
     ++under_way_;
     return Write(first.SerializeAsString());
@@ -244,8 +261,11 @@ class SnapshotSender::Transfer final : public ClientStream::Events {
   const raft::NodeId peer_;
   const std::uint64_t number_;
   const std::unique_ptr<TransferRecord> record_;
-  std::string dir_;  // of the checkpoint that is being sent
+  std::string dir_;       // of the checkpoint that is being sent
+  std::string next_dir_;  // of one that is being listed
   Made made_;
+  std::uint64_t bytes_ = 0;    // of `files_`
+  bool can_continue_ = false;  // the log still has all entries after `made_`
   int checkpoints_ = 0;
   Stage stage_ = Stage::kTables;
   bool takes_newer_ = false;

@@ -30,6 +30,9 @@ namespace stele::server {
 
 class SnapshotSender {
  public:
+  // kLarge: the log may soon release it.
+  enum class Backlog : std::uint8_t { kSmall, kLarge, kReleased };
+
   struct Made {
     raft::SnapshotMeta meta;
     raft::Term term;  // in which this node leads
@@ -46,9 +49,8 @@ class SnapshotSender {
     std::function<void(std::string dir, absl::AnyInvocable<void(absl::StatusOr<Made>)> done)> make;
     // From here on the log has to keep what follows `last`, until the report and some time longer.
     std::function<void(raft::NodeId, raft::EntryId last)> sending;
-    // Whether the log has released, or may soon release, what follows `last`; `done` from any
-    // thread.
-    std::function<void(raft::EntryId last, std::function<void(bool)> done)> is_outdated;
+    // Of the entries that follow `last`; `done` from any thread.
+    std::function<void(raft::EntryId last, std::function<void(Backlog)> done)> backlog;
     std::function<void(raft::NodeId, bool installed)> report;
     std::function<std::unique_ptr<TransferRecord>(raft::NodeId)> record;
   };

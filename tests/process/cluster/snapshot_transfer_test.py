@@ -55,6 +55,12 @@ class TransferTest(CommandCase):
         self.assertLess(second, 2 * MIB)
         self.assertEqual(self.learner.count("new"), 70)
 
+    def test_a_newer_checkpoint_that_would_take_as_long_again_is_not_sent(self):
+        for i in range(70):
+            self.put(f"new/{i}", os.urandom(MIB // 4) + bytes(3 * MIB // 4))
+        self.assertEqual(len(self.finish()), 1)
+        self.assertEqual(self.learner.count("new"), 70)
+
     def test_a_few_writes_follow_as_entries(self):
         self.leader.fill("new", 70)
         self.assertEqual(len(self.finish()), 1)
