@@ -105,8 +105,9 @@ class IniReader {
       report_.Warn(place_, "what follows ; or # is part of the value; give a comment its own line");
     }
     map_.children.push_back({Node::Kind::kScalar, place_.line, folder_ + name, value});
-    if (map_.children.size() > kIniValuesMax)
+    if (map_.children.size() > kIniValuesMax) {
       report_.Error(place_, "too many values; split the file");
+    }
   }
 
   absl::string_view rest_;

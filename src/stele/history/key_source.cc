@@ -127,8 +127,9 @@ class SourceReader {
     const absl::StatusOr<KeyFile> exported = ParseKeyFile(text_, file_, &source_.warnings);
     if (!exported.ok()) return exported.status();
     for (const auto& [key, value] : exported->values) {
-      if (source_.keys.prefix != exported->prefix && IsUnnamedOwnRecord(exported->prefix, key))
+      if (source_.keys.prefix != exported->prefix && IsUnnamedOwnRecord(exported->prefix, key)) {
         continue;
+      }
       Add(0, key.substr(exported->prefix.size()), value);
     }
     if (!report_.status().ok()) return report_.status();
@@ -214,8 +215,9 @@ class SourceReader {
   void AddScalar(const Node& node, const std::string& name) {
     WarnOfNull(node, name, file_, &report_);
     // This is what remains of a list when its last item is removed.
-    if (node.text.empty() || node.is_null_word)
+    if (node.text.empty() || node.is_null_word) {
       source_.lists.insert(source_.keys.prefix + name + "/");
+    }
     Add(node.line, name, WithEscapesInUtf8(node.text));
   }
 

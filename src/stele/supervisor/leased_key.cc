@@ -98,8 +98,9 @@ absl::Status LeasedKey::Refresh(const std::string& value) {
     // another value comes from a restore or a late write.
     for (const mvccpb::KeyValue& kv : found->kvs()) {
       if (kv.lease() == 0) return KeepEdit(kv, limit);
-      if (kv.lease() != lease_ || kv.value() == value || kv.value() == edited_)
+      if (kv.lease() != lease_ || kv.value() == value || kv.value() == edited_) {
         return absl::OkStatus();
+      }
     }
   }
   absl::Status put = client_.Put(client::PutOf(key_, value, {.lease = lease_}), limit).status();
