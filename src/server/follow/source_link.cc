@@ -136,20 +136,21 @@ void SourceLink::OnLoggedIn(const absl::Status& status) {
 void SourceLink::Call(const std::shared_ptr<const SourceCall>& call, Source::Done done,
                       int attempts) {
   const auto finish = std::make_shared<Source::Done>(std::move(done));
-  CallOnce(*call, [this, call, finish, attempts](absl::StatusOr<std::string> bytes) {
+  // Another call may log in before the response comes.
+  const bool has_token = !token_.empty();
+  CallOnce(*call, [this, call, finish, attempts, has_token](absl::StatusOr<std::string> bytes) {
+    if (attempts <= 1) return (*finish)(std::move(bytes));
     // etcd refuses a call with a certificate if the users change meanwhile. It has had no effect.
-    if (token_.empty() && attempts > 1 &&
-        bytes.status().message() == storage::AuthOldRevisionError().message()) {
+    if (!has_token && bytes.status().message() == storage::AuthOldRevisionError().message()) {
       return Call(call, std::move(*finish), attempts - 1);
     }
     // Without a token, the source takes the call for that of the certificate's user.
     const bool needs_login =
-        token_.empty() ? LacksRootRole(bytes.status()) : IsRefusedToken(bytes.status());
-    if (!needs_login || options_.user.empty()) {
-      return (*finish)(std::move(bytes));
-    }
-    LogIn([this, call, finish](const absl::Status& status) {
-      if (status.ok()) return CallOnce(*call, std::move(*finish));
+        has_token ? IsRefusedToken(bytes.status()) : LacksRootRole(bytes.status());
+    if (!needs_login || options_.user.empty()) return (*finish)(std::move(bytes));
+    LogIn([this, call, finish, attempts](const absl::Status& status) {
+      // The login may be older than the last change of users. Each costs the source a hash.
+      if (status.ok()) return Call(call, std::move(*finish), attempts / 2);
       const absl::Status unsent = UnreachableError(std::string(status.message()));
       (*finish)(IsRefusal(status) ? AsRefusal(unsent) : unsent);
     });

@@ -11,6 +11,8 @@ import threading
 import time
 import urllib.request
 
+import grpc
+
 from follow_case import FollowTest, is_frozen, leader_of, start_steled, urls
 from gateway_client import GatewayClient
 from moving_case import (EVERYTHING, PATIENCE_S, Member, Programs, enable_auth, end_all, main,
@@ -316,6 +318,28 @@ class SecurityTest(FollowTest):
         self.addCleanup(client.close)
         member.wait_until("served again", lambda: not failure_of(
             lambda: (client.login("root", "new"), client.put(b"k"))))
+
+    def test_a_write_that_was_sent_before_a_login_is_sent_again(self):
+        (etcd,) = self.etcd_cluster(1)
+        proxy, has_logged_in = RecordingProxy(etcd), threading.Event()
+        self.addCleanup(proxy.cut)
+        password = self.root / "password"
+        password.write_text("root's password")
+        (member,) = self.follow([proxy], flags=["--follow-user=root",
+                                                f"--follow-password-file={password}"])
+
+        def deny_after_the_login(method, has_token, context):
+            if has_token:
+                has_logged_in.set()
+            elif method == "Put" and not etcd.credentials:
+                enable_auth([etcd, member])
+                has_logged_in.wait(PATIENCE_S)
+                # So etcd responds if the user of the certificate has no permissions.
+                context.abort(grpc.StatusCode.PERMISSION_DENIED, "etcdserver: permission denied")
+
+        proxy.before_call = deny_after_the_login
+        member.put(b"k")
+        self.expect_keys(etcd, b"k")
 
     def test_the_user_of_its_certificate_cannot_be_deleted_through_it(self):
         _, member = self.follow_with_certificate()

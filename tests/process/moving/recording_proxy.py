@@ -25,6 +25,7 @@ class RecordingProxy(grpc.GenericRpcHandler):
     def __init__(self, member):
         self.calls, self.credentials = [], member.credentials
         self.refused = set()  # methods
+        self.before_call = lambda method, has_token, context: None
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         self._channel = grpc.insecure_channel(member.address,
                                               [("grpc.max_receive_message_length", -1)])
@@ -50,6 +51,7 @@ class RecordingProxy(grpc.GenericRpcHandler):
             if details.method.rpartition("/")[2] in self.refused:
                 context.abort(grpc.StatusCode.UNAVAILABLE, "refused by the test")
             token = [each for each in context.invocation_metadata() if each.key == "token"]
+            self.before_call(details.method.rpartition("/")[2], bool(token), context)
             responses = self._channel.stream_stream(details.method)(iter([first]), metadata=token)
             context.add_callback(responses.cancel)
             try:
