@@ -30,6 +30,8 @@ bool IsIpAddress(const std::string& text);
 
 // `10.0.0.1:80`, `[fd00::1]:80`.
 std::string HostAndPort(const std::string& host, int64_t port);
+// The reverse. Returns false for any other form, and for a port below 1.
+bool SplitHostAndPort(const std::string& address, std::string* host, int64_t* port);
 
 // text::ParseDuration, up to 100 years.
 absl::StatusOr<absl::Duration> ParseTimeSpan(const std::string& text);

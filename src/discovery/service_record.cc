@@ -44,15 +44,6 @@ void Fields(Visitor& field, SkyDnsValue& value) {
   field("mail", value.mail);
 }
 
-// The package naming/endpoints of etcd's Go client writes {"Op":0,"Addr":"HOST:PORT"}.
-bool TakeEndpointAddress(const std::string& address, SkyDnsValue& value) {
-  const size_t colon = address.rfind(':');
-  value.host =
-      std::string(absl::StripSuffix(absl::StripPrefix(address.substr(0, colon), "["), "]"));
-  return absl::SimpleAtoi(address.substr(colon + 1), &value.port) && value.port > 0 &&
-         HostAndPort(value.host, value.port) == address;
-}
-
 absl::StatusOr<SkyDnsValue> ParseSkyDnsValue(const std::string& text) {
   Json written = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!written.is_object()) return absl::InvalidArgumentError("not a JSON object");
@@ -64,8 +55,9 @@ absl::StatusOr<SkyDnsValue> ParseSkyDnsValue(const std::string& text) {
   SkyDnsValue value;
   const std::string problem = FromJson(object, value);
   if (!problem.empty()) return absl::InvalidArgumentError(problem.substr(1));
+  // The package naming/endpoints of etcd's Go client writes {"Op":0,"Addr":"HOST:PORT"}.
   if (value.host.empty() && object["addr"].is_string() &&
-      !TakeEndpointAddress(object["addr"].get<std::string>(), value)) {
+      !SplitHostAndPort(object["addr"].get<std::string>(), &value.host, &value.port)) {
     return absl::InvalidArgumentError("Addr must be HOST:PORT");
   }
   if (std::max({value.port, value.priority, value.weight}) > UINT16_MAX) {

@@ -185,11 +185,9 @@ absl::StatusOr<ServiceRecord> ServiceRecordAt(const std::string& domain, const s
   if (const absl::Status valid = ValidateJobName(service); !valid.ok()) {
     return ServiceUsage(valid.message());
   }
-  const size_t colon = address.rfind(':');
+  std::string host;
   int64_t port = 0;
-  const std::string host(absl::StripSuffix(absl::StripPrefix(address.substr(0, colon), "["), "]"));
-  if (colon == std::string::npos || !absl::SimpleAtoi(address.substr(colon + 1), &port) ||
-      port < 1 || HostAndPort(host, port) != address) {
+  if (!SplitHostAndPort(address, &host, &port)) {
     return ServiceUsage(Quoted(address) +
                         " must be HOST:PORT, such as 10.0.0.1:80 or [fd00::1]:80");
   }
