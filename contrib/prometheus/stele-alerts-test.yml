@@ -765,6 +765,32 @@ tests:
   - eval_time: 40m
     alertname: SteleBackupAtRisk
     exp_alerts: []
+- name: SteleChartDrift, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="drift"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleChartDrift
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        instance: a:2379
+        severity: warning
+      exp_annotations:
+        summary: "a:2379: the cluster differs from its chart; run stele status"
+- name: SteleChartDrift, without
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="drift"}
+    values: '0x50'
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-rotation"}
+    values: '1x50'
+  alert_rule_test:
+  - eval_time: 40m
+    alertname: SteleChartDrift
+    exp_alerts: []
 - name: SteleBackupOff, with its cause
   interval: 1m
   input_series:

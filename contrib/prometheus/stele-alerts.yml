@@ -244,6 +244,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the backup has a problem; run stele backup status"
 
+      - alert: SteleChartDrift
+        expr: max without (kind) (stele_finding{kind="drift"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: the cluster differs from its chart; run stele status"
+
       - alert: SteleBackupOff
         expr: >-
           max by (job) (stele_backup_interval_seconds) == 0

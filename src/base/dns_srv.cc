@@ -43,12 +43,14 @@ std::string SrvNameOf(const SrvService& service, bool tls) {
                      service.suffix.empty() ? "" : "-", service.suffix, service.domain);
 }
 
-}  // namespace
-
-absl::StatusOr<std::vector<SrvTarget>> LookUpSrv(const std::string& name) {
+absl::StatusOr<std::vector<SrvTarget>> AskResolver(const std::string& name, bool is_quick) {
   struct __res_state resolver = {};
   if (res_ninit(&resolver) != 0) return absl::UnavailableError("cannot read /etc/resolv.conf");
   const absl::Cleanup close = [&resolver] { res_nclose(&resolver); };
+  if (is_quick) {
+    resolver.retrans = 1;
+    resolver.retry = 2;
+  }
   std::vector<unsigned char> response(NS_MAXMSG);
   const int size =
       res_nsearch(&resolver, name.c_str(), ns_c_in, ns_t_srv, response.data(), NS_MAXMSG);
@@ -57,6 +59,16 @@ absl::StatusOr<std::vector<SrvTarget>> LookUpSrv(const std::string& name) {
     return std::vector<SrvTarget>();
   }
   return absl::UnavailableError("the name servers gave no answer");
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<SrvTarget>> LookUpSrv(const std::string& name) {
+  return AskResolver(name, /*is_quick=*/false);
+}
+
+absl::StatusOr<std::vector<SrvTarget>> LookUpSrvQuickly(const std::string& name) {
+  return AskResolver(name, /*is_quick=*/true);
 }
 
 absl::StatusOr<std::vector<std::string>> DiscoverUrls(const SrvService& service,

@@ -21,6 +21,8 @@ using SrvLookup = std::function<absl::StatusOr<std::vector<SrvTarget>>(const std
 
 // An SrvLookup through the system's resolver. Blocks.
 absl::StatusOr<std::vector<SrvTarget>> LookUpSrv(const std::string& name);
+// The same, but it gives each name server two attempts of one second.
+absl::StatusOr<std::vector<SrvTarget>> LookUpSrvQuickly(const std::string& name);
 
 struct SrvService {
   std::string service;  // "etcd-server" or "etcd-client"

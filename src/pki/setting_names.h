@@ -23,6 +23,8 @@ inline constexpr char kReplacedPrefix[] = "cluster/replaced/";
 inline constexpr char kAuthInitializedSetting[] = "cluster/auth-initialized";
 // No value. This member has run without a flag that asks for authentication, while that was off.
 inline constexpr char kRanOpenPrefix[] = "cluster/ran-open/";
+// By a pod's peer address: the hash of the password that its Secret last had.
+inline constexpr char kDeclaredPasswordsPrefix[] = "cluster/declared-password/";
 inline constexpr char kAdoptionSetting[] = "cluster/adoption";
 
 inline std::string MemberSetting(const char* prefix, std::uint64_t member_id) {

@@ -217,6 +217,10 @@ class Findings {
           "stop that member, and this ends five minutes after it was removed or has rejoined; " +
               read_log);
     }
+    for (const std::string& difference : report.drift()) {
+      Add("drift", name, absl::StrCat(name, ": ", text::Printable(difference)),
+          "make the cluster and the chart's values agree; see docs/helm.md");
+    }
     for (const std::string& error : report.failing_tasks()) {
       Add("task-failing", name, absl::StrCat(name, ": ", text::Printable(error)),
           "remove that cause; the member tries again by itself");

@@ -56,6 +56,7 @@ inline constexpr auto kKinds = std::to_array<KindRow>({
     {"no-spare", KindRow::kProblem, KindRow::kMember},
     {"backup-lag", KindRow::kProblem, KindRow::kMember},
     {"backup-at-risk", KindRow::kProblem, KindRow::kMember},
+    {"drift", KindRow::kProblem, KindRow::kMember},
     {"follow", KindRow::kProblem, KindRow::kMember},
     {"follow-copy", KindRow::kProblem, KindRow::kMember},
     {"slow-disk", KindRow::kNote, KindRow::kMember},

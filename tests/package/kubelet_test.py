@@ -20,8 +20,11 @@ from waiting import eventually
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 CHART = "contrib/helm/stele"
-RELEASED = "bc4dd26e"  # 0.4.0
+RELEASED = "b782ad44"  # 0.5.0
 PATIENCE_S = 300
+SMALL = ["image.repository=localhost/stele", "resources.requests.cpu=10m",
+         "resources.requests.memory=32Mi", "startupProbe.periodSeconds=1",
+         "readinessProbe.periodSeconds=1"]
 
 
 class Release:
@@ -44,9 +47,16 @@ class Release:
 
     def install(self, *values, tree=SOURCE):
         self.helm("install", "store", tree / CHART, "--set=" + ",".join([
-            "image.repository=localhost/stele", f"auth.rbac.rootPassword={self.password}",
-            "resources.requests.cpu=10m", "resources.requests.memory=32Mi",
-            "startupProbe.periodSeconds=1", "readinessProbe.periodSeconds=1", *values]))
+            *SMALL, f"auth.rbac.rootPassword={self.password}", *values]))
+
+    def apply(self, *values, tree=SOURCE):
+        rendered = self.helm("template", "store", tree / CHART,
+                             "--set=" + ",".join([*SMALL, "resizeJob.enabled=false", *values]))
+        run("kubectl", f"--namespace={self.namespace}", "apply", "--filename=-", stdin=rendered)
+
+    def secret(self):
+        return base64.b64decode(
+            self.kubectl("get", "secret/store-etcd", "--output=jsonpath={.data.*}")).decode()
 
     def upgrade(self, *values):
         self.helm("upgrade", "store", SOURCE / CHART, "--reuse-values", "--set=" + ",".join(values))
@@ -118,9 +128,48 @@ class KubeletTest(unittest.TestCase):
             store.settle(4)
             store.kubectl("delete", "pods", "--all")
             store.settle(4)
+        self.expect_writes(store, writes, 4)
+
+    def test_rendered_life_under_writes(self):
+        store = self.release("rendered")
+        for name in "one", "two":
+            store.kubectl("create", "secret", "generic", name,
+                          f"--from-literal=etcd-root-password={name}")
+
+        def sync(size, tree=SOURCE):
+            store.apply(f"replicaCount={size}", f"auth.rbac.existingSecret={store.password}",
+                        tree=tree)
+            store.settle(size)
+
+        sync(3, SCRATCH / "released")
+        with Repeater(lambda i: store.stele("put", str(i), "x").returncode == 0, 0.5) as writes:
+            for size in 3, 4, 1, 3:
+                sync(size)
+            store.password = "two"
+            sync(3)
+            store.add_volume(0)
+            store.kubectl("delete", "pvc/data-store-etcd-0", "pod/store-etcd-0")
+            store.settle(3)
+            store.kubectl("delete", "pods", "--all")
+            store.settle(3)
+        self.expect_writes(store, writes, 3)
+        store.password = "one"
+        self.assertIn("authentication failed", store.stele("get", "0").stderr)
+
+    def test_a_second_rendering_keeps_the_generated_password(self):
+        store = self.release("generated")
+        store.apply()
+        store.password = store.secret()
+        with self.assertRaisesRegex(AssertionError, "field is immutable"):
+            store.apply()
+        store.apply("auth.rbac.existingSecret=store-etcd")
+        store.settle(1)
+        self.assertEqual(store.secret(), store.password)
+
+    def expect_writes(self, store, writes, size):
         acknowledged = {str(i) for i, is_ok in enumerate(writes.results) if is_ok}
         self.assertGreater(len(acknowledged), 10)
-        for pod in range(4):
+        for pod in range(size):
             self.assertEqual(acknowledged - store.keys(pod), set())
         print(f"{len(acknowledged)} of {len(writes.results)} writes acknowledged, none lost")
 
@@ -140,8 +189,7 @@ class KubeletTest(unittest.TestCase):
         self.assertIn("authentication failed", store.stele("get", "kept").stderr)
         store.helm("rollback", "store")
         self.assertEqual(store.keys(), {"kept"})
-        secret = store.kubectl("get", "secret/store-etcd", "--output=jsonpath={.data.*}")
-        self.assertEqual(base64.b64decode(secret), b"one")
+        self.assertEqual(store.secret(), "one")
 
         store.kubectl("create", "secret", "generic", "own", "--from-literal=etcd-root-password=3\n")
         store.upgrade("replicaCount=2", "auth.rbac.existingSecret=own",
@@ -244,6 +292,6 @@ if __name__ == "__main__":
     NODE = Node(SCRATCH, SOURCE / "build")
     (ARCHIVE,) = SCRATCH.glob("*.oci.tar")
     NODE.start(ARCHIVE, "localhost/stele:" + ARCHIVE.name.split("-")[1])
-    NODE.add_image("localhost/stele:0.4.0", [SOURCE / f"build/long/release-{RELEASED}" / each
+    NODE.add_image("localhost/stele:0.5.0", [SOURCE / f"build/long/release-{RELEASED}" / each
                                              for each in ("steled", "stele")])
     unittest.main(argv=[sys.argv[0], "-v", *sys.argv[4:]])

@@ -160,7 +160,8 @@ class PodRunner(threading.Thread):
                      for each in container.get("env", [])}
         volumes = {each["name"]: self.secret_volume(each["secret"])
                    for each in pod.get("volumes", []) if "secret" in each}
-        empty = {each["name"] for each in pod.get("volumes", []) if "emptyDir" in each}
+        empty = {each["name"] for each in pod.get("volumes", [])
+                 if {"emptyDir", "configMap"} & set(each)}
         user = "{runAsUser}:{runAsGroup}".format(**container["securityContext"])
         return [
             "podman", "run", *self.network_flags(ordinal), f"--user={user}", "--cap-drop=ALL",

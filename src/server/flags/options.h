@@ -49,6 +49,7 @@ struct Options {
   std::uint64_t replicas = 0;        // of the StatefulSet; 0: this member is not one of its pods
   std::string force_new_cluster_on;  // the name of a pod
   std::string initial_root_password_file;
+  std::string declared_dir;
   std::string zone;
   bool never_lead = false;
   std::vector<std::string> follow;  // client URLs of the source

@@ -36,6 +36,9 @@ FlagGroup JoinFlags() {
                 &Options::initial_root_password_file,
                 "Before the cluster first serves clients, add the user root with the password in "
                 "this file and enable authentication."),
+          Works("declared-dir", FlagKind::kText, "", &Options::declared_dir,
+                "Where the Helm chart mounts its ConfigMap. The member follows the chart's size "
+                "and changes of --initial-root-password-file, and reports what else differs."),
           Works("zone", FlagKind::kText, "", &Options::zone,
                 "This member's failure domain. A spare in the same zone is the first choice to "
                 "replace it."),

@@ -87,6 +87,7 @@ struct MetricValues {
   std::uint64_t state_checks_agreed = 0;
   std::int64_t unconfirmed_checks = 0;
   std::vector<std::string> failing_tasks;
+  std::vector<std::string> drift;  // from --declared-dir
   ServiceState service;
   stelepb::FollowReport follow;
   std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off

@@ -11,6 +11,7 @@
 #include "src/server/flags/tls_options.h"
 #include "src/server/follow/grpc_source.h"
 #include "src/server/node/backup.h"
+#include "src/server/node/declared_state.h"
 #include "src/server/node/etcd_import.h"
 #include "src/server/node/following.h"
 #include "src/server/node/latency_monitor.h"
@@ -43,6 +44,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
       pki_ != nullptr && pki_->state().is_founding()});
   status = member_->Recover(give_up);
   if (!status.ok()) return status;
+  declared_ = std::make_unique<DeclaredState>(&common_.options, member_.get(), &lifecycle_);
   AttachProtection();
   if (status = MakeFollower(); !status.ok()) return status;
   security_.MakeAuth(&member_->replica());
@@ -97,6 +99,7 @@ absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
   absl::Status status = member_->AwaitReady(give_up);
   if (!status.ok()) return status;
   protection_->Watch();
+  declared_->Watch();
   if (join_port_ != nullptr) status = join_port_->Serve();
   if (status.ok()) status = listeners_->ServeClients();
   if (status.ok()) latency_->Start();

@@ -24,6 +24,7 @@
 namespace stele::server {
 
 class Backup;
+class DeclaredState;
 class Follower;
 class LatencyMonitor;
 class Source;
@@ -85,6 +86,7 @@ class Node {
   std::unique_ptr<Listeners> listeners_;
   std::unique_ptr<JoinPort> join_port_;  // null without `pki_`
   std::unique_ptr<Protection> protection_;
+  std::unique_ptr<DeclaredState> declared_;
   bool stopped_ = false;
 };
 

@@ -19,6 +19,9 @@ stele_python_test(stele_spares_test spares_test.py TIMEOUT 240
   SHORT_ARGS SparesTest.test_two_voters_are_lost_in_turn_and_one_returns)
 stele_python_test(stele_start_outcomes_test start_test.py TIMEOUT 300
   SHORT_ARGS RefusalsTest PodsTest)
+stele_python_test(stele_declared_test declared_test.py TIMEOUT 300
+  SHORT_ARGS PasswordTest BackupTest SizeTest.test_a_restart_removes_nobody
+             SizeTest.test_a_majority_leaves_at_once_with_the_leader)
 stele_python_test(stele_unnoticed_test unnoticed_test.py TIMEOUT 120)
 stele_python_test(stele_finalize_test finalize_test.py TIMEOUT 400 SHORT_ARGS OneProgramTest
   ARGS --release ${previous_release})

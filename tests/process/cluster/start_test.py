@@ -48,11 +48,11 @@ class StartCase(MembersTest):
         super().setUp()
         os.chdir(self.root)
 
-    def pods(self, *flags):
+    def pods(self, *flags, size=3):
         namespace = self.root / next(self.names)
         namespace.mkdir()
-        pods = [Pod(self.server, namespace, f"store-{i}", ["--replicas=3", *flags])
-                for i in range(3)]
+        pods = [Pod(self.server, namespace, f"store-{i}", [f"--replicas={size}", *flags])
+                for i in range(size)]
         for pod in pods:
             pod.peer_url = f"unix://{pod.name}.{namespace.name}:2380"
             self.addCleanup(pod.end)

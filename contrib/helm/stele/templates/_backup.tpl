@@ -43,7 +43,7 @@ installation by Helm is another one, so that a used volume does not pass for res
 {{- $root := first . }}
 {{- $namespace := $root.Release.Namespace }}
 {{- $point := toJson $root.Values.restore | sha256sum | trunc 16 }}
-{{- $id := print $point (lookup "apps/v1" "StatefulSet" $namespace "" | empty | ternary "" (randAlphaNum 12)) }}
+{{- $id := print $point (include "stele.seesCluster" $root | empty | ternary "" (randAlphaNum 12)) }}
 {{- range (dig "spec" "template" "spec" "initContainers" (list dict) (last .) | first).env }}
   {{- if ne .name "HELM_RESTORE_ID" }}
   {{- else if hasPrefix $point .value }}

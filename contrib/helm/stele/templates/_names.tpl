@@ -12,6 +12,15 @@
 {{- printf "%s-headless" (include "stele.fullname" .) | trunc 63 | trimSuffix "-" -}}
 {{- end -}}
 
+{{- define "stele.sizeService" -}}
+{{- include "stele.fullname" . | trunc 58 | trimSuffix "-" }}-size
+{{- end -}}
+
+{{/* Empty if the chart is only rendered, without access to the cluster. */}}
+{{- define "stele.seesCluster" -}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}true{{ end -}}
+{{- end -}}
+
 {{- define "stele.domain" -}}
 {{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}

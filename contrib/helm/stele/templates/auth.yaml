@@ -5,6 +5,7 @@
 {{- $runs := include "stele.live" . | fromJson }}
 {{- $former := include "stele.storedPassword" (list . $live) }}
 {{- $rbac := .Values.auth.rbac }}
+{{- $isHelm := include "stele.seesCluster" . }}
 {{- $patience := list "--dial-timeout=20s" "--command-timeout=20s" }}
 {{- if $wanted.passwordSecret }}
 {{- $password := include "stele.storedPassword" (list . $wanted) }}
@@ -24,12 +25,18 @@ metadata:
   annotations:
     # The volumes outlive the release, and hold the hash of this password.
     helm.sh/resource-policy: keep
+{{- if not (or $given $isHelm) }}
+    argocd.argoproj.io/sync-options: Prune=false
+    kubernetes.io/description: >-
+      Each rendering makes up another password, so Kubernetes must refuse to change this Secret.
+      To apply the chart again, set auth.rbac.existingSecret={{ $fullname }}.
+immutable: true
+{{- end }}
 data:
   {{ $wanted.passwordKey }}: {{ quote $password }}
 {{- end }}
 {{- $changes := and $runs $former (ne $former $password) }}
 {{- /* A rollback brings back this revision's Secret. Only Helm, which sees the cluster, rolls back. */}}
-{{- $isHelm := lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}
 {{- $hasCommand := not (regexMatch "^0\\.[1-4]\\." (toString .Values.image.tag)) }}
 {{- $rollsBack := and $isHelm $hasCommand .Values.resizeJob.enabled (not $rbac.existingSecret) }}
 {{- if and (not $rbac.existingSecret) (or $changes $rollsBack) }}

@@ -2,7 +2,7 @@
 {{- $host := printf "$(POD_NAME).%s.%s" (include "stele.headless" .) (include "stele.domain" .) }}
 {{- $client := include "stele.scheme" .Values.auth.client }}
 {{- $peer := include "stele.scheme" .Values.auth.peer }}
-# The size is not in the pod template, where changing it would restart every member.
+# These values are not in the pod template, where changing them would restart every member.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -10,6 +10,8 @@ metadata:
   labels: {{- include "stele.labels" . | nindent 4 }}
 data:
   replicas: {{ include "stele.replicas" . | quote }}
+  size-record: _replicas._tcp.{{ include "stele.sizeService" . }}.{{ include "stele.domain" . }}.
+  backup-url: {{ default "" .Values.backup.url | quote }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -111,6 +113,8 @@ spec:
             - name: STELE_REPLICAS
               valueFrom:
                 configMapKeyRef: {name: {{ $fullname }}-size, key: replicas}
+            # Not a flag, which an older image would refuse.
+            - {name: STELE_DECLARED_DIR, value: /etc/stele/declared}
             {{- range $variable, $value := dict "LOG_LEVEL" .Values.logLevel "AUTO_COMPACTION_MODE" .Values.autoCompactionMode "AUTO_COMPACTION_RETENTION" .Values.autoCompactionRetention }}
             {{- if $value }}
             - name: ETCD_{{ $variable }}
@@ -140,6 +144,7 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             {{- include "stele.dataMounts" . | nindent 12 }}
+            - {name: stele-declared, mountPath: /etc/stele/declared, readOnly: true}
             {{- if include "stele.hasAuth" . }}
             - {name: root, mountPath: /etc/stele/root, readOnly: true}
             {{- end }}
@@ -150,6 +155,7 @@ spec:
             {{- end }}
       volumes:
         - {name: stele-tmp, emptyDir: {}}
+        - {name: stele-declared, configMap: {name: {{ $fullname }}-size}}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}

@@ -1,0 +1,181 @@
+#include "src/server/node/declared_state.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "src/archive/location.h"
+#include "src/base/dns_srv.h"
+#include "src/pki/address.h"
+#include "src/pki/setting_names.h"
+#include "src/server/auth/password.h"
+#include "src/server/backup/backup_settings.h"
+#include "src/server/enrolment/initial_auth.h"
+#include "src/server/flags/pod_names.h"
+#include "src/server/monitoring/metrics_text.h"
+#include "src/storage/follow/follow_rules.h"
+#include "src/text/text_file.h"
+
+namespace stele::server {
+namespace {
+
+// By then the kubelet has updated a mounted Secret that was changed together with the password.
+constexpr absl::Duration kSecretDelay = absl::Minutes(3);
+// With the rest of a shutdown, this fits into a pod's default grace period.
+constexpr absl::Duration kLeavePatience = absl::Seconds(12);
+
+// Empty unless this cluster checks a password of root's, and may change it.
+std::string RootHashOf(const storage::ReadView& view) {
+  const authpb::User* const root = view.auth().FindUser(storage::kRootName);
+  const stelepb::FollowPlan& plan = view.follow().plan();
+  const bool is_own = storage::ServesAlone(plan) && !plan.keeps_source();
+  return is_own && view.auth().enabled() && root != nullptr ? root->password() : "";
+}
+
+std::optional<std::string> BackupDifference(const storage::ReadView& view, const std::string& url) {
+  if (url.empty()) return std::nullopt;
+  stelepb::BackupConfig declared;
+  declared.set_url(url);
+  if (!archive::Normalize(&declared).ok()) return "the chart's backup.url is invalid";
+  const std::optional<stelepb::BackupConfig> config = BackupSettings::Of(view).config;
+  if (!config) {
+    return "the chart has a backup.url, but the backup is off. If the volumes were lost, this is a "
+           "new store, and the data is in the archive: restore it. Otherwise see the log of the "
+           "chart's backup job";
+  }
+  if (config->url() == declared.url()) return std::nullopt;
+  return "the backup does not go to the chart's backup.url; see the log of the chart's backup job";
+}
+
+// This member comes last, because the other pods may be down and unable to leave by themselves.
+std::vector<std::uint64_t> MembersBeyond(std::uint32_t size, const BlockingReplica& replica) {
+  std::vector<std::uint64_t> ids;
+  for (const stelepb::MemberRecord& member : replica.reader->Serializable()->Members()) {
+    if (!member.peer_urls().empty() && pki::PodOrdinalOf(member.peer_urls(0)).value_or(0) >= size) {
+      ids.push_back(member.id());
+    }
+  }
+  std::ranges::partition(ids, [&](std::uint64_t id) { return id != replica.facts->member_id(); });
+  return ids;
+}
+
+}  // namespace
+
+DeclaredState::DeclaredState(const Options* options, ClusterMember* member, Lifecycle* lifecycle)
+    : options_(*options), replica_(member->blocking_replica()), lifecycle_(*lifecycle) {
+  Feature feature;
+  feature.report = [this](MetricValues* values) {
+    const std::lock_guard lock(mutex_);
+    values->drift = differences_;
+  };
+  feature.stop = [this] {
+    if (task_ == nullptr) return;
+    task_.reset();
+    LeaveIfScaledDown();
+  };
+  member->Attach(std::move(feature));
+}
+
+void DeclaredState::Watch() {
+  if (options_.declared_dir.empty()) return;
+  RunOnce().IgnoreError();  // the task repeats it, and reports the error
+  task_ = std::make_unique<RepeatingTask>(
+      replica_.host, "cannot give root the password of its Secret", absl::Seconds(1),
+      [this] { return RunOnce(); }, "declared");
+}
+
+std::string DeclaredState::Declared(const char* name) const {
+  const std::string text = text::ReadTextFile(options_.declared_dir + "/" + name).value_or("");
+  return std::string(absl::StripAsciiWhitespace(text));
+}
+
+absl::Status DeclaredState::RunOnce() {
+  absl::Status status = FollowPassword();
+  std::vector<std::string> found;
+  if (replica_.host->Now() >= report_password_at_) {
+    found.emplace_back(
+        "root's password is not that of the chart's Secret. Put the wanted one into the Secret, or "
+        "run `stele user passwd root` if it is there already");
+  }
+  if (auto backup = BackupDifference(*replica_.reader->Serializable(), Declared("backup-url"))) {
+    found.push_back(*std::move(backup));
+  }
+  const std::lock_guard lock(mutex_);
+  for (const std::string& difference : found) {
+    if (std::ranges::count(differences_, difference) == 0) spdlog::warn("{}", difference);
+  }
+  differences_ = std::move(found);
+  return status;
+}
+
+bool DeclaredState::Matches(const std::string& password, const std::string& hash) const {
+  return PasswordMatches(password, hash, static_cast<int>(options_.bcrypt_cost));
+}
+
+absl::Status DeclaredState::FollowPassword() {
+  if (options_.initial_root_password_file.empty()) return absl::OkStatus();
+  const auto password = ReadPasswordFile(options_.initial_root_password_file);
+  if (!password.ok()) return password.status();
+  const bool is_new = *password != password_;
+  if (absl::Status status = is_new ? ApplyIfChanged(*password) : absl::OkStatus(); !status.ok()) {
+    return status;
+  }
+  password_ = *password;
+  const std::string hash = RootHashOf(*replica_.reader->Serializable());
+  if (std::exchange(root_hash_, hash) == hash && !is_new) return absl::OkStatus();
+  const absl::Duration due = replica_.host->Now() + (is_new ? absl::ZeroDuration() : kSecretDelay);
+  report_password_at_ = hash.empty() || Matches(password_, hash) ? absl::InfiniteDuration() : due;
+  return absl::OkStatus();
+}
+
+// Only a change of this pod's file is a decision. A file that merely differs may be older than
+// root's password: the pod awaits its update, or an operator has replaced a leaked password.
+absl::Status DeclaredState::ApplyIfChanged(const std::string& password) const {
+  const absl::StatusOr<Reader::View> view = replica_.Read();
+  if (!view.ok()) return view.status();
+  const std::string& url = options_.initial_advertise_peer_urls.front();
+  const std::string name = pki::kDeclaredPasswordsPrefix + url.substr(url.rfind('/') + 1);
+  const std::optional<stelepb::Setting> last = FindSetting(**view, name);
+  if (last && Matches(password, last->value())) return absl::OkStatus();
+  const auto hash = HashPassword(password, static_cast<int>(options_.bcrypt_cost));
+  if (!hash.ok()) return hash.status();
+  if (const std::string root = RootHashOf(**view);
+      last && !root.empty() && !Matches(password, root)) {
+    stelepb::Command command;
+    command.mutable_auth()->mutable_password_change()->set_user(std::string(storage::kRootName));
+    command.mutable_auth()->mutable_password_change()->set_password_hash(*hash);
+    if (absl::Status status = replica_.Propose(command); !status.ok()) return status;
+    spdlog::info("root has the new password of its Secret");
+  }
+  return replica_.Put(name, *hash);
+}
+
+// Kubernetes stops all surplus pods at once, does not tell them why, and updates their mounted
+// files too late. So the size is the port of an SRV record. A pod that was beyond the size at its
+// start was added with `kubectl scale`, and stays a member.
+void DeclaredState::LeaveIfScaledDown() const {
+  const std::uint32_t ordinal = OwnOrdinal(options_).value_or(0);
+  const std::string record = Declared("size-record");
+  if (ordinal == 0 || ordinal >= options_.replicas || record.empty()) return;
+  const auto targets = LookUpSrvQuickly(record);
+  const std::uint32_t size = targets.ok() && targets->size() == 1 ? targets->front().port : 0;
+  if (size == 0 || ordinal < size) return;
+  spdlog::info("the chart's size is now {}: removing the members beyond it", size);
+  const absl::Duration until = replica_.host->Now() + kLeavePatience;
+  absl::Status status;
+  while (!lifecycle_.removed() && replica_.host->Now() < until) {
+    for (const std::uint64_t id : MembersBeyond(size, replica_)) {
+      if (lifecycle_.removed()) return;
+      stelepb::Command change;
+      change.mutable_member_remove()->set_member_id(id);
+      status = replica_.ChangeMembers(std::move(change));
+    }
+    replica_.host->Sleep(absl::Milliseconds(100));
+  }
+  if (lifecycle_.removed()) return;
+  spdlog::error("this pod stays a member: {}; go back to the former replicaCount",
+                std::string(status.message()));
+}
+
+}  // namespace stele::server

@@ -1,0 +1,150 @@
+"""Pods compare their cluster with what the chart declares (docs/helm.md).
+
+usage: declared_test.py --server STELED [TEST...]
+"""
+
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+from members import MembersTest, start_all
+from name_server import RECORDS, use_own_name_server
+from start_test import StartCase
+
+SIZE = "_replicas._tcp.store-size.test"
+
+
+class DeclaredCase(StartCase):
+    def declare(self, path, text):
+        (self.root / "next").write_text(text)
+        (self.root / "next").replace(self.root / path)
+
+    def at(self, pod, *words):
+        return subprocess.run(
+            [pathlib.Path(self.server).parent / "stele", f"--endpoints={pod.address}",
+             "--command-timeout=30s", *words],
+            capture_output=True, text=True, timeout=90, check=False)
+
+    def await_status(self, pod, text, *flags):
+        pod.wait_until(f"reported {text}", lambda: text in self.at(pod, "status", *flags).stdout)
+
+
+class SizeTest(DeclaredCase):
+    def running(self, size):
+        self.declare("size-record", SIZE + ".")
+        RECORDS[SIZE] = [size]
+        pods = self.pods(f"--declared-dir={self.root}", size=size)
+        start_all(pods)
+        pods[0].fill("k", 1)
+        self.await_status(pods[0], f"can lose {size // 2}")
+        return pods
+
+    def stop(self, pods):
+        for pod in pods:
+            pod.process.terminate()
+        for pod in pods:
+            pod.wait_for_exit()
+
+    def expect_members(self, pod, count):
+        pod.fill("later", 1)
+        self.assertEqual(pod.count("k"), 1)
+        self.assertEqual(len(pod.call("cluster/member/list")["members"]), count)
+
+    def test_a_majority_leaves_at_once_with_the_leader(self):
+        first, *others = self.running(3)
+        last = others[-1].call("maintenance/status")["header"]["member_id"]
+        first.try_call("maintenance/transfer-leadership", targetID=last)
+        RECORDS[SIZE] = [1]
+        self.stop(others)
+        self.expect_members(first, 1)
+
+    def test_a_pod_that_is_down_is_removed_too(self):
+        pods = self.running(5)
+        pods[3].end()
+        RECORDS[SIZE] = [2]
+        self.stop([pods[2], pods[4]])
+        self.expect_members(pods[0], 2)
+
+    def test_a_restart_removes_nobody(self):
+        first, _, last = self.running(3)
+        for ports in [3], [], None, [1, 3]:
+            RECORDS[SIZE] = ports
+            self.stop([last])
+            self.expect_members(first, 3)
+            last.start().ready()
+
+    def test_nobody_leaves_the_data_to_a_pod_that_is_down(self):
+        first, *others = self.running(3)
+        first.end()
+        self.await_status(others[0], "store-0 does not answer")
+        RECORDS[SIZE] = [1]
+        self.stop(others)
+        self.assertIn("this pod stays a member", others[0].log())
+        start_all(others)
+        self.expect_members(others[0], 3)
+
+
+class PasswordTest(DeclaredCase):
+    def with_password(self, size, *flags):
+        self.declare("first", "one")
+        pods = self.pods("--bcrypt-cost=4", f"--initial-root-password-file={self.root}/first",
+                         *flags, size=size)
+        for pod in pods:
+            pod.start()
+        return [pod.ready() for pod in pods]
+
+    def expect_password(self, pod, right, wrong):
+        pod.call("auth/authenticate", name="root", password=right)
+        self.assertIn("authentication failed",
+                      self.at(pod, f"--user=root:{wrong}", "get", "k").stderr)
+
+    def test_an_edited_secret_is_applied(self):
+        (pod,) = self.with_password(1, f"--declared-dir={self.root}")
+        self.declare("first", "")
+        pod.wait_for_log("must have one line")
+        self.declare("first", "two\r\n")
+        self.expect_password(pod, "two", "one")
+
+    def test_a_pod_with_the_former_secret_does_not_bring_its_password_back(self):
+        first, _, last = self.with_password(3, f"--declared-dir={self.root}")
+        self.declare("second", "two")
+        last.end()
+        last.start(f"--initial-root-password-file={self.root}/second").ready()
+        self.expect_password(last, "two", "one")
+        first.end()
+        first.start().ready()
+        self.await_status(first, "store-0: root's password is not", "--user=root:two")
+        self.expect_password(first, "two", "one")
+
+    def test_a_difference_from_before_the_upgrade_is_only_reported(self):
+        (pod,) = self.with_password(1)
+        pod.end()
+        self.declare("first", "two")
+        pod.start(f"--declared-dir={self.root}").ready()
+        self.await_status(pod, "root's password is not", "--user=root:one")
+        self.declare("first", "three")
+        self.await_status(pod, "healthy", "--user=root:three")
+
+
+class BackupTest(DeclaredCase):
+    def test_a_new_store_is_not_healthy_without_its_backup(self):
+        self.declare("backup-url", f"file://{self.root}/archive/")
+        (pod,) = self.pods(f"--declared-dir={self.root}", size=1)
+        pod.start().ready()
+        for folder, text in ("other", "does not go to"), ("archive", "healthy"):
+            self.at(pod, "backup", "enable", f"file://{self.root}/{folder}").check_returncode()
+            self.await_status(pod, text)
+        pod.end()
+        pod.wipe()
+        pod.start().ready()
+        status = self.at(pod, "status")
+        self.assertIn("the data is in the archive", status.stdout)
+        self.assertNotEqual(status.returncode, 0)
+
+
+if __name__ == "__main__":
+    use_own_name_server()
+    MembersTest.server = os.path.abspath(sys.argv[2])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
