@@ -91,8 +91,8 @@ class ApplyCommand {
     flags.AddRepeated("prefix", &prefix_,
                       "Where the keys go; not needed for a file from `stele export`");
     flags.Add("format", &format_,
-              "With --prefix: nested, toml, ini, env, properties, consul or export; by default it "
-              "is detected");
+              "With --prefix: nested, toml, ini, env, properties, consul or export; "
+              "by default it is detected");
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
     flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
     flags.Add("no-values", &hides_values_, "List the keys that change, and print no value at all");
@@ -209,13 +209,24 @@ class ApplyCommand {
   absl::StatusOr<client::ChangePlan> Plan(const client::Caller& caller,
                                           const KeySource& source) const {
     client::KeyFilter prunes;
-    if (prunes_ || !source.lists.empty()) {
-      prunes = [&](const std::string& key) { return prunes_ || IsInList(source, key); };
+    std::string doubtful;
+    const auto is_numbered = [&](const auto& each) { return MayBeInList(source, each.first); };
+    if (prunes_ || !source.lists.empty() || std::ranges::any_of(source.keys.values, is_numbered)) {
+      prunes = [&](const std::string& key) {
+        if (prunes_ || IsInList(source, key)) return true;
+        if (doubtful.empty() && MayBeInList(source, key)) doubtful = key;
+        return false;
+      };
     }
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(source.keys.prefix), source.keys.values,
                            prunes, checks_ ? client::PlanSize::kBatches : review_.size());
     if (!plan.ok() || prunes_) return plan;
+    if (!doubtful.empty()) {
+      Warn(text::Quoted(doubtful) +
+           " is not in the file and stays, because the file does not mark it as part of a list. "
+           "If it is one, add --prune, or old and new items are mixed");
+    }
     if (const auto spared = SpareAddedFields(source, &plan->changes); !spared.empty()) {
       Warn(text::Quoted(spared.front()) +
            " is not in the file, and stays until its item changes or its list gets shorter; "

@@ -144,7 +144,9 @@ class SourceReader {
 
   void ReadProperties() {
     for (auto& [name, value] : text::ParseProperties(text_, file_, report_)) {
-      Add(0, WithListFolders(name, ""), std::move(value));
+      const std::string key = WithListFolders(name, "");
+      if (value.empty()) source_.lists.insert(source_.keys.prefix + key + "/");
+      Add(0, key, std::move(value));
     }
   }
 

@@ -13,15 +13,21 @@ struct ListItem {
   std::string key;   // "/a/hosts/2"
 };
 
-// Several if lists are nested.
-std::vector<ListItem> ItemsAround(const KeySource& source, const std::string& key) {
+std::vector<ListItem> NumbersIn(const std::string& key) {
   std::vector<ListItem> items;
   for (std::size_t at = key.find('/') + 1; at != 0; at = key.find('/', at) + 1) {
     const std::string number = key.substr(at, key.find('/', at) - at);
     if (number.empty() || !std::ranges::all_of(number, absl::ascii_isdigit)) continue;
     const std::string list = key.substr(0, at);
-    if (source.lists.contains(list)) items.push_back({list, list + number});
+    items.push_back({list, list + number});
   }
+  return items;
+}
+
+// Several if lists are nested.
+std::vector<ListItem> ItemsAround(const KeySource& source, const std::string& key) {
+  std::vector<ListItem> items = NumbersIn(key);
+  std::erase_if(items, [&](const ListItem& item) { return !source.lists.contains(item.list); });
   return items;
 }
 
@@ -45,6 +51,11 @@ bool ShortensList(const KeySource& source, const ListItem& deleted) {
 
 bool IsInList(const KeySource& source, const std::string& key) {
   return !ItemsAround(source, key).empty();
+}
+
+bool MayBeInList(const KeySource& source, const std::string& key) {
+  return std::ranges::any_of(
+      NumbersIn(key), [&](const ListItem& item) { return HasItem(source, item.list + "0"); });
 }
 
 std::vector<std::string> SpareAddedFields(const KeySource& source,

@@ -13,6 +13,10 @@ namespace stele::history {
 // Whether the key is a numbered item of one of the source's lists, or lies below one.
 bool IsInList(const KeySource& source, const std::string& key);
 
+// The same for a folder in which the source has an item 0. An export or a directory cannot say
+// whether that is a list, or has numbered keys that others write.
+bool MayBeInList(const KeySource& source, const std::string& key);
+
 // `changes` delete all keys in lists that the source lacks. Keeps the deletes
 // in a list that gets shorter and in an item that changes. Removes the others, such as that of a
 // password which was put beside an item, and returns their keys.

@@ -201,6 +201,21 @@ class FormatTest(BulkCase):
             self.assertEqual(self.values("/c/"), kept | listed)
             self.apply_text(text, "--check")
 
+    def test_an_empty_property_empties_its_list(self):
+        self.apply_text("l[0]=a\nl[1]=b", "--format=properties")
+        self.apply_text("l=", "--format=properties")
+        self.assertEqual(self.values("/c/"), {b"/c/l": b""})
+
+    def test_an_export_warns_of_numbered_keys_that_it_lacks(self):
+        self.apply_text("l: [{n: b}]")
+        exported = self.stele("export", "--prefix", "/c/")
+        self.assertNotIn("--prune", self.apply_text(exported))
+        self.apply_text("l: [{n: a, role: admin}, {n: b}]")
+        self.assertIn('"/c/l/0/role" is not in the file', self.apply_text(exported))
+        self.assertEqual(len(self.values("/c/")), 3)
+        self.apply_text(exported, "--prune")
+        self.assertEqual(self.values("/c/"), {b"/c/l/0/n": b"b"})
+
     def test_a_key_beside_an_unchanged_item_stays(self):
         self.apply_text("l: [{n: a}]")
         self.put("/c/l/0/password", "x")
