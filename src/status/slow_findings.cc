@@ -139,8 +139,9 @@ void AddNetworkFindings(const Survey& survey, std::vector<Finding>* findings) {
 }  // namespace
 
 bool HasHungDisk(const stelepb::ReportResponse& report) {
-  return report.timings().wal_pending_us() >=
-         (report.leader() == 0 || !report.out_of_service().empty() ? kFailingAfterUs : kHungSyncUs);
+  const bool is_failing =
+      report.leader() == 0 || !report.out_of_service().empty() || report.does_not_count();
+  return report.timings().wal_pending_us() >= (is_failing ? kFailingAfterUs : kHungSyncUs);
 }
 
 std::vector<Finding> SlowFindings(const Survey& survey) {

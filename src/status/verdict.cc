@@ -134,6 +134,11 @@ Verdict Judge(const Survey& survey, absl::Time now) {
               absl::StrCat("only ", voting, " of ", voters,
                            " voters are in service, so writes may fail although reads work"),
               "start or repair the others"));
+    if (counting == 0) {
+      verdict.health = Health::kUnavailable;
+      verdict.headline = "unavailable, no member can commit writes";
+      return verdict;
+    }
   }
   const bool has_problem = std::ranges::any_of(verdict.findings, &Finding::is_problem);
   verdict.health = has_problem ? Health::kDegraded : Health::kHealthy;

@@ -39,9 +39,16 @@ bool IsServedLocally(const google::protobuf::Message& request, Outage outage) {
                  stelepb::CheckBackupRequest, stelepb::QuotasRequest>(request);
 }
 
+// `etcdctl endpoint health` reads this key, and then reports that a proposal was committed.
+bool IsHealthRead(const google::protobuf::Message& request) {
+  const auto* const range = dynamic_cast<const etcdserverpb::RangeRequest*>(&request);
+  return range != nullptr && range->key() == "health" && !range->serializable();
+}
+
 }  // namespace
 
 absl::Status CheckInService(const google::protobuf::Message& request, ServiceState state) {
+  if (state.writes_stall && IsHealthRead(request)) return storage::NotServingError();
   const bool serves = !state.refuses_requests() || IsServedLocally(request, state.outage);
   return serves ? absl::OkStatus() : storage::NotServingError();
 }

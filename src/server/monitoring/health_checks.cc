@@ -141,6 +141,7 @@ std::string HealthChecks::AlarmReason(const std::vector<std::string>& excluded) 
 std::string HealthChecks::NotReadyReason() const {
   const ServiceState state = facts_->service();
   const Outage cause = state.not_ready;
+  if (state.is_ready() && state.writes_stall) return "stele: no majority stores the writes";
   // etcd's own words describe these two.
   const bool needs_leader = cause == Outage::kNoLeader || cause == Outage::kBehind;
   if (state.is_ready() || (needs_leader && !facts_->has_leader())) return "";

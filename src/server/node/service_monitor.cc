@@ -114,11 +114,15 @@ ServiceSigns ServiceMonitor::ReadSigns() {
   const PeerReadiness others = replica_.peer_readiness();
   const DiskSpace::Level disk =
       others.AnyHasRoom() ? replica_.disk_level() : DiskSpace::Level::kEnough;
+  const std::uint64_t committed = replica_.facts().commit_index;
+  const bool entries_wait = std::exchange(commit_index_, committed) == committed &&
+                            replica_.facts().last_index > committed;
   return {.wal_job = since(now - replica_.raft_loop().meters().wal_job.Pending(now)),
           .wal_is_behind = replica_.facts().wal_is_behind,
           .apply_blocked = replica_.apply_blocked(),
           .no_leader = lasted(!ReachesLeader(), &no_leader_since_),
           .no_source = lasted(is_source_lost_, &no_source_since_),
+          .no_commit = lasted(entries_wait, &no_commit_since_),
           .unconfirmed = since(confirmed_at_ + kProbeInterval),
           .log_lag = since(log_current_at_ + kProbeInterval),
           .store_lag = since(store_current_at_ + kProbeInterval),

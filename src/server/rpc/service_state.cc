@@ -61,7 +61,8 @@ bool IsFallingBehind(const ServiceSigns& signs, absl::Duration election_timeout)
 
 ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs,
                            absl::Duration election_timeout) {
-  const Outage cause = OutageOf(before, signs, std::max(election_timeout, absl::Seconds(1)));
+  const absl::Duration unit = std::max(election_timeout, absl::Seconds(1));
+  const Outage cause = OutageOf(before, signs, unit);
   // Without a leader, a member cannot tell whether those that it does not hear have one.
   const bool is_shared =
       cause != Outage::kNoSource &&
@@ -73,6 +74,7 @@ ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs
   if (signs.disk_is_short && state.is_ready()) state.not_ready = Outage::kNoSpace;
   if (signs.apply_blocked > absl::ZeroDuration()) state.not_ready = Outage::kApply;
   if (signs.wal_is_behind) state.not_ready = Outage::kWal;
+  state.writes_stall = signs.no_commit >= kWalOutageAfter * unit;
   return state;
 }
 

@@ -19,6 +19,8 @@ struct alignas(4) ServiceState {
   // These two hold in every outage, and may begin before it.
   Outage not_ready = Outage::kNone;
   bool ends_leader_streams = false;
+  // No majority stores the entries that this member has. Reads go on, but all health checks fail.
+  bool writes_stall = false;
 
   // The member has caught up and can write entries. "Can lose N", spares and the removal of members
   // rely on it.
@@ -37,6 +39,7 @@ struct ServiceSigns {
   absl::Duration apply_blocked = {};
   absl::Duration no_leader = {};  // none is known, or there is no connection to it
   absl::Duration no_source = {};
+  absl::Duration no_commit = {};  // entries wait, and the commit index stays
   // The member keeps asking for the cluster's commit index. It has had no response for this long,
   absl::Duration unconfirmed = {};
   // and its log and its store are this far behind the responses.

@@ -4,6 +4,7 @@ measurement. usage: slow_disk_test.py [--short] [--release STELED] --server STEL
 import argparse
 import pathlib
 import signal
+import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -283,6 +284,27 @@ class SlowDiskTest(MembersTest):
                 self.assertIsNotNone(last.try_call("kv/range", key=b64("k/0")))
                 self.assertEqual(last.call("lease/keepalive", ID=lease)["result"]["TTL"], "60")
             self.assertEqual(term(last), before)
+
+    def test_no_health_check_passes_while_no_write_commits(self):
+        self.only_in_the_full_form()
+        members = self.cluster()
+
+        def checks(member):
+            stele = [pathlib.Path(self.server).parent / "stele", f"--endpoints={member.address}"]
+            return is_ready(member), *(
+                subprocess.run([*stele, *words], capture_output=True, timeout=60,
+                               check=False).returncode
+                for words in (["endpoint", "health"], ["status"]))
+
+        for first_hung in 0, 1:
+            members.sort(key=lambda member: not member.leads())
+            for member in members[first_hung:]:
+                self.delay(member, HANG_S)
+            self.assertIsNone(members[0].try_call("kv/put", key=b64("k/0")))
+            members[0].wait_until("failed", lambda: checks(members[0]) == (False, 1, 2))
+            for member in members:
+                self.delay(member, 0)
+            members[0].wait_until("recovered", lambda: checks(members[0]) == (True, 0, 0))
 
     def test_without_a_synced_majority_nothing_is_acknowledged_or_revoked(self):
         self.only_in_the_full_form()

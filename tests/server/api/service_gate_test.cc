@@ -84,6 +84,17 @@ TEST(ServiceGateTest, RefusesWhatNeedsTheClusterOrTheDisk) {
   EXPECT_TRUE(serves(etcdserverpb::AuthenticateRequest(), Outage::kNoSource));
 }
 
+TEST(ServiceGateTest, RefusesOnlyTheHealthReadWhileNothingIsCommitted) {
+  const ServiceState state = DecideService({}, {.no_commit = Seconds(9)}, Seconds(1));
+  EXPECT_EQ(state, ServiceState{.writes_stall = true});
+  etcdserverpb::RangeRequest read;
+  read.set_key("other");
+  EXPECT_TRUE(CheckInService(read, state).ok());
+  read.set_key("health");
+  EXPECT_FALSE(CheckInService(read, state).ok());
+  EXPECT_TRUE(CheckInService(read, DecideService(state, {}, Seconds(1))).ok());
+}
+
 TEST(ServiceGateTest, AdmitsAWatchThatHasNoOtherEndpoint) {
   WatchRedirects redirects;
   EXPECT_FALSE(redirects.Check("a:1", Seconds(10)).ok());
