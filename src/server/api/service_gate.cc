@@ -42,13 +42,17 @@ bool IsServedLocally(const google::protobuf::Message& request, Outage outage) {
 // `etcdctl endpoint health` reads this key, and then reports that a proposal was committed.
 bool IsHealthRead(const google::protobuf::Message& request) {
   const auto* const range = dynamic_cast<const etcdserverpb::RangeRequest*>(&request);
-  return range != nullptr && range->key() == "health" && !range->serializable();
+  return range != nullptr && range->key() == "health" && !range->serializable() &&
+         !range->count_only() && range->range_end().empty();
 }
 
 }  // namespace
 
 absl::Status CheckInService(const google::protobuf::Message& request, ServiceState state) {
-  if (state.writes_stall && IsHealthRead(request)) return storage::NotServingError();
+  if (state.writes != Writes::kWork && IsHealthRead(request)) {
+    return state.writes == Writes::kLackSpace ? storage::NoSpaceError()
+                                              : storage::NotServingError();
+  }
   const bool serves = !state.refuses_requests() || IsServedLocally(request, state.outage);
   return serves ? absl::OkStatus() : storage::NotServingError();
 }

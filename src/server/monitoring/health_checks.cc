@@ -135,13 +135,17 @@ std::string HealthChecks::AlarmReason(const std::vector<std::string>& excluded) 
     if (Contains(excluded, name)) continue;
     return "ALARM " + (name.empty() ? "UNKNOWN" : name);
   }
-  return "";
+  // Full disks have the effect of that alarm.
+  const bool lacks_space = facts_->service().writes == Writes::kLackSpace;
+  return lacks_space && !Contains(excluded, "NOSPACE") ? "ALARM NOSPACE" : "";
 }
 
 std::string HealthChecks::NotReadyReason() const {
   const ServiceState state = facts_->service();
   const Outage cause = state.not_ready;
-  if (state.is_ready() && state.writes_stall) return "stele: no majority stores the writes";
+  if (state.is_ready() && state.writes == Writes::kStall) {
+    return "stele: no majority stores the writes";
+  }
   // etcd's own words describe these two.
   const bool needs_leader = cause == Outage::kNoLeader || cause == Outage::kBehind;
   if (state.is_ready() || (needs_leader && !facts_->has_leader())) return "";

@@ -50,7 +50,7 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_compact_revision(std::max<std::int64_t>(values.compact_revision, 0));
   report->set_disk_level(static_cast<stelepb::ReportResponse::DiskLevel>(values.disk_level));
   report->set_out_of_service(OutageText(values.service.outage));
-  report->set_does_not_count(!values.service.counts() || values.service.writes_stall);
+  report->set_does_not_count(!values.service.counts() || values.service.writes != Writes::kWork);
   report->set_unconfirmed_checks(values.unconfirmed_checks);
   for (const std::string& task : values.failing_tasks) report->add_failing_tasks(task);
   for (const std::string& difference : values.drift) report->add_drift(difference);

@@ -128,6 +128,8 @@ ServiceSigns ServiceMonitor::ReadSigns() {
           .store_lag = since(store_current_at_ + kProbeInterval),
           .disk_is_short = disk != DiskSpace::Level::kEnough,
           .disk_is_full = disk == DiskSpace::Level::kExhausted,
+          .no_disk_has_room =
+              !others.AnyHasRoom() && replica_.disk_level() != DiskSpace::Level::kEnough,
           .others_are_behind = others.AllAreBehind(),
           .is_alone = others.is_alone};
 }

@@ -74,7 +74,8 @@ ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs
   if (signs.disk_is_short && state.is_ready()) state.not_ready = Outage::kNoSpace;
   if (signs.apply_blocked > absl::ZeroDuration()) state.not_ready = Outage::kApply;
   if (signs.wal_is_behind) state.not_ready = Outage::kWal;
-  state.writes_stall = signs.no_commit >= kWalOutageAfter * unit;
+  if (signs.no_disk_has_room) state.writes = Writes::kLackSpace;
+  if (signs.no_commit >= kWalOutageAfter * unit) state.writes = Writes::kStall;
   return state;
 }
 

@@ -12,6 +12,9 @@ enum class Outage : std::uint8_t { kNone, kWal, kApply, kNoLeader, kBehind, kNoS
 // A clause for logs and probes, such as "this member cannot reach a leader".
 const char* OutageText(Outage outage);
 
+// Why puts fail at every member, although reads go on. The health checks then fail too.
+enum class Writes : std::uint8_t { kWork, kStall, kLackSpace };
+
 // Aligned so that an atomic holds it without a lock.
 struct alignas(4) ServiceState {
   // Why the member is out of service.
@@ -19,8 +22,7 @@ struct alignas(4) ServiceState {
   // These two hold in every outage, and may begin before it.
   Outage not_ready = Outage::kNone;
   bool ends_leader_streams = false;
-  // No majority stores the entries that this member has. Reads go on, but all health checks fail.
-  bool writes_stall = false;
+  Writes writes = Writes::kWork;
 
   // The member has caught up and can write entries. "Can lose N", spares and the removal of members
   // rely on it.
@@ -48,6 +50,7 @@ struct ServiceSigns {
   // These two hold only while another voter has room.
   bool disk_is_short = false;
   bool disk_is_full = false;
+  bool no_disk_has_room = false;
   // Clients would gain nothing by going elsewhere.
   bool others_are_behind = false;
   bool is_alone = false;

@@ -86,7 +86,7 @@ TEST(ServiceGateTest, RefusesWhatNeedsTheClusterOrTheDisk) {
 
 TEST(ServiceGateTest, RefusesOnlyTheHealthReadWhileNothingIsCommitted) {
   const ServiceState state = DecideService({}, {.no_commit = Seconds(9)}, Seconds(1));
-  EXPECT_EQ(state, ServiceState{.writes_stall = true});
+  EXPECT_EQ(state, ServiceState{.writes = Writes::kStall});
   etcdserverpb::RangeRequest read;
   read.set_key("other");
   EXPECT_TRUE(CheckInService(read, state).ok());

@@ -295,8 +295,13 @@ class SlowTest(FixCase):
         self.first.data_dir = disk / "data"
         self.first.start().ready()
         self.assertFalse(all(put_noise(self.first) for _ in range(900)))
+        self.first.wait_until("was unhealthy", lambda: not self.first.is_healthy())
+        self.assertNotEqual(self.shell("stele endpoint health").returncode, 0)
+        for path in "/readyz", "/health?exclude=NOSPACE":
+            self.assertEqual(self.first.client.request("GET", path).status, 200)
         self.follow(self.await_fix("disk-full"))
         self.await_end("disk-full")
+        self.first.wait_until("was healthy", self.first.is_healthy)
 
 
 if __name__ == "__main__":
