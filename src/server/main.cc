@@ -380,6 +380,7 @@ int main(int argc, char** argv) {
   if (is_asked_to_stop) {
     spdlog::info("received signal {}, shutting down", signal_number);
     stele::server::NotifyServiceManager("STOPPING=1");
+    node.LeaveIfScaledDown();
   }
   static std::atomic<bool> may_return = false;
   EndAtTheLatest(kStopPatience, signal_number, node.lifecycle().removed(), &may_return);

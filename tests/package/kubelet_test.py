@@ -143,9 +143,10 @@ class KubeletTest(unittest.TestCase):
 
         sync(3, SCRATCH / "released")
         with Repeater(lambda i: store.stele("put", str(i), "x").returncode == 0, 0.5) as writes:
-            for size in 3, 4, 1, 3:
-                sync(size)
-            store.password = "two"
+            sync(3)
+            sync(4)
+            store.password = "two"  # so the pod that stays restarts while the others leave
+            sync(1)
             sync(3)
             store.add_volume(0)
             store.kubectl("delete", "pvc/data-store-etcd-0", "pod/store-etcd-0")

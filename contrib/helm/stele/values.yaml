@@ -171,6 +171,7 @@ nodeAffinityPreset:
   values: []
 schedulerName: ""
 runtimeClassName: ""
+# Empty: 200. Only a pod that leaves the cluster takes more than 20 s.
 terminationGracePeriodSeconds: ""
 updateStrategy: {}
 serviceAccount:

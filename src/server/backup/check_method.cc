@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "src/archive/archive.h"
 #include "src/archive/directory_storage.h"
 #include "src/archive/location.h"
 #include "src/base/sha256.h"
@@ -48,6 +49,9 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(const stelepb::CheckBac
       marker.ok() ? archive::Probe(location->storage.get()) : marker.status();
   // Unavailable would make the client try another member.
   if (!deletes.ok()) return absl::FailedPreconditionError(deletes.status().message());
+  const absl::StatusOr<std::vector<std::string>> archives = archive::ListArchives(*location);
+  if (!archives.ok()) return absl::FailedPreconditionError(archives.status().message());
+  response.set_has_archives(!archives->empty());
   response.set_cannot_delete(!*deletes);
   response.set_marker(Sha256Of(*marker));
   if (location->key) response.set_key_id(location->key->id());

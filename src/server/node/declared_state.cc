@@ -22,8 +22,8 @@ namespace {
 
 // By then the kubelet has updated a mounted Secret that was changed together with the password.
 constexpr absl::Duration kSecretDelay = absl::Minutes(3);
-// With the rest of a shutdown, this fits into a pod's default grace period.
-constexpr absl::Duration kLeavePatience = absl::Seconds(12);
+// The pods that stay may be restarting at the same time. The chart's grace period is longer.
+constexpr absl::Duration kLeavePatience = absl::Minutes(3);
 
 // Empty unless this cluster checks a password of root's, and may change it.
 std::string RootHashOf(const storage::ReadView& view) {
@@ -33,7 +33,8 @@ std::string RootHashOf(const storage::ReadView& view) {
   return is_own && view.auth().enabled() && root != nullptr ? root->password() : "";
 }
 
-std::optional<std::string> BackupDifference(const storage::ReadView& view, const std::string& url) {
+std::optional<std::string> BackupDifference(const storage::ReadView& view, const std::string& url,
+                                            const std::string& key_name) {
   if (url.empty()) return std::nullopt;
   stelepb::BackupConfig declared;
   declared.set_url(url);
@@ -44,8 +45,9 @@ std::optional<std::string> BackupDifference(const storage::ReadView& view, const
            "new store, and the data is in the archive: restore it. Otherwise see the log of the "
            "chart's backup job";
   }
-  if (config->url() == declared.url()) return std::nullopt;
-  return "the backup does not go to the chart's backup.url; see the log of the chart's backup job";
+  const bool has_key = key_name.empty() || config->key_file().ends_with("/" + key_name);
+  if (config->url() == declared.url() && has_key) return std::nullopt;
+  return "the backup does not use the chart's URL or key; see the log of the chart's backup job";
 }
 
 // This member comes last, because the other pods may be down and unable to leave by themselves.
@@ -69,11 +71,7 @@ DeclaredState::DeclaredState(const Options* options, ClusterMember* member, Life
     const std::lock_guard lock(mutex_);
     values->drift = differences_;
   };
-  feature.stop = [this] {
-    if (task_ == nullptr) return;
-    task_.reset();
-    LeaveIfScaledDown();
-  };
+  feature.stop = [this] { task_.reset(); };
   member->Attach(std::move(feature));
 }
 
@@ -95,10 +93,11 @@ absl::Status DeclaredState::RunOnce() {
   std::vector<std::string> found;
   if (replica_.host->Now() >= report_password_at_) {
     found.emplace_back(
-        "root's password is not that of the chart's Secret. Put the wanted one into the Secret, or "
-        "run `stele user passwd root` if it is there already");
+        "root's password is not that of the chart's Secret. Run `stele user passwd root`, or name "
+        "another Secret in auth.rbac.existingSecret");
   }
-  if (auto backup = BackupDifference(*replica_.reader->Serializable(), Declared("backup-url"))) {
+  if (auto backup = BackupDifference(*replica_.reader->Serializable(), Declared("backup-url"),
+                                     Declared("backup-key"))) {
     found.push_back(*std::move(backup));
   }
   const std::lock_guard lock(mutex_);
@@ -155,6 +154,7 @@ absl::Status DeclaredState::ApplyIfChanged(const std::string& password) const {
 // files too late. So the size is the port of an SRV record. A pod that was beyond the size at its
 // start was added with `kubectl scale`, and stays a member.
 void DeclaredState::LeaveIfScaledDown() const {
+  if (task_ == nullptr) return;
   const std::uint32_t ordinal = OwnOrdinal(options_).value_or(0);
   const std::string record = Declared("size-record");
   if (ordinal == 0 || ordinal >= options_.replicas || record.empty()) return;
@@ -171,7 +171,7 @@ void DeclaredState::LeaveIfScaledDown() const {
       change.mutable_member_remove()->set_member_id(id);
       status = replica_.ChangeMembers(std::move(change));
     }
-    replica_.host->Sleep(absl::Milliseconds(100));
+    replica_.host->Sleep(absl::Milliseconds(250));
   }
   if (lifecycle_.removed()) return;
   spdlog::error("this pod stays a member: {}; go back to the former replicaCount",

@@ -20,6 +20,8 @@ class DeclaredState {
 
   // Continues on a thread of its own. REQUIRES: the member has caught up
   void Watch();
+  // When the pod is told to stop. May wait for minutes, while the member still serves.
+  void LeaveIfScaledDown() const;
 
  private:
   absl::Status RunOnce();
@@ -27,7 +29,6 @@ class DeclaredState {
   absl::Status FollowPassword();
   absl::Status ApplyIfChanged(const std::string& password) const;
   bool Matches(const std::string& password, const std::string& hash) const;
-  void LeaveIfScaledDown() const;
 
   const Options& options_;
   const BlockingReplica replica_;

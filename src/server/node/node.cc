@@ -133,6 +133,8 @@ absl::Status Node::PrepareCluster() {
   return status;
 }
 
+void Node::LeaveIfScaledDown() const { declared_->LeaveIfScaledDown(); }
+
 void Node::Stop() {
   if (stopped_ || listeners_ == nullptr) return;
   stopped_ = true;

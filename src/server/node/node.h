@@ -47,6 +47,9 @@ class Node {
   // again and again while waiting; kCancelled when it says so.
   absl::Status ServeClients(const std::function<bool()>& give_up);
 
+  // Before Stop; see DeclaredState. REQUIRES: Start was successful.
+  void LeaveIfScaledDown() const;
+
   // Hands leadership over, lets running calls finish, and makes everything durable. Idempotent.
   void Stop();
 

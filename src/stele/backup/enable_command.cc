@@ -1,4 +1,5 @@
 // stele backup enable.
+#include <cstdlib>
 #include <iostream>
 #include <memory>
 #include <optional>
@@ -83,6 +84,19 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
     return NotFinalizedError("each of --s3-virtual-hosted, --s3-instance-role and --s3-encryption");
   }
   return *first;
+}
+
+// The chart's job runs at every sync. It must not let an empty store pass for the one that was
+// lost.
+absl::Status CheckIsNoSuccessor(const StoredConfig& stored, bool url_has_archives) {
+  const bool is_sync = std::getenv("HELM_SYNC") != nullptr;  // NOLINT(concurrency-mt-unsafe)
+  if (!is_sync || !url_has_archives || stored.config || !stored.progress.archive_id().empty()) {
+    return absl::OkStatus();
+  }
+  return cli::Failure(cli::kExitError,
+                      "nothing was changed: this store has never had a backup, and the URL has "
+                      "the archive of another. If the volumes were lost, restore that archive "
+                      "(docs/helm.md). To keep this store, choose another backup.url");
 }
 
 void WarnOfFormerUrl(const StoredConfig& before, const stelepb::BackupProgress& now) {
@@ -183,6 +197,9 @@ class EnableCommand {
     if (!config.ok()) return config.status();
     const absl::StatusOr<stelepb::CheckBackupResponse> checked = CheckMembers(session, &*config);
     if (!checked.ok()) return checked.status();
+    if (absl::Status valid = CheckIsNoSuccessor(*stored, checked->has_archives()); !valid.ok()) {
+      return valid;
+    }
     if (absl::Status valid = DecideOnCas(*stored, checked->has_cas(), &*config); !valid.ok()) {
       return valid;
     }

@@ -8,6 +8,7 @@ import pathlib
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 from members import MembersTest, start_all
 from name_server import RECORDS, use_own_name_server
@@ -75,15 +76,16 @@ class SizeTest(DeclaredCase):
             self.expect_members(first, 3)
             last.start().ready()
 
-    def test_nobody_leaves_the_data_to_a_pod_that_is_down(self):
+    def test_they_wait_for_the_pod_that_stays(self):
         first, *others = self.running(3)
-        first.end()
-        self.await_status(others[0], "store-0 does not answer")
+        first.stop()
         RECORDS[SIZE] = [1]
+        for pod in others:
+            pod.process.terminate()
+        self.assertRaises(subprocess.TimeoutExpired, others[0].process.wait, 25)
+        first.start("--replicas=1")
         self.stop(others)
-        self.assertIn("this pod stays a member", others[0].log())
-        start_all(others)
-        self.expect_members(others[0], 3)
+        self.expect_members(first, 1)
 
 
 class PasswordTest(DeclaredCase):
@@ -129,16 +131,21 @@ class PasswordTest(DeclaredCase):
 
 
 class BackupTest(DeclaredCase):
+    @mock.patch.dict(os.environ, HELM_SYNC="1")
     def test_a_new_store_is_not_healthy_without_its_backup(self):
         self.declare("backup-url", f"file://{self.root}/archive/")
         (pod,) = self.pods(f"--declared-dir={self.root}", size=1)
         pod.start().ready()
-        for folder, text in ("other", "does not go to"), ("archive", "healthy"):
+        for folder, text in ("other", "does not use"), ("archive", "healthy"):
             self.at(pod, "backup", "enable", f"file://{self.root}/{folder}").check_returncode()
             self.await_status(pod, text)
+        self.declare("backup-key", "key")
+        self.await_status(pod, "does not use")
         pod.end()
         pod.wipe()
         pod.start().ready()
+        self.assertIn("the archive of another",
+                      self.at(pod, "backup", "enable", f"file://{self.root}/archive").stderr)
         status = self.at(pod, "status")
         self.assertIn("the data is in the archive", status.stdout)
         self.assertNotEqual(status.returncode, 0)

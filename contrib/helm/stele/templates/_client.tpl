@@ -65,6 +65,10 @@ spec:
         - name: CURRENT_REPLICAS
           valueFrom:
             configMapKeyRef: {name: {{ $fullname }}-size, key: replicas, optional: true}
+      {{- /* Only `helm install` is known to want a new store. */}}
+      {{- if and (eq $.name "backup") (not (and .Release.IsInstall (include "stele.seesCluster" .))) }}
+        - {name: HELM_SYNC, value: "1"}
+      {{- end }}
       {{- if $access.passwordSecret }}
         - {name: STELE_USER, value: root}
         - name: STELE_PASSWORD

@@ -12,6 +12,7 @@ data:
   replicas: {{ include "stele.replicas" . | quote }}
   size-record: _replicas._tcp.{{ include "stele.sizeService" . }}.{{ include "stele.domain" . }}.
   backup-url: {{ default "" .Values.backup.url | quote }}
+  backup-key: {{ default "" .Values.backup.keyFilename | quote }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -44,9 +45,8 @@ spec:
       topologySpreadConstraints: {{- toYaml . | nindent 8 }}
       {{- end }}
       affinity: {{- include "stele.affinity" . | nindent 8 }}
-      {{- with include "stele.given" .Values.terminationGracePeriodSeconds }}
-      terminationGracePeriodSeconds: {{ . }}
-      {{- end }}
+      {{- /* A pod that leaves the cluster may have to wait for another one that restarts. */}}
+      terminationGracePeriodSeconds: {{ include "stele.given" .Values.terminationGracePeriodSeconds | default 200 }}
       {{- with .Values.restore.from }}
       {{- $live := lookup "apps/v1" "StatefulSet" $.Release.Namespace $fullname }}
       {{- if and $live (not (dig "spec" "template" "spec" "initContainers" list $live)) }}
