@@ -58,7 +58,8 @@ std::vector<std::uint64_t> MembersBeyond(std::uint32_t size, const BlockingRepli
       ids.push_back(member.id());
     }
   }
-  std::ranges::partition(ids, [&](std::uint64_t id) { return id != replica.facts->member_id(); });
+  std::partition(ids.begin(), ids.end(),
+                 [&](std::uint64_t id) { return id != replica.facts->member_id(); });
   return ids;
 }
 
