@@ -29,6 +29,7 @@ constexpr absl::Duration kMinBackoff = absl::Milliseconds(100);
 constexpr absl::Duration kMaxBackoff = absl::Minutes(1);
 // Ready for this long, an instance has no failures in a row any more.
 constexpr absl::Duration kRecovery = absl::Seconds(30);
+constexpr absl::Duration kCrashMemory = absl::Minutes(10);
 constexpr int64_t kKilled = 128 + 9;
 
 absl::Duration Backoff(const RestartPolicy& policy, int64_t failures) {
@@ -241,6 +242,8 @@ class Decider {
     if (status.failures > 0 && tick_.Reached(since + kRecovery)) status.failures = 0;
     Show(life_, State::kReady, MessageOr(life_, life_.ports.Remark()));
     status.stable = tick_.Reached(since + assignment_->monitor);
+    life_.was_stable = life_.was_stable || status.stable;
+    if (status.crashes > 0 && tick_.Reached(since + kCrashMemory)) status.crashes = 0;
   }
 
   void JudgeExit() {
@@ -254,12 +257,17 @@ class Decider {
     }
     const RestartPolicy& policy = spec.restart;
     const std::string message = killed.empty() ? ExitMessage(spec, code) : killed;
-    if (code == 0 && killed.empty() && policy.condition != RestartPolicy::Condition::kAlways) {
+    const bool has_succeeded = code == 0 && killed.empty();
+    // A server also exits with 0 when its host shuts down.
+    const bool is_task = tick_.wall < assignment_->may_finish_until && life_.starts > 0 &&
+                         life_.status.open_ports.empty();
+    if (has_succeeded && (is_task || policy.condition != RestartPolicy::Condition::kAlways)) {
       Finish(message);
-      life_.status.failures = 0;
+      life_.status.failures = life_.status.crashes = 0;
       life_.status.stable = true;
       return;
     }
+    if (life_.was_stable && !has_succeeded) ++life_.status.crashes;
     Fail(life_, *assignment_, message, tick_.uptime);
     if (policy.condition == RestartPolicy::Condition::kNever ||
         (policy.max_attempts != 0 && life_.status.failures > policy.max_attempts)) {

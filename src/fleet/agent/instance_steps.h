@@ -54,6 +54,7 @@ struct Life {
   bool is_interrupted = false;      // by a barrier, so its exit says nothing about the program
   PortChecks ports = {};            // of the present run
   Uptime reachable_since = kNever;  // when that run first had its ports open
+  bool was_stable = false;
 
   bool IsRunning() const { return container && container->state == Container::State::kRunning; }
 };

@@ -12,6 +12,20 @@
 namespace stele::fleet::compose {
 namespace {
 
+bool NamesRestart(const Setting& service) {
+  return service.At("restart").present() || service.At("deploy").At("restart_policy").present();
+}
+
+JobKind ApparentKind(const Setting& service, const JobRequest& job) {
+  const ContainerSpec& spec = job.spec.container;
+  const bool serves =
+      !spec.ports.empty() || !job.spec.domains.empty() || !spec.health.command.empty();
+  const bool repeats =
+      !job.spec.schedule.empty() ||
+      (spec.restart.condition == RestartPolicy::Condition::kAlways && NamesRestart(service));
+  return serves || repeats || job.global || job.count > 1 ? JobKind::kService : JobKind::kUndecided;
+}
+
 class DependencyReader {
  public:
   DependencyReader(const std::vector<Setting>& services, std::vector<JobRequest>& jobs)
@@ -74,13 +88,13 @@ class DependencyReader {
   void RunOnce(const Setting& where, size_t index) {
     const Setting& service = services_[index];
     JobSpec& spec = jobs_[index].spec;
+    if (spec.schedule.empty()) jobs_[index].kind = JobKind::kTask;
     if (!service.At("deploy").At("update_config").At("failure_action").present()) {
       spec.update.on_failure = UpdatePolicy::OnFailure::kPause;
     }
     RestartPolicy::Condition& restart = spec.container.restart.condition;
     if (restart != RestartPolicy::Condition::kAlways) return;
-    const bool is_given =
-        service.At("restart").present() || service.At("deploy").At("restart_policy").present();
+    const bool is_given = NamesRestart(service);
     restart = is_given ? RestartPolicy::Condition::kOnFailure : RestartPolicy::Condition::kNever;
     if (is_given) {
       where.Warn(Quoted(jobs_[index].name) + " must complete, so it is restarted only on failure");
@@ -95,6 +109,7 @@ class DependencyReader {
 }  // namespace
 
 void ReadDependencies(const std::vector<Setting>& services, std::vector<JobRequest>& jobs) {
+  for (size_t i = 0; i < jobs.size(); ++i) jobs[i].kind = ApparentKind(services[i], jobs[i]);
   DependencyReader reader(services, jobs);
   for (size_t i = 0; i < jobs.size(); ++i) reader.Read(i);
 }

@@ -18,11 +18,6 @@
 namespace stele::fleet {
 namespace {
 
-const Job* JobNamed(const FleetState& state, const std::string& name) {
-  const auto stored = state.jobs.find(name);
-  return stored == state.jobs.end() || !stored->second.job ? nullptr : &*stored->second.job;
-}
-
 const ContainerSpec& ContainerOf(const Job& job) { return job.current.spec.container; }
 
 bool IsNamedVolume(const Mount& mount) {
@@ -320,6 +315,7 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
     spec.networks.clear();
     spec.has_templates = false;
     job.spec.after.clear();
+    job.kind.reset();
     for (Port& port : spec.ports) port.local = port.unpublished = false;
     bool shares_volume = false;
     for (Mount& mount : spec.mounts) {
@@ -340,14 +336,6 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
                    "only at published ports: ",
                    cause));
   return plain;
-}
-
-Words JobsOfProject(const FleetState& state, const std::string& project) {
-  Words jobs;
-  for (const auto& [name, stored] : state.jobs) {
-    if (stored.job && ContainerOf(*stored.job).project == project) jobs.push_back(name);
-  }
-  return jobs;
 }
 
 Words UpdatesWaitingFor(const FleetState& state, const std::string& migration) {

@@ -30,9 +30,6 @@ absl::StatusOr<Installation> Install(const ComposeFile& file, const FleetState& 
 absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const FleetState& state,
                                             const std::string& cause);
 
-// The jobs of the project.
-Words JobsOfProject(const FleetState& state, const std::string& project);
-
 // The jobs whose update waits, directly or through others, until the unfinished update of the job
 // `migration` has run to its end.
 Words UpdatesWaitingFor(const FleetState& state, const std::string& migration);

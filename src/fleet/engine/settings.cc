@@ -22,6 +22,7 @@ void EngineSettings::Register(cli::FlagSet& flags) {
 
 absl::Status EngineSettings::Resolve(Host& host) const {
   host.reads_format = kRecordFormat;
+  host.runs_releases = true;
   host.allows.volumes = allowed_volumes;
   const absl::StatusOr<int64_t> bytes = ParseMemory(log_size);
   if (!bytes.ok() || (*bytes != 0 && *bytes < (1 << 20))) {

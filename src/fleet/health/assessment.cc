@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/fleet/health/domains.h"
 #include "src/fleet/health/network_findings.h"
+#include "src/fleet/health/release_report.h"
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
@@ -57,6 +58,11 @@ std::optional<Finding> AboutJob(const std::string& name, const JobOverview& over
     return saying(" is down: no host is eligible");
   }
   if (job.rollout == Job::Rollout::kPaused) return saying(" has a paused update: ", job.reason);
+  for (const InstanceOverview& each : overview.instances) {
+    if (each.assignment->stop || each.status.crashes < kRepeatedCrashes) continue;
+    return saying(" keeps crashing: ", each.assignment->id, " has crashed ", each.status.crashes,
+                  " times, last within ten minutes");
+  }
   return std::nullopt;
 }
 
@@ -201,6 +207,8 @@ Assessment Assess(const Changes& snapshot, absl::Time now) {
     if (const auto finding = AboutJob(name, overview, now)) assessment.findings.push_back(*finding);
     if (const auto finding = AboutDomains(name, overview)) assessment.findings.push_back(*finding);
   }
+  Observation seen = {state, overviews, now};
+  for (Finding& finding : ReleaseFindings(seen)) assessment.findings.push_back(std::move(finding));
   // The network's findings say why, so its faults are not repeated for each job.
   MarkUnreachable(state, overviews);
   for (const auto& [name, overview] : overviews) {

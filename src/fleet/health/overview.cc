@@ -6,12 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/scheduler/cluster.h"
+#include "src/fleet/scheduler/saved_jobs.h"
 
 namespace stele::fleet {
 namespace {
-
-// Failures in a row after which a command stops waiting for an instance.
-constexpr int64_t kHopelessFailures = 3;
 
 InstanceOverview Describe(const Placed& placed) {
   InstanceOverview instance = {placed.assignment};
@@ -44,21 +42,11 @@ bool IsCurrent(const Job& job, const Assignment& assignment) {
 
 bool IsOnLiveHost(const InstanceOverview& instance) { return !instance.address.empty(); }
 
-bool IsHopeless(const InstanceOverview& instance) {
-  using State = InstanceStatus::State;
-  const InstanceStatus& status = instance.status;
-  if (instance.assignment->stop || status.failures == 0 || status.stable) return false;
-  return status.failures >= kHopelessFailures || status.state == State::kExited ||
-         status.state == State::kWaiting || status.needs_operator ||
-         (status.state == State::kUnhealthy && status.restarts == 0 &&
-          instance.assignment->container.health == HealthCheck());
-}
-
 bool IsHeldUp(const JobOverview& overview) {
   return overview.job == nullptr || overview.job->rollout == Job::Rollout::kPaused ||
          overview.awaits_in_vain || overview.unplaced.count + overview.unmoved.count > 0 ||
          std::ranges::any_of(overview.instances, [&](const InstanceOverview& each) {
-           return IsHopeless(each) &&
+           return IsHopeless(*each.assignment, each.status) &&
                   each.assignment->container == overview.job->current.spec.container;
          });
 }
@@ -96,7 +84,10 @@ std::map<std::string, JobOverview> OverviewOf(const FleetState& state, absl::Tim
     overview.unplaced = plan.unplaced[name];
     overview.unmoved = plan.unmoved[name];
     if (plan.awaited.contains(name)) overview.awaited = plan.awaited[name];
+    if (overview.job != nullptr) overview.pending = PendingStep(state, *overview.job);
+    overview.is_task = cluster.MustComplete(name);
     for (const Placed& placed : instances) {
+      overview.runs_task = overview.runs_task || cluster.IsRunningTask(placed, now);
       overview.instances.push_back(Describe(placed));
       const bool is_ready = placed.Is(InstanceStatus::State::kReady) || placed.IsStable();
       if (!is_ready || placed.assignment->stop) continue;
@@ -125,9 +116,10 @@ Verdict JudgeRollout(const Job& written, const JobOverview& overview, absl::Time
             absl::StrCat(name, " returns to version ", job.current.number, ": ", job.reason)};
   }
   if (job.rollout == Job::Rollout::kPaused) {
-    return {Kind::kFailed,
-            absl::StrCat(name, " is paused: ", job.reason, ". Deploy it again",
-                         job.previous ? ", or run `stele fleet rollback " + name + "`" : "")};
+    return {Kind::kFailed, absl::StrCat(name, " is paused: ", job.reason, ". Deploy it again",
+                                        job.previous && !overview.is_task
+                                            ? ", or run `stele fleet rollback " + name + "`"
+                                            : "")};
   }
   if (now >= job.ends_at) return {Kind::kDone, name + ": its duration is over"};
   if (overview.awaited) {
@@ -137,13 +129,20 @@ Verdict JudgeRollout(const Job& written, const JobOverview& overview, absl::Time
   if (!job.current.spec.schedule.empty()) return {Kind::kDone, name + ": runs on its schedule"};
   std::string text = absl::StrCat(name, ": ", overview.up_to_date, " of ", overview.wanted,
                                   " ready at version ", job.current.number);
+  if (overview.is_task && overview.runs_task) {
+    text = absl::StrCat(
+        name, ": waiting for this one-time task to end",
+        job.current.spec.container.restart.condition == RestartPolicy::Condition::kAlways
+            ? "; if it is a service, give it `restart: always`"
+            : "");
+  }
   std::string news;
   int64_t present = 0;
   for (const InstanceOverview& instance : overview.instances) {
     present += IsOnLiveHost(instance) || instance.assignment->finished;
     if (!IsCurrent(job, *instance.assignment)) continue;
     const std::string& id = instance.assignment->id;
-    if (IsHopeless(instance)) {
+    if (IsHopeless(*instance.assignment, instance.status)) {
       return {Kind::kFailed,
               absl::StrCat(id, " on ", instance.assignment->host, ": ", instance.status.message,
                            ". The job stays; see `stele fleet logs ", name, "`")};
@@ -191,6 +190,9 @@ Verdict JudgeDrain(const std::string& host, const std::map<std::string, JobOverv
     if (overview.unplaced.host == host) {
       absl::StrAppend(&waiting, "; ", name,
                       " is stopped, and waits for this host, which has its data");
+    }
+    if (here > 0 && overview.runs_task) {
+      obstacle = absl::StrCat("; ", name, " is a one-time task, and runs to its end");
     }
     if (here == 0 || overview.unmoved.count == 0) {
       movable += here;

@@ -30,6 +30,9 @@ struct JobOverview {
   std::optional<Dependency> awaited = {};
   bool awaits_in_vain = false;  // that job is missing, has failed, or is held up itself
   std::vector<InstanceOverview> instances = {};  // by slot
+  bool is_task = false;
+  bool runs_task = false;                // see Cluster::IsRunningTask
+  const ReleaseStep* pending = nullptr;  // see PendingStep
 };
 
 // It points into `state`. The reasons come from the scheduler's own function.
@@ -49,6 +52,7 @@ struct Verdict {
 
   Kind kind = Kind::kWaiting;
   std::string text;
+  Words details = {};  // the progress of its parts
 };
 
 // `written` is the record that the command wrote.

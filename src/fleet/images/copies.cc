@@ -24,6 +24,21 @@ std::map<std::string, NeededImage> NeededImages(const FleetState& state) {
     NeededImage& previous = note(stored.job->previous->spec.container);
     if (!previous.jobs.contains(name)) previous.previous.insert(name);
   }
+  for (const auto& [name, project] : state.projects) {
+    if (!project.release || (project.release->HasEnded() && JobsOfProject(state, name).empty())) {
+      continue;
+    }
+    for (const std::string& id : project.release->SavedIds()) {
+      const Job* saved = project.Saved(id);
+      if (saved == nullptr) continue;
+      const bool is_baseline = saved == project.InBaseline(saved->name);
+      const bool is_earlier =
+          std::ranges::count(project.release->earlier.jobs, id, &StringMap::value_type::second) > 0;
+      if (project.release->HasEnded() && !is_baseline && !is_earlier) continue;
+      NeededImage& image = note(saved->current.spec.container);
+      if (is_baseline && !image.jobs.contains(saved->name)) image.previous.insert(saved->name);
+    }
+  }
   for (const auto& [name, instance] : state.instances) {
     const std::optional<Assignment>& assignment = instance.assignment;
     if (assignment && !assignment->container.image_id.empty() && !assignment->finished) {

@@ -51,7 +51,7 @@ absl::Status OrderCopy(const TransferContext& context, const CopyOrder& order) {
 // None unless the agent follows this store. One that is empty or foreign needs no image.
 std::optional<FleetState> ReadUses(const TransferContext& context) {
   FleetState state;
-  for (const char* prefix : {kImageNamesPrefix, kJobsPrefix}) {
+  for (const char* prefix : {kImageNamesPrefix, kReleasesPrefix, kJobsPrefix}) {
     absl::StatusOr<Changes> records = ReadSnapshot(context.client, prefix);
     if (!records.ok()) return std::nullopt;
     records->is_snapshot = false;

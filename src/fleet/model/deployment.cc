@@ -19,7 +19,8 @@ void StartRollout(Job& job, JobSpec spec) {
   // A version that keeps the containers also keeps their image.
   StringMap images =
       spec.container == job.current.spec.container ? job.current.images : StringMap();
-  job.current = {job.last_version, std::move(spec), false, std::move(images), job.current.sharers};
+  job.current = {job.last_version,  std::move(spec),     false,
+                 std::move(images), job.current.sharers, job.current.kind};
   job.rollout = Job::Rollout::kInProgress;
   job.reason.clear();
   job.failed_instance.clear();
@@ -40,13 +41,9 @@ bool RestoreEarlier(Job& job) {
 }
 
 void ForgetRestart(Job& job) {
-  if (job.previous) {
-    JobSpec spec = job.current.spec;
-    spec.container.generation = job.previous->spec.container.generation;
-    if (spec == job.previous->spec &&
-        std::ranges::includes(job.previous->images, job.current.images)) {
-      RestoreEarlier(job);
-    }
+  if (job.previous && IsSameSpec(job.current.spec, job.previous->spec) &&
+      std::ranges::includes(job.previous->images, job.current.images)) {
+    RestoreEarlier(job);
   }
   job.earlier.reset();
 }
@@ -67,6 +64,23 @@ void LeaveOutNewDirectories(const JobVersion& before, ContainerSpec& spec) {
   if (plain == before.spec.container) spec = std::move(plain);
 }
 
+// A job that has run as a service stays one, so an update that exits at once has failed.
+JobKind KindAfter(const JobVersion& before, const JobRequest& request) {
+  const ContainerSpec& old = before.spec.container;
+  const ContainerSpec& spec = request.spec.container;
+  if (!request.kind) return old.restart == spec.restart ? before.kind : JobKind::kService;
+  if (old == spec && before.kind == JobKind::kService) return before.kind;
+  if (request.kind != JobKind::kUndecided) return *request.kind;
+  if (old == spec) return before.kind;
+  if (before.kind == JobKind::kTask) {
+    return old.command == spec.command && old.entrypoint == spec.entrypoint ? JobKind::kTask
+                                                                            : JobKind::kUndecided;
+  }
+  return before.completed && spec.restart.condition == RestartPolicy::Condition::kAlways
+             ? JobKind::kService
+             : JobKind::kUndecided;
+}
+
 }  // namespace
 
 Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::Time now) {
@@ -77,7 +91,11 @@ Job Deploy(const std::optional<Job>& existing, const JobRequest& request, absl::
   if (spec.schedule.empty()) job.run_at = absl::InfinitePast();
   LeaveOutNewDirectories(job.current, spec.container);
   const bool has_new_container = !existing || spec.container != job.current.spec.container;
+  const JobKind kind =
+      existing ? KindAfter(job.current, {.name = job.name, .spec = spec, .kind = request.kind})
+               : request.kind.value_or(JobKind::kService);
   if (spec != job.current.spec) StartRollout(job, std::move(spec));
+  job.current.kind = kind;
   if (request.sharers && (has_new_container || job.current.sharers)) {
     job.current.sharers = request.sharers;
   }

@@ -55,6 +55,16 @@ bool WeakensIsolation(const EngineOptions& options) {
 
 }  // namespace
 
+bool IsHopeless(const Assignment& assignment, const InstanceStatus& status) {
+  using State = InstanceStatus::State;
+  constexpr int64_t kHopelessFailures = 3;
+  if (assignment.stop || status.failures == 0 || status.stable) return false;
+  return status.failures >= kHopelessFailures || status.state == State::kExited ||
+         status.state == State::kWaiting || status.needs_operator ||
+         (status.state == State::kUnhealthy && status.restarts == 0 &&
+          assignment.container.health == HealthCheck());
+}
+
 std::string JobOfInstance(std::string id) {
   for (int part = 0; part < 2; ++part) id.resize(std::min(id.size(), id.rfind('-')));
   return id;

@@ -48,6 +48,7 @@ struct Host {
   std::string release = {};        // of the agent; empty before 0.5.0
   Words untested = {};             // its programs that are older or newer than those in the tests
   std::string image_problem = {};  // why it has no room for a pushed image
+  bool runs_releases = false;      // as the scheduler, it carries out the releases of projects
 
   bool operator==(const Host&) const = default;
 };
@@ -88,6 +89,8 @@ struct Assignment {
   std::vector<Domain> domains = {};   // those of its job; the agent tests their ports
   std::vector<Domain> routes = {};    // the same, but a change waits until the new ports are open
   int64_t required_port = 0;          // its ServicePort, if its predecessor had that open
+  // Until then, an exit with code 0 shows that it is a one-time task.
+  absl::Time may_finish_until = absl::InfinitePast();
 
   bool operator==(const Assignment&) const = default;
 };
@@ -122,9 +125,15 @@ struct InstanceStatus {
   // Of the ports that visitors use, as seen from the host. One that is in neither may still open.
   std::vector<int64_t> open_ports = {};
   std::vector<int64_t> closed_ports = {};
+  int64_t crashes = 0;  // since it was first stable; forgotten after ten minutes without one
 
   bool operator==(const InstanceStatus&) const = default;
 };
+
+inline constexpr int64_t kRepeatedCrashes = 2;
+
+// Whether it is not worth waiting for the instance to become ready.
+bool IsHopeless(const Assignment& assignment, const InstanceStatus& status);
 
 // Data on a host. The record is written before the data, and only a command removes it.
 struct Volume {

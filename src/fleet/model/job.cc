@@ -33,6 +33,13 @@ bool KeepsData(const ContainerSpec& spec) {
   });
 }
 
+bool IsSameSpec(const JobSpec& first, const JobSpec& second) {
+  if (first.container.generation == second.container.generation) return first == second;
+  JobSpec restarted = first;
+  restarted.container.generation = second.container.generation;
+  return restarted == second;
+}
+
 int64_t CountAt(const Job& job, absl::Time now) {
   const bool awaits_first_run =
       !job.current.spec.schedule.empty() && job.run_at == absl::InfinitePast();

@@ -273,6 +273,9 @@ struct JobSpec {
   bool operator==(const JobSpec&) const = default;
 };
 
+// Whether a version is meant to end. kUndecided becomes kTask if it soon exits with code 0.
+enum class JobKind { kService, kUndecided, kTask };
+
 // What a user asks for, by flags or in a Compose file.
 struct JobRequest {
   std::string name;
@@ -281,6 +284,7 @@ struct JobRequest {
   bool global = false;                // one instance on every eligible host
   std::optional<absl::Duration> duration = {};
   std::optional<Words> sharers = {};  // see JobVersion
+  std::optional<JobKind> kind = {};   // none: as now, unless the restart policy changes
 
   bool operator==(const JobRequest&) const = default;
 };
@@ -293,6 +297,7 @@ struct JobVersion {
   // The services that have one of its volumes in its version of the Compose file, as
   // `SERVICE/VOLUME`, or `SERVICE/` for all volumes. None: unknown, as for jobs of release 0.3.0.
   std::optional<Words> sharers = {};
+  JobKind kind = JobKind::kService;
 
   bool operator==(const JobVersion&) const = default;
 };
@@ -341,6 +346,9 @@ Words FixedPorts(const ContainerSpec& spec, bool is_on_network = false);
 
 // Whether two instances of a slot would share or miss each other's files.
 bool KeepsData(const ContainerSpec& spec);
+
+// Whether they differ at most by restarts.
+bool IsSameSpec(const JobSpec& first, const JobSpec& second);
 
 // The number of instances wanted at `now`. Not meaningful for a global job.
 int64_t CountAt(const Job& job, absl::Time now);

@@ -42,6 +42,17 @@ inline std::string TransferKey(const std::string& host, const std::string& id) {
 // Held, on a lease, by the agent that writes to the backup repository.
 inline constexpr char kBackupLockKey[] = "/stele/fleet/backup-lock";
 
+// The permission to write here amounts to the permission to write all jobs.
+inline constexpr char kReleasesPrefix[] = "/stele/fleet/releases/";
+
+inline std::string ReleaseKey(const std::string& project) {
+  return kReleasesPrefix + project + "/head";
+}
+// `id` is `JOB/HASH`.
+inline std::string SavedJobKey(const std::string& project, const std::string& id) {
+  return kReleasesPrefix + project + "/" + id;
+}
+
 // The permission to write here is the permission to push images.
 inline constexpr char kImagesPrefix[] = "/stele/fleet/images/";
 // Unlike other names, that of an image may contain slashes.

@@ -16,6 +16,7 @@ Words NamesOf(ContainerSpec::Pull /*unused*/) { return {"missing", "always", "ne
 Words NamesOf(UpdatePolicy::Order /*unused*/) { return {"auto", "start-first", "stop-first"}; }
 Words NamesOf(UpdatePolicy::OnFailure /*unused*/) { return {"rollback", "pause", "continue"}; }
 Words NamesOf(Dependency::Condition /*unused*/) { return {"started", "healthy", "completed"}; }
+Words NamesOf(JobKind /*unused*/) { return {"service", "undecided", "task"}; }
 Words NamesOf(Job::Rollout /*unused*/) {
   return {"in-progress", "complete", "paused", "rolled-back"};
 }
@@ -262,6 +263,7 @@ void Fields(Visitor& field, JobVersion& version) {
   field("completed", version.completed);
   field("images", version.images);
   field("sharers", version.sharers);
+  field("kind", version.kind);
 }
 
 template <typename Visitor>
@@ -344,6 +346,7 @@ void Fields(Visitor& field, Host& host) {
   field("release", host.release);
   field("untested", host.untested);
   field("image_problem", host.image_problem);
+  field("runs_releases", host.runs_releases);
 }
 
 template <typename Visitor>
@@ -373,6 +376,7 @@ void Fields(Visitor& field, Assignment& assignment) {
   field("domains", assignment.domains);
   field("routes", assignment.routes);
   field("required_port", assignment.required_port);
+  field("may_finish_until", assignment.may_finish_until);
 }
 
 template <typename Visitor>
@@ -390,6 +394,7 @@ void Fields(Visitor& field, InstanceStatus& status) {
   field("needs_operator", status.needs_operator);
   field("open_ports", status.open_ports);
   field("closed_ports", status.closed_ports);
+  field("crashes", status.crashes);
 }
 
 template <typename Visitor>

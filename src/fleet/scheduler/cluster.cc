@@ -71,15 +71,38 @@ Cluster::Cluster(const FleetState& state) : revision_(state.revision) {
   for (const auto& [name, stored] : state.jobs) {
     instances_[name];
     if (!stored.job) continue;
+    if (stored.job->current.kind == JobKind::kTask) awaited_.insert(name);
     const Placement& placement = stored.job->current.spec.placement;
     for (const std::string& other : placement.not_beside) shunned_by_[other].push_back(name);
     followed_.insert(placement.beside.begin(), placement.beside.end());
     for (const Dependency& dependency : stored.job->current.spec.after) {
-      if (dependency.condition == Dependency::Condition::kCompleted) {
+      const Job* other = JobNamed(state, dependency.job);
+      if (dependency.condition == Dependency::Condition::kCompleted && other != nullptr &&
+          other->current.spec.container.restart.condition != RestartPolicy::Condition::kAlways) {
         awaited_.insert(dependency.job);
       }
     }
   }
+}
+
+const std::vector<Placed>& Cluster::InstancesOf(const std::string& job) const {
+  static const std::vector<Placed> kNone;
+  const auto found = instances_.find(job);
+  return found == instances_.end() ? kNone : found->second;
+}
+
+bool Cluster::IsRunningTask(const Placed& placed, absl::Time now) const {
+  using State = InstanceStatus::State;
+  const Assignment& assignment = *placed.assignment;
+  const RestartPolicy::Condition restart = assignment.container.restart.condition;
+  const bool may_finish = now < assignment.may_finish_until;
+  const bool listens = placed.status != nullptr && !placed.status->open_ports.empty();
+  const bool is_task = MustComplete(assignment.job)
+                           ? may_finish || restart != RestartPolicy::Condition::kAlways
+                           : may_finish && !listens && restart == RestartPolicy::Condition::kNever;
+  return is_task && !assignment.stop && !assignment.finished &&
+         (placed.status == nullptr || placed.Is(State::kStarting) || placed.Is(State::kReady) ||
+          placed.Is(State::kUnhealthy) || (placed.Is(State::kExited) && placed.IsStable()));
 }
 
 Demand Cluster::DemandOf(const std::string& job, const JobSpec& spec) const {

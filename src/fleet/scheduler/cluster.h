@@ -72,12 +72,15 @@ class Cluster {
   std::vector<HostLoad>& hosts() { return hosts_; }
   // Also has the jobs whose record is gone.
   std::map<std::string, std::vector<Placed>>& instances() { return instances_; }
+  const std::vector<Placed>& InstancesOf(const std::string& job) const;
 
   Demand DemandOf(const std::string& job, const JobSpec& spec) const;
   // Whether another job wants to be beside this one.
   bool IsFollowed(const std::string& job) const { return followed_.contains(job); }
-  // Whether another job waits for this one to complete. Being ready is then not enough.
+  // Whether the job is a one-time task. Being ready is then not enough.
   bool MustComplete(const std::string& job) const { return awaited_.contains(job); }
+  // Whether the instance must be left to run to its end.
+  bool IsRunningTask(const Placed& placed, absl::Time now) const;
   // A free address in the host's subnet, which Obstacle has found to have one.
   std::string TakeAddress(HostLoad& load);
 

@@ -113,7 +113,8 @@ class JobPlanner {
   }
 
   bool StopsFirstIn(int64_t slot) const {
-    return StopsFirst(spec_, planning_.data.HasImageVolumes(data_, slot));
+    return planning_.cluster.MustComplete(job_.name) ||
+           StopsFirst(spec_, planning_.data.HasImageVolumes(data_, slot));
   }
 
   // An instance that only its data keeps on a drained host stops there, and waits for the host.
@@ -259,6 +260,11 @@ class JobPlanner {
   void Replace(Slot& slot, Placed& placed) {
     const Assignment& old = *placed.assignment;
     if (placed.load == nullptr && !old.finished) return;  // its host may be about to return
+    const bool is_forced =
+        placed.load != nullptr && placed.load->drain != nullptr && placed.load->drain->force;
+    if (planning_.cluster.IsRunningTask(placed, planning_.timing.now) && !is_forced) return;
+    // A task that has just failed would run again if it were moved.
+    if (placed.Is(InstanceStatus::State::kExited) && !old.finished) return;
     const std::string reason = ReasonToMove(placed);
     const Wish wish = {old.slot, reason.empty() ? placed.load : nullptr, slot.tried};
     SetStaying(placed, false);

@@ -10,6 +10,7 @@
 #include "src/fleet/scheduler/network_planner.h"
 #include "src/fleet/scheduler/planning.h"
 #include "src/fleet/scheduler/rebalance.h"
+#include "src/fleet/scheduler/releases.h"
 #include "src/fleet/scheduler/rollout.h"
 #include "src/fleet/scheduler/succession.h"
 
@@ -82,7 +83,7 @@ void AddRemoval(const InstanceName& name, const FleetState& state, Transaction& 
 }
 
 Transaction TransactionOf(const Action& action, const FleetState& state) {
-  Transaction transaction = {{}, action.records};
+  Transaction transaction = {action.guards, action.records};
   for (const InstanceName& name : action.stopped) AddRemoval(name, state, transaction);
   for (const InstanceName& name : action.lost) {
     transaction.guards.push_back({HostKey(name.second), Guard::Field::kModRevision, 0});
@@ -126,6 +127,15 @@ JobProgress PlanOrAwait(Planning& planning, const Job& job, std::vector<Placed>&
   const std::optional<Dependency> awaited = AwaitedBy(planning, job);
   if (!awaited) return PlanJob(planning, &job, instances);
   planning.plan.awaited[job.name] = *awaited;
+  if (IsOrWasTask(job) || planning.cluster.MustComplete(job.name)) {
+    // No earlier version of a task is started. A run that has begun goes on to its end.
+    const bool runs = std::ranges::any_of(instances, [&planning](const Placed& each) {
+      return each.load != nullptr && !each.Is(InstanceStatus::State::kExited) &&
+             planning.cluster.IsRunningTask(each, planning.timing.now);
+    });
+    if (!runs) PlanJob(planning, nullptr, instances);
+    return {.is_settled = false};
+  }
   Job paused = job;
   paused.rollout = Job::Rollout::kPaused;
   PlanJob(planning, job.previous && job.previous->completed ? &paused : nullptr, instances);
@@ -163,9 +173,13 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
     PlanAgainBy(planning, job->ends_at);
     if (job->temporary) PlanAgainBy(planning, job->temporary->until);
     PlanAgainBy(planning, job->next_run);
+    for (const Placed& placed : *instances) {
+      PlanAgainBy(planning, placed.assignment->may_finish_until);
+    }
     const bool must_complete = planning.cluster.MustComplete(job->name);
     std::optional<Action> change = HaltFailedRollout(*job, *instances, must_complete);
     if (!change) change = PinImage(*job, *instances);
+    if (!change) change = NoticeTask(*job, *instances, timing.now);
     if (!change) change = BeginRun(*job, *instances, timing.now);
     if (change) {
       actions.push_back(*std::move(change));
@@ -175,6 +189,7 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
     is_moving = is_moving || progress.is_moving;
     if (!progress.is_settled) continue;
     settled.push_back({job, instances});
+    planning.plan.settled.insert(job->name);
     const bool runs = std::ranges::any_of(*instances, &Placed::staying);
     if (must_complete && std::ranges::any_of(*instances, [](const Placed& placed) {
           return placed.staying && !placed.assignment->finished;
@@ -182,6 +197,9 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
       continue;
     }
     if (job->rollout == Job::Rollout::kInProgress && runs) actions.push_back(CompleteRollout(*job));
+  }
+  for (Action& action : PlanReleases(state, planning.plan, timing.now)) {
+    actions.push_back(std::move(action));
   }
   if (timing.may_rebalance && timing.settled && !is_moving && actions.empty()) {
     for (const auto& [job, instances] : settled) {

@@ -36,6 +36,7 @@ struct Action {
   std::optional<Job> job = {};             // written only if its record is unchanged
   std::optional<Volume> volume = {};       // likewise
   std::vector<Write> records = {};         // that only the scheduler writes
+  std::vector<Guard> guards = {};
 };
 
 // Instances of a job that cannot be placed or moved.
@@ -51,6 +52,7 @@ struct Plan {
   std::map<std::string, Shortfall> unplaced;
   std::map<std::string, Shortfall> unmoved;
   std::map<std::string, Dependency> awaited;
+  std::set<std::string> settled;        // the jobs whose instances are all up to date and stable
   std::set<std::string> missing_hosts;  // they have assignments and no record
   // When to plan again although no record has changed.
   absl::Time next_plan = absl::InfiniteFuture();

@@ -21,10 +21,29 @@ std::string Base36(int64_t number) {
   return digits;
 }
 
+// Some workers exit with 0 after an hour of work, and expect to be started again.
+absl::Time MayFinishUntil(const Job& job, absl::Time now) {
+  constexpr absl::Duration kFirstRun = absl::Minutes(10);
+  constexpr absl::Duration kKnownTask = absl::Hours(365 * 24);
+  const JobVersion& version = TargetOf(job);
+  if (version.kind == JobKind::kTask) return now + kKnownTask;
+  const bool is_restart =
+      job.previous && job.previous->completed && IsSameSpec(job.previous->spec, version.spec);
+  return version.kind == JobKind::kUndecided && !version.completed && !is_restart
+             ? now + kFirstRun
+             : absl::InfinitePast();
+}
+
 }  // namespace
 
+bool IsOrWasTask(const Job& job) {
+  return job.current.kind == JobKind::kTask ||
+         (job.previous && job.previous->kind == JobKind::kTask);
+}
+
 const JobVersion& TargetOf(const Job& job) {
-  return job.rollout == Job::Rollout::kPaused && job.previous ? *job.previous : job.current;
+  const bool returns = job.rollout == Job::Rollout::kPaused && job.previous && !IsOrWasTask(job);
+  return returns ? *job.previous : job.current;
 }
 
 bool StopsFirst(const JobSpec& spec, bool has_image_volumes) {
@@ -82,7 +101,8 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .image_volumes = planning.data.ImageVolumesOf(data, slot, load.host->name),
       .tried = tried,
       .run_at = job.run_at,
-      .sharers = target.sharers};
+      .sharers = target.sharers,
+      .may_finish_until = MayFinishUntil(job, planning.timing.now)};
   assignment.filled_volumes = planning.data.FilledVolumesOf(assignment);
   if (!assignment.address.empty()) assignment.routes = assignment.domains = target.spec.domains;
   if (replaces != nullptr) KeepPortOpen(*replaces, assignment);

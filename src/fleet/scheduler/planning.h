@@ -21,6 +21,9 @@ struct Planning {
   Plan plan = {};
 };
 
+// Returning such a job to its previous version would run an old task again.
+bool IsOrWasTask(const Job& job);
+
 // The version that new instances get.
 const JobVersion& TargetOf(const Job& job);
 

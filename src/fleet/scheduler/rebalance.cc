@@ -37,6 +37,7 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
     failed_hosts.insert(failed_hosts.end(), placed.assignment->tried.begin(),
                         placed.assignment->tried.end());
     if (!placed.staying || placed.load == nullptr || placed.assignment->finished) continue;
+    if (planning.timing.now < placed.assignment->may_finish_until) continue;
     // Clients may know the host of a fixed port.
     if (!FixedPorts(*placed.assignment).empty()) continue;
     if (planning.data.HoldOf(data, placed.assignment->slot)) continue;

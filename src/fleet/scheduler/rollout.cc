@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/cron.h"
 #include "src/fleet/model/deployment.h"
+#include "src/fleet/scheduler/planning.h"
 
 namespace stele::fleet {
 
@@ -38,7 +39,8 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
   halted.rollout = Job::Rollout::kPaused;
   halted.reason = absl::StrCat("version ", job.current.number, " failed on ",
                                example->assignment->host, ": ", example->status->message);
-  if (may_return && policy.on_failure == UpdatePolicy::OnFailure::kRollback) {
+  if (may_return && !must_complete && !IsOrWasTask(job) &&
+      policy.on_failure == UpdatePolicy::OnFailure::kRollback) {
     halted = Reverted(job, halted.reason);
   }
   halted.failed_instance = example->assignment->id;
@@ -61,6 +63,21 @@ std::optional<Action> PinImage(const Job& job, const std::vector<Placed>& instan
                   .job = std::move(pinned)};
   }
   return std::nullopt;
+}
+
+std::optional<Action> NoticeTask(const Job& job, const std::vector<Placed>& instances,
+                                 absl::Time now) {
+  if (job.current.kind != JobKind::kUndecided ||
+      std::ranges::none_of(instances, [&](const Placed& placed) {
+        return placed.assignment->version == job.current.number &&
+               now < placed.assignment->may_finish_until &&
+               placed.Is(InstanceStatus::State::kExited) && placed.IsStable();
+      })) {
+    return std::nullopt;
+  }
+  Job task = job;
+  task.current.kind = JobKind::kTask;
+  return Action{.description = job.name + " is a one-time task", .job = std::move(task)};
 }
 
 std::optional<Action> BeginRun(const Job& job, const std::vector<Placed>& instances,

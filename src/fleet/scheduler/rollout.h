@@ -17,6 +17,10 @@ std::optional<Action> HaltFailedRollout(const Job& job, const std::vector<Placed
 // Ties the current version to the image that the first of its instances has got.
 std::optional<Action> PinImage(const Job& job, const std::vector<Placed>& instances);
 
+// Marks an undecided job as a one-time task once it has exited with code 0.
+std::optional<Action> NoticeTask(const Job& job, const std::vector<Placed>& instances,
+                                 absl::Time now);
+
 // For a job with a schedule: starts the run that is due, unless the last one is still going on.
 std::optional<Action> BeginRun(const Job& job, const std::vector<Placed>& instances,
                                absl::Time now);

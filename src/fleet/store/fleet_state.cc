@@ -104,6 +104,26 @@ absl::Status ApplyImageName(FleetState& state, const std::string& name, const En
   return image.status();
 }
 
+// `path` is `releases/PROJECT/head` or `releases/PROJECT/JOB/HASH`.
+absl::Status ApplyReleaseRecord(FleetState& state, const Words& path, const Entry& entry) {
+  StoredProject& project = state.projects[path[1]];
+  if (path.size() == 3) {
+    project.release.reset();
+    project.mod_revision = entry.value ? entry.mod_revision : 0;
+    return entry.value ? Keep(DecodeRelease(*entry.value), project.release) : absl::OkStatus();
+  }
+  const std::string id = path[2] + "/" + path[3];
+  project.saved.erase(id);
+  if (!entry.value) return absl::OkStatus();
+  StoredJob& stored = project.saved[id] = {{}, entry.mod_revision};
+  return Keep(DecodeJob(path[2], *entry.value), stored.job);
+}
+
+const Job* JobIn(const std::map<std::string, StoredJob>& jobs, const std::string& key) {
+  const auto stored = jobs.find(key);
+  return stored == jobs.end() || !stored->second.job ? nullptr : &*stored->second.job;
+}
+
 absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   const std::string& key = entry.key;
   if (key == kSequenceKey) state.sequence = entry.value ? entry.version : 0;
@@ -117,6 +137,9 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
   }
   if (key.starts_with(kImageNamesPrefix)) {
     return ApplyImageName(state, key.substr(sizeof(kImageNamesPrefix) - 1), entry);
+  }
+  if (key.starts_with(kReleasesPrefix) && (path.size() == 4 || key == ReleaseKey(path[1]))) {
+    return ApplyReleaseRecord(state, path, entry);
   }
   if (key.starts_with(kTlsPrefix)) return state.tls.Apply(entry);
   if (key.starts_with(kDrainsPrefix) && path.size() == 2) return ApplyDrain(state, path[1], entry);
@@ -156,6 +179,30 @@ Words FleetState::Apply(const Changes& changes) {
   }
   revision = changes.revision;
   return messages;
+}
+
+const Job* StoredProject::Saved(const std::string& id) const { return JobIn(saved, id); }
+
+const Job* StoredProject::InBaseline(const std::string& job) const {
+  return release && release->baseline.jobs.contains(job) ? Saved(release->baseline.jobs.at(job))
+                                                         : nullptr;
+}
+
+const Job* JobNamed(const FleetState& state, const std::string& name) {
+  return JobIn(state.jobs, name);
+}
+
+Words JobsOfProject(const FleetState& state, const std::string& project) {
+  Words jobs;
+  for (const auto& [name, stored] : state.jobs) {
+    if (stored.job && stored.job->current.spec.container.project == project) jobs.push_back(name);
+  }
+  return jobs;
+}
+
+const StoredProject* ProjectNamed(const FleetState& state, const std::string& name) {
+  const auto found = state.projects.find(name);
+  return found == state.projects.end() || !found->second.release ? nullptr : &found->second;
 }
 
 std::string MalformedMessage(const std::string& key, const std::string& reason) {

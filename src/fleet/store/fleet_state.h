@@ -12,6 +12,7 @@
 #include "src/fleet/model/image.h"
 #include "src/fleet/model/job.h"
 #include "src/fleet/model/network.h"
+#include "src/fleet/model/release.h"
 #include "src/fleet/store/tls_records.h"
 #include "src/records/store.h"
 
@@ -49,6 +50,16 @@ struct StoredMark {
   int64_t mod_revision = 0;
 };
 
+struct StoredProject {
+  std::optional<Release> release = {};
+  int64_t mod_revision = 0;
+  std::map<std::string, StoredJob> saved = {};  // by ID
+
+  // These are null if the record is missing or malformed.
+  const Job* Saved(const std::string& id) const;
+  const Job* InBaseline(const std::string& job) const;
+};
+
 struct FleetState {
   int64_t revision = 0;  // 0 until the first snapshot
   std::map<std::string, StoredJob> jobs;
@@ -63,6 +74,7 @@ struct FleetState {
   std::map<std::string, NetworkJob> network_jobs;
   std::set<std::string> endpoints;            // by instance
   std::map<std::string, PushedImage> images;  // by name
+  std::map<std::string, StoredProject> projects;
   TlsRecords tls;
   std::string scheduler;  // the host that is elected, if any
   int64_t sequence = 0;   // the version of kSequenceKey
@@ -72,6 +84,12 @@ struct FleetState {
   // Returns a message for each malformed record among the changes.
   Words Apply(const Changes& changes);
 };
+
+// Null if its record is missing or malformed.
+const Job* JobNamed(const FleetState& state, const std::string& name);
+Words JobsOfProject(const FleetState& state, const std::string& project);
+// Null unless the project has a release.
+const StoredProject* ProjectNamed(const FleetState& state, const std::string& name);
 
 // A line for logs and terminals about an entry of FleetState::malformed.
 std::string MalformedMessage(const std::string& key, const std::string& reason);

@@ -7,7 +7,7 @@ stele_library(stele_fleet_cli
           volume_commands.cc backup_commands.cc copy_commands.cc host_record_commands.cc
           pushed_images.cc volume_import.cc volume_transfer.cc image_archive.cc image_commands.cc
           image_push.cc job_images.cc local_images.cc domains.cc tls_commands.cc hidden_code.cc
-          image_files.cc project_flags.cc visitor_handover.cc
+          image_files.cc project_flags.cc release_runner.cc project_rollback.cc
   LIBS stele_command stele_discovery stele_fleet_store stele_fleet_compose stele_fleet_calls
        stele_fleet_reboot stele_fleet_health stele_fleet_update stele_supervisor PkgConfig::HTTPLIB
        stele_fleet_gzip stele_fleet_pem stele_console stele_service_commands)

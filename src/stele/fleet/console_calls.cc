@@ -53,6 +53,7 @@ Answer ReadFleetLists(const client::Caller& caller, Fields& /*fields*/) {
   Answer warnings = LoadFleetState(caller, state);
   if (!warnings.ok()) return warnings;
   return Json{{"jobs", fleet::JobsJson(state, absl::Now())},
+              {"releases", fleet::ReleasesJson(state)},
               {"volumes", fleet::VolumesJson(state)},
               {"domains", fleet::DomainsJson(state, absl::Now())},
               {"images", fleet::ImagesJson(state)}};

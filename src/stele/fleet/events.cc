@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/model/release.h"
 
 namespace stele::fleet {
 namespace {
@@ -36,6 +38,22 @@ std::string JobNews(const Job* before, const Job& job) {
   if (job.run_at != before->run_at) return "a run is due";
   if (job.count == before->count && job.temporary == before->temporary) return "";
   return absl::StrCat("scaled to ", job.temporary ? job.temporary->count : job.count);
+}
+
+std::string ReleaseNews(const Release* before, const Release& release) {
+  if (before == nullptr || before->number != release.number || before->state != release.state) {
+    return Headline(release);
+  }
+  Words news;
+  for (const ReleaseStep& step : release.steps) {
+    const ReleaseStep* former = before->StepOf(step.job);
+    if (former == nullptr || former->state == step.state) continue;
+    news.push_back(
+        step.job + " " +
+        (step.removes && step.state == ReleaseStep::State::kDone ? "stopped" : NameOf(step.state)));
+  }
+  return news.empty() ? ""
+                      : absl::StrCat("release ", release.number, ": ", absl::StrJoin(news, ", "));
 }
 
 std::string HostNews(const Host* before, const Host& host) {
@@ -88,6 +106,8 @@ std::optional<Event> EventOf(const std::string& key, const std::optional<std::st
   if (key == JobKey(last)) {
     const auto decode = [&](const std::string& text) { return DecodeJob(last, text); };
     event = {"job", last, NewsOf(before, after, decode, "stopped", JobNews), last};
+  } else if (key == ReleaseKey(first)) {
+    event = {"project", first, NewsOf(before, after, DecodeRelease, "stopped", ReleaseNews)};
   } else if (key == HostKey(first)) {
     const auto decode = [&](const std::string& text) { return DecodeHost(first, text); };
     event = {"host", first, NewsOf(before, after, decode, "down", HostNews)};

@@ -7,7 +7,7 @@
 namespace stele::fleet {
 
 struct Event {
-  std::string kind;  // `job`, `instance`, `host` or `volume`
+  std::string kind;  // `project`, `job`, `instance`, `host` or `volume`
   std::string name;
   std::string text;
   std::string job = {};  // if it concerns one

@@ -87,12 +87,13 @@ class EventsCommand {
 
  private:
   bool IsWanted(const std::optional<Event>& event) const {
-    return event && (jobs_.empty() || std::ranges::count(jobs_, event->job) > 0);
+    return event &&
+           (jobs_.empty() || IsAmong(event->kind == "project" ? event->name : event->job, jobs_));
   }
 
   std::string LineOf(const Event& event, absl::Time time, const std::string& user) const {
     if (is_json_) return JsonText(EventJson(event, time, user)) + "\n";
-    const bool shows_user = !user.empty() && event.kind == "job";
+    const bool shows_user = !user.empty() && (event.kind == "job" || event.kind == "project");
     return Printable(absl::StrCat(cli::OutputTime(time), "  ", event.kind, " ", event.name, " ",
                                   event.text, shows_user ? " (" + user + ")" : "")) +
            "\n";
@@ -154,8 +155,8 @@ absl::StatusOr<Json> EventsJson(const client::Caller& caller, absl::Time since,
 }
 
 std::vector<cli::Command> EventsCommands() {
-  return {{"fleet events", "[job...]",
-           "Prints what has happened to jobs, instances, hosts and volumes",
+  return {{"fleet events", "[job or project...]",
+           "Prints what has happened to projects, jobs, instances, hosts and volumes",
            "  stele fleet events --since yesterday web\n"
            "\n"
            "Events are read from the store's history, so they reach back to its last compaction.\n",

@@ -17,6 +17,7 @@
 #include "src/fleet/transfer/agent_client.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
+#include "src/stele/fleet/project_flags.h"
 
 namespace stele::fleet {
 namespace {
@@ -156,6 +157,10 @@ absl::Status RunExec(ExecRequest request, cli::Session& session, const Words& ar
   }
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
+  if (absl::Status meant = CheckProjectOfJobs(*state, {arguments[0]}, Harm::kPossible);
+      !meant.ok()) {
+    return meant;
+  }
   const Assignment* chosen = ChooseInstance(*state, arguments[0]);
   if (chosen == nullptr && !state->jobs.contains(arguments[0])) return NoSuchJob(arguments[0]);
   if (chosen == nullptr) {

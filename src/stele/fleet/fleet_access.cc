@@ -31,6 +31,7 @@ struct Awaited {
   const Judge* judge;
   std::string printed = {};
   absl::Duration changed_at = absl::ZeroDuration();
+  Words details = {};
 };
 
 // A health check that needs the network can keep a command waiting for minutes.
@@ -91,6 +92,22 @@ absl::StatusOr<Outcome> CommitFor(cli::Session& session, const Transaction& tran
   return outcome;
 }
 
+absl::StatusOr<bool> CommitChain(cli::Session& session, const std::vector<Transaction>& chain) {
+  for (const Transaction& transaction : chain) {
+    const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
+    if (!outcome.ok()) return outcome.status();
+    if (!outcome->succeeded) return false;
+  }
+  return true;
+}
+
+bool MayWrite(cli::Session& session, const std::string& key) {
+  const absl::StatusOr<client::Client*> client = session.client();
+  // The guard never holds, but the store checks the permission first.
+  const Transaction probe = {{{key, Guard::Field::kVersion, -1}}, {{key, std::nullopt}}};
+  return !client.ok() || !absl::IsPermissionDenied(CommitTransaction(**client, probe).status());
+}
+
 absl::StatusOr<JobChange> ChangeJob(
     cli::Session& session, const std::string& name, bool dry_run,
     const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& change) {
@@ -145,6 +162,11 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
   std::set<std::string> mentioned;
   const auto is_over = [&](Awaited& awaited, Observation& seen) {
     const Verdict verdict = (*awaited.judge)(seen);
+    for (const std::string& line : verdict.details) {
+      if (line.empty() || line == verdict.text || IsAmong(line, awaited.details)) continue;
+      std::fprintf(stderr, "%s\n", Printable(line).c_str());
+    }
+    if (!verdict.details.empty()) awaited.details = verdict.details;
     const std::string text = Printable(verdict.text);
     const bool is_news = std::exchange(awaited.printed, text) != text;
     if (is_news) awaited.changed_at = client::BootTime();

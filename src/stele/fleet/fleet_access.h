@@ -30,6 +30,12 @@ absl::Status MayNotReadFleet();
 
 absl::StatusOr<Outcome> CommitFor(cli::Session& session, const Transaction& transaction);
 
+// False as soon as the guards of one do not hold.
+absl::StatusOr<bool> CommitChain(cli::Session& session, const std::vector<Transaction>& chain);
+
+// False only if the store denies it.
+bool MayWrite(cli::Session& session, const std::string& key);
+
 struct JobChange {
   std::optional<Job> before;
   Job after;

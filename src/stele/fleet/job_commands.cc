@@ -9,11 +9,13 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/scheduler/saved_jobs.h"
 #include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/job_images.h"
 #include "src/stele/fleet/job_report.h"
 #include "src/stele/fleet/project_flags.h"
+#include "src/stele/fleet/project_rollback.h"
 #include "src/stele/fleet/run_flags.h"
 
 namespace stele::fleet {
@@ -22,15 +24,17 @@ namespace {
 // None if the user may not read it: a role for one job's key is enough to change that job.
 using VisibleFleet = std::optional<FleetState>;
 
-absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Words& jobs) {
+absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Words& jobs, Harm harm) {
   absl::StatusOr<VisibleFleet> fleet = LoadFleetIfPermitted(session);
-  if (fleet.ok() && *fleet) WarnOfOtherProjectsJobs(**fleet, jobs);
+  if (!fleet.ok() || !*fleet) return fleet;
+  if (absl::Status meant = CheckProjectOfJobs(**fleet, jobs, harm); !meant.ok()) return meant;
   return fleet;
 }
 
-// For commands that need the fleet only for its warning, which no other directory can get.
-absl::Status WarnInProjectDirectory(cli::Session& session, const Words& jobs) {
-  return ProjectOfWorkingDirectory().ok() ? FleetAround(session, jobs).status() : absl::OkStatus();
+// For commands that need the fleet only for this check, which no other directory can fail.
+absl::Status CheckInProjectDirectory(cli::Session& session, const Words& jobs, Harm harm) {
+  return ProjectOfWorkingDirectory().ok() ? FleetAround(session, jobs, harm).status()
+                                          : absl::OkStatus();
 }
 
 absl::Status ChangeAndAwait(
@@ -44,9 +48,9 @@ absl::Status ChangeAndAwait(
                       Await(session, flags.wait, {RolloutJudge(change->after)}), {*change});
 }
 
-absl::Status EditJob(cli::Session& session, const std::string& name, const WaitFlags& wait,
+absl::Status EditJob(cli::Session& session, const std::string& name, const DeployFlags& flags,
                      const std::function<absl::StatusOr<Job>(const Job&)>& edit) {
-  return ChangeAndAwait(session, name, {wait},
+  return ChangeAndAwait(session, name, flags,
                         [&](const std::optional<Job>& job) -> absl::StatusOr<Job> {
                           if (!job) return NoSuchJob(name);
                           return edit(*job);
@@ -96,7 +100,8 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
     }
     absl::StatusOr<JobRequest> request = run->RequestOf(arguments);
     if (!request.ok()) return request.status();
-    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, {request->name});
+    const absl::StatusOr<VisibleFleet> fleet =
+        FleetAround(session, {request->name}, Harm::kPossible);
     if (!fleet.ok()) return fleet.status();
     absl::Status ready = UsePushedImage(session, *fleet, *request, deploy->dry_run);
     if (ready.ok()) ready = CheckAgentsRead(*fleet, *request);
@@ -118,8 +123,9 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
     if (!count.ok()) return count.status();
     const auto span = ParseFor(*duration);
     if (!span.ok()) return span.status();
-    if (absl::Status s = WarnInProjectDirectory(session, {arguments[0]}); !s.ok()) return s;
-    return EditJob(session, arguments[0], *wait,
+    const Harm harm = *count == 0 ? Harm::kPossible : Harm::kNone;
+    if (absl::Status s = CheckInProjectDirectory(session, {arguments[0]}, harm); !s.ok()) return s;
+    return EditJob(session, arguments[0], {*wait},
                    [&](const Job& job) { return Scale(job, *count, *span, absl::Now()); });
   };
 }
@@ -134,12 +140,26 @@ void WarnOfNewerImage(const FleetState& state, const Job& job) {
   }
 }
 
-absl::Status RestartJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
-                        const WaitFlags& wait) {
-  return EditJob(session, name, wait, [&](const Job& job) {
-    if (fleet) WarnOfNewerImage(*fleet, job);
-    return job.current.spec.schedule.empty() ? Restart(job) : RunNow(Restart(job), absl::Now());
-  });
+Job Restarted(const VisibleFleet& fleet, const Job& job) {
+  Job restarted = Restart(job);
+  if (fleet) {
+    WarnOfNewerImage(*fleet, job);
+    // Its tag may already stand for the code that waits for a migration.
+    if (PendingStep(*fleet, job) != nullptr) restarted.current.images = job.current.images;
+  }
+  return job.current.spec.schedule.empty() ? restarted : RunNow(restarted, absl::Now());
+}
+
+cli::Runner PrepareFleetRestart(cli::FlagSet& flags) {
+  auto wait = std::make_shared<WaitFlags>();
+  wait->Register(flags);
+  return [wait](cli::Session& session, const Words& arguments) {
+    if (arguments.size() != 1) return BadArguments("give the name of one job");
+    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments, Harm::kNone);
+    if (!fleet.ok()) return fleet.status();
+    return EditJob(session, arguments[0], {*wait},
+                   [&](const Job& job) { return Restarted(*fleet, job); });
+  };
 }
 
 // The rollback of a migration would release the versions that wait for it onto the old schema.
@@ -163,27 +183,40 @@ absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& st
 }
 
 absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
-                         const WaitFlags& wait) {
-  if (!fleet) {
+                         const DeployFlags& flags) {
+  if (fleet) {
+    const absl::StatusOr<bool> is_back = WithdrawFromRelease(session, *fleet, name, flags.dry_run);
+    if (!is_back.ok()) return is_back.status();
+    if (*is_back) return EditJob(session, name, flags, [](const Job& job) { return job; });
+    absl::Status withdrawn =
+        flags.dry_run ? absl::OkStatus() : WithdrawWaitingVersions(session, *fleet, name);
+    if (!withdrawn.ok()) return withdrawn;
+  } else {
     cli::Warn(
         "you may not read the other jobs, so updates that wait for this one are not withdrawn");
-  } else if (absl::Status withdrawn = WithdrawWaitingVersions(session, *fleet, name);
-             !withdrawn.ok()) {
-    return withdrawn;
   }
-  return EditJob(session, name, wait,
+  return EditJob(session, name, flags,
                  [](const Job& job) { return RollBack(job, "rolled back by command"); });
 }
 
-std::function<cli::Runner(cli::FlagSet&)> PrepareFleetEdit(decltype(&RestartJob) edit) {
-  return [edit](cli::FlagSet& flags) -> cli::Runner {
-    auto wait = std::make_shared<WaitFlags>();
-    wait->Register(flags);
-    return [edit, wait](cli::Session& session, const Words& arguments) {
-      if (arguments.size() != 1) return BadArguments("give the name of one job");
-      const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments);
-      return fleet.ok() ? edit(session, *fleet, arguments[0], *wait) : fleet.status();
-    };
+cli::Runner PrepareFleetRollback(cli::FlagSet& flags) {
+  auto project = std::make_shared<ProjectFlags>();
+  auto deploy = std::make_shared<DeployFlags>();
+  project->Register(flags);
+  deploy->Register(flags);
+  return [project, deploy, &flags](cli::Session& session, const Words& arguments) {
+    const bool names_project = flags.IsGiven("project-name") || flags.IsGiven("file");
+    if (arguments.size() != (names_project ? 0 : 1)) {
+      return BadArguments(
+          "give the name of one job, or else a project with -p or its file with -f");
+    }
+    if (names_project) {
+      const absl::StatusOr<std::string> name = ReadProjectName(project->Options());
+      return name.ok() ? RollBackProject(session, *name, *deploy)
+                       : BadArguments(name.status().message());
+    }
+    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments, Harm::kPossible);
+    return fleet.ok() ? RollBackJob(session, *fleet, arguments[0], *deploy) : fleet.status();
   };
 }
 
@@ -192,19 +225,19 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Words& arguments) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
-    if (absl::Status s = WarnInProjectDirectory(session, arguments); !s.ok()) return s;
-    std::vector<Judge> judges;
+    if (absl::Status s = CheckInProjectDirectory(session, arguments, Harm::kPossible); !s.ok()) {
+      return s;
+    }
+    Words keys;
     for (const std::string& name : arguments) {
-      const std::string key = JobKey(name);
+      const std::string& key = keys.emplace_back(JobKey(name));
       // The guard holds if the job does not exist.
       const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});
       if (!absent.ok()) return absent.status();
       if (absent->succeeded) return NoSuchJob(name);
     }
-    if (absl::Status stopped = StopJobs(session, arguments, false, false, judges); !stopped.ok()) {
-      return stopped;
-    }
-    return Await(session, *wait, judges);
+    if (absl::Status stopped = DeleteKeys(session, keys); !stopped.ok()) return stopped;
+    return Await(session, *wait, StopJudges(arguments));
   };
 }
 
@@ -221,9 +254,14 @@ std::vector<cli::Command> JobCommands() {
       {"fleet scale", "<job> <count>", "Changes the number of instances",
        "  stele fleet scale web 8 --for 30m\n", PrepareFleetScale},
       {"fleet restart", "<job>", "Replaces all instances one by one, or retries a failed job", "",
-       PrepareFleetEdit(RestartJob)},
-      {"fleet rollback", "<job>", "Returns to the previous version", "",
-       PrepareFleetEdit(RollBackJob)},
+       PrepareFleetRestart},
+      {"fleet rollback", "[job]",
+       "Returns a job to its previous version, or a project to its previous release",
+       "  stele fleet rollback web\n"
+       "  stele fleet rollback -p shop --dry-run\n"
+       "\n"
+       "The rollback of a project runs no migration, and changes no data.\n",
+       PrepareFleetRollback},
       {"fleet stop", "<job>...", "Stops the instances and removes the job", "", PrepareFleetStop},
   };
 }

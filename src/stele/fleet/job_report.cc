@@ -12,6 +12,7 @@
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/visitor_ports.h"
 #include "src/fleet/model/volume_label.h"
+#include "src/fleet/scheduler/release_start.h"
 #include "src/stele/fleet/domains.h"
 #include "src/stele/fleet/logs_command.h"
 #include "src/stele/fleet/reachability.h"
@@ -63,6 +64,13 @@ void WarnOfRunningJob(const FleetState& state, const Job& job) {
   const std::string closed = ClosedPortText(ServicePort(spec));
   for (const auto& [name, each] : state.instances) {
     if (JobOfInstance(name.first) != job.name || !each.status) continue;
+    if (job.current.kind == JobKind::kUndecided &&
+        spec.restart.condition == RestartPolicy::Condition::kAlways &&
+        each.status->state == InstanceStatus::State::kExited) {
+      return cli::Warn(job.name +
+                       " has exited with code 0, and counts as a one-time task; if it is a "
+                       "service, give it `restart: always`");
+    }
     if (each.status->message == closed) return cli::Warn(job.name + ": so far, " + closed);
     if (each.status->failures > 0 && each.status->restarts > 0) {
       return cli::Warn(Printable(
@@ -138,21 +146,27 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
   return awaited;
 }
 
-absl::Status StopJobs(cli::Session& session, const Words& jobs, bool dry_run, bool prints,
-                      std::vector<Judge>& judges) {
+std::vector<Judge> StopJudges(const Words& jobs) {
+  std::vector<Judge> judges;
   for (const std::string& name : jobs) {
-    if (!dry_run) {
-      const auto deleted = CommitFor(session, {{}, {{JobKey(name), std::nullopt}}});
-      if (!deleted.ok()) return deleted.status();
-    }
     judges.emplace_back([name](Observation& seen) { return JudgeStop(name, seen.jobs[name]); });
-    if (!prints) continue;
+  }
+  return judges;
+}
+
+absl::Status DeleteKeys(cli::Session& session, const Words& keys) {
+  std::vector<Transaction> chain;
+  for (const std::string& key : keys) AppendToChain(chain, {{}, {{key, std::nullopt}}});
+  return CommitChain(session, chain).status();
+}
+
+void PrintStopped(const cli::Session& session, const Words& jobs, bool dry_run) {
+  for (const std::string& name : jobs) {
     const Json json = {{"name", name}, {"result", "stopped"}, {"dry_run", dry_run}};
     cli::Session::Write(session.format() == cli::Format::kJson
                             ? JsonText(json) + "\n"
                             : name + (dry_run ? " stopped (dry run)\n" : " stopped\n"));
   }
-  return absl::OkStatus();
 }
 
 }  // namespace stele::fleet

@@ -23,8 +23,9 @@ Judge RolloutJudge(const Job& written);
 absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::Status awaited,
                           const std::vector<JobChange>& changes);
 
-// Deletes the jobs, and adds a judge for each.
-absl::Status StopJobs(cli::Session& session, const Words& jobs, bool dry_run, bool prints,
-                      std::vector<Judge>& judges);
+std::vector<Judge> StopJudges(const Words& jobs);
+// In this order, and in as few transactions as possible.
+absl::Status DeleteKeys(cli::Session& session, const Words& keys);
+void PrintStopped(const cli::Session& session, const Words& jobs, bool dry_run);
 
 }  // namespace stele::fleet

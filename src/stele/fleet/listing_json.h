@@ -14,6 +14,7 @@
 namespace stele::fleet {
 
 Json JobsJson(const FleetState& state, absl::Time now);
+Json ReleasesJson(const FleetState& state);
 Json HostsJson(const FleetState& state);
 Json ImagesJson(const FleetState& state);
 Json VolumesJson(const FleetState& state);

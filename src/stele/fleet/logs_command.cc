@@ -24,6 +24,7 @@
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 #include "src/stele/fleet/listing_json.h"
+#include "src/stele/fleet/project_flags.h"
 
 namespace stele::fleet {
 namespace {
@@ -250,6 +251,7 @@ absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const Words&
   const std::string& name = arguments[0];
   absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
+  CheckProjectOfJobs(*state, {name}, Harm::kNone).IgnoreError();
   const std::vector<LogSource> sources = LogSourcesOf(*state, name);
   if (sources.empty() && !state->jobs.contains(name)) return PrintFormerLog(session, *state, name);
   const std::string job = sources.empty() ? name : sources.front().job;

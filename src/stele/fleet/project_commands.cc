@@ -12,6 +12,8 @@
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 #include "src/fleet/scheduler/data_relations.h"
+#include "src/fleet/scheduler/handover.h"
+#include "src/fleet/scheduler/release_start.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
@@ -19,7 +21,7 @@
 #include "src/stele/fleet/job_report.h"
 #include "src/stele/fleet/project_flags.h"
 #include "src/stele/fleet/pushed_images.h"
-#include "src/stele/fleet/visitor_handover.h"
+#include "src/stele/fleet/release_runner.h"
 #include "src/stele/fleet/volume_import.h"
 #include "src/stele/fleet/volume_transfer.h"
 
@@ -95,23 +97,15 @@ class ApplyCommand {
     for (const std::string& name : installation_.new_volumes) {
       std::fprintf(stderr, "volume %s is new\n", name.c_str());
     }
-    std::vector<Judge> judges;
-    for (const JobChange& change : changes_) {
-      PrintChange(session, change, deploy_.dry_run);
-      if (!IsDeferred(change)) judges.push_back(RolloutJudge(change.after));
+    for (const JobChange& change : changes_) PrintChange(session, change, deploy_.dry_run);
+    PrintStopped(session, request_.removed, deploy_.dry_run);
+    if (!prunes_ && !installation_.orphans.empty()) {
+      cli::Warn(absl::StrCat("the project also has ", absl::StrJoin(installation_.orphans, ", "),
+                             ", which the file does not; --prune stops such jobs"));
     }
-    if (absl::Status pruned = Prune(session, judges); !pruned.ok() || deploy_.dry_run) {
-      return pruned;
-    }
-    absl::Status awaited = Await(session, deploy_.wait, std::exchange(judges, {}));
-    awaited = WriteDeferred(session, awaited, judges);
-    if (awaited.ok()) {
-      awaited = StopJobs(session, lingering_, /*dry_run=*/false, /*prints=*/true, judges);
-    } else if (!lingering_.empty()) {
-      cli::Warn(absl::StrJoin(lingering_, ", ") +
-                " is not stopped, because its successor is not ready");
-    }
-    if (awaited.ok() && !judges.empty()) awaited = Await(session, deploy_.wait, judges);
+    if (runner_) runner_->PrintSteps();
+    if (deploy_.dry_run) return absl::OkStatus();
+    const absl::Status awaited = AwaitOutcome(session);
     absl::Status concluded = ConcludeJobs(session, deploy_.wait, awaited, changes_);
     if (deploy_.wait.detach) return concluded;
     // Hidden code may also be why a rollout has failed.
@@ -121,27 +115,48 @@ class ApplyCommand {
   }
 
  private:
-  bool IsDeferred(const JobChange& change) const {
-    return !deploy_.wait.detach && OnlyPassesVisitors(change, changes_);
+  absl::Status AwaitOutcome(cli::Session& session) {
+    if (!runner_) {
+      std::vector<Judge> judges;
+      for (const JobChange& change : changes_) judges.push_back(RolloutJudge(change.after));
+      return Await(session, deploy_.wait, judges);
+    }
+    absl::Status awaited = runner_->Await(deploy_.wait);
+    if (!runner_->obstacle().empty() &&
+        runner_->project().release->state == Release::State::kUpdating) {
+      if (const absl::Status left = LeaveRestToScheduler(session); !left.ok()) {
+        cli::Warn(std::string(left.message()));
+      }
+    }
+    return awaited;
   }
 
-  absl::Status WriteDeferred(cli::Session& session, absl::Status awaited,
-                             std::vector<Judge>& judges) const {
-    for (const JobChange& change : changes_) {
-      if (!IsDeferred(change)) continue;
-      const std::string& name = change.after.name;
-      if (!awaited.ok()) {
-        cli::Warn(name + " keeps its visitors, because its successor is not ready");
+  // For a release that is not stored. The scheduler still starts each job after its dependencies.
+  absl::Status LeaveRestToScheduler(cli::Session& session) const {
+    for (const ReleaseStep& step : runner_->project().release->steps) {
+      if (step.state != ReleaseStep::State::kWaiting) continue;
+      const JobChange* change = ChangeNamed(step.job);
+      const auto is_successor = [&](const JobChange& other) {
+        return change->before && other.after.name != step.job &&
+               SharesIngress(change->before->current.spec, other.after.current.spec);
+      };
+      if (change == nullptr || std::ranges::any_of(changes_, is_successor)) {
+        cli::Warn(step.job + " stays as it is until the next apply");
         continue;
       }
       const auto write = [&](const std::optional<Job>& job) -> absl::StatusOr<Job> {
-        if (job && job->current == change.before->current) return change.after;
-        return cli::Failure(cli::kExitError, name + " was changed meanwhile; apply again");
+        if (job ? change->before && job->last_version == change->before->last_version
+                : !change->before) {
+          return change->before == change->after ? *job : change->after;
+        }
+        return cli::Failure(cli::kExitError, step.job + " was changed meanwhile; apply again");
       };
-      awaited = ChangeJob(session, name, /*dry_run=*/false, write).status();
-      judges.push_back(RolloutJudge(change.after));
+      if (const auto written = ChangeJob(session, step.job, /*dry_run=*/false, write);
+          !written.ok()) {
+        return written.status();
+      }
     }
-    return awaited;
+    return absl::OkStatus();
   }
 
   absl::Status ReadKey(const StringMap& environment) {
@@ -193,10 +208,12 @@ class ApplyCommand {
     }
     JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
     change.after = Deploy(change.before, request, absl::Now());
+    request_.jobs.emplace_back(request).spec = change.after.current.spec;
     if (change.before &&
         change.before->current.spec.container == change.after.current.spec.container &&
         HasUnmigratedData(state, request.name)) {
       change.after = Restart(change.after);
+      request_.restarted.push_back(request.name);
       installation_.warnings.push_back(request.name + " runs again, because its data was replaced");
     }
     if (const absl::Status valid = Validate(change.after); !valid.ok()) {
@@ -205,8 +222,7 @@ class ApplyCommand {
     return change;
   }
 
-  // False if somebody else changed one of the jobs meanwhile. The scheduler sees a service and its
-  // new dependencies together, unless the project is too large for one transaction.
+  // False if somebody else changed the project meanwhile.
   absl::StatusOr<bool> Attempt(cli::Session& session, const ComposeFile& file) {
     const absl::StatusOr<Reading> reading = ReadFleetFor(session, file);
     if (!reading.ok()) return reading.status();
@@ -219,6 +235,7 @@ class ApplyCommand {
     }
     installation_ = *std::move(installation);
     changes_.clear();
+    request_ = {.project = file.project, .removed = prunes_ ? installation_.orphans : Words()};
     for (size_t i = 0; i < installation_.jobs.size(); ++i) {
       JobRequest& request = installation_.jobs[i];
       absl::Status pinned = PinImage(file, file.jobs[i].name, state, request);
@@ -227,6 +244,7 @@ class ApplyCommand {
       if (!change.ok()) return change.status();
       if (!deploy_.dry_run && HasPushedImage(session, state, change->after)) {
         change->after = Restart(change->after);
+        request_.restarted.push_back(request.name);
       }
       changes_.push_back(*std::move(change));
     }
@@ -238,54 +256,59 @@ class ApplyCommand {
       }
       if (!sent.ok()) return sent;
     }
-    if (deploy_.dry_run) return true;
-    if (prunes_ && !deploy_.wait.detach) {
-      lingering_ = LingeringOrphans(state, installation_.orphans, changes_);
-    }
-    for (const Transaction& transaction : TransactionsFor(state)) {
-      const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
-      if (!outcome.ok()) return outcome.status();
-      if (!outcome->succeeded) return false;
-    }
-    return true;
+    return Commit(session, *reading);
   }
 
-  std::vector<Transaction> TransactionsFor(const FleetState& state) const {
-    std::map<std::string, const JobChange*> unwritten;
-    for (const JobChange& change : changes_) unwritten[change.after.name] = &change;
+  absl::StatusOr<bool> Commit(cli::Session& session, const Reading& reading) {
+    const FleetState& state = reading.state;
+    const StoredProject project = BeginRelease(state, request_, absl::Now());
+    runner_.reset();
+    if (reading.limitation.empty()) runner_.emplace(session, state, request_.project, project);
+    if (deploy_.dry_run) return true;
+    if (runner_ && runner_->obstacle().empty()) return runner_->Commit();
+    // A role for some of the jobs must not leave half a release behind.
+    const std::vector<Transaction> chain = AllAtOnce(state, *project.release);
+    const bool drives =
+        runner_ && !deploy_.wait.detach &&
+        std::ranges::all_of(changes_, [&session](const JobChange& each) {
+          return each.before == each.after || MayWrite(session, JobKey(each.after.name));
+        });
+    if (runner_ && !chain.empty()) {
+      installation_.warnings.push_back(
+          absl::StrCat(drives ? "keep this command running to its end"
+                              : "a failure will not revert the other services",
+                       ", because the release is not stored: ", runner_->obstacle()));
+    }
+    if (drives) return true;
+    runner_.reset();
+    return CommitChain(session, chain);
+  }
+
+  // For an apply that nobody can carry out step by step.
+  std::vector<Transaction> AllAtOnce(const FleetState& state, const Release& release) const {
     std::vector<Transaction> chain;
     // A renamed service gives up its volumes before the new one asks for them.
-    for (const std::string& orphan : prunes_ ? installation_.orphans : Words()) {
-      if (IsAmong(orphan, lingering_)) continue;
-      Transaction removal = {{}, {{JobKey(orphan), std::nullopt}}};
-      if (chain.empty() || !chain.back().HasRoomFor(removal)) chain.emplace_back();
-      chain.back().Append(std::move(removal));
+    for (const std::string& job : request_.removed) {
+      AppendToChain(chain, {{}, {{JobKey(job), std::nullopt}}});
     }
-    const std::function<void(const std::string&)> add = [&](const std::string& name) {
-      const auto taken = unwritten.extract(name);
-      if (!taken) return;
-      const JobChange& change = *taken.mapped();
-      for (const Dependency& dependency : change.after.current.spec.after) add(dependency.job);
-      if (change.before == change.after || IsDeferred(change)) return;
-      const std::string key = JobKey(name);
-      Transaction write = {
-          {{key, Guard::Field::kModRevision, change.before ? state.jobs.at(name).mod_revision : 0}},
-          {{key, Encode(change.after)}}};
-      if (chain.empty() || !chain.back().HasRoomFor(write)) chain.emplace_back();
-      chain.back().Append(std::move(write));
-    };
-    for (const JobChange& change : changes_) add(change.after.name);
+    for (const ReleaseStep& step : release.steps) {
+      const JobChange* change = ChangeNamed(step.job);
+      if (change == nullptr) continue;
+      const Job& job = change->after;
+      const bool may_wait =
+          job.rollout == Job::Rollout::kInProgress && !job.current.spec.after.empty();
+      if (change->before == job && !may_wait) continue;
+      const int64_t revision = change->before ? state.jobs.at(job.name).mod_revision : 0;
+      AppendToChain(chain, {{{JobKey(job.name), Guard::Field::kModRevision, revision}},
+                            {{JobKey(job.name), Encode(job)}}});
+    }
     return chain;
   }
 
-  absl::Status Prune(cli::Session& session, std::vector<Judge>& judges) const {
-    Words orphans = installation_.orphans;
-    std::erase_if(orphans, [this](const std::string& job) { return IsAmong(job, lingering_); });
-    if (orphans.empty()) return absl::OkStatus();
-    if (prunes_) return StopJobs(session, orphans, deploy_.dry_run, /*prints=*/true, judges);
-    cli::Warn(absl::StrCat("the project also has ", absl::StrJoin(orphans, ", "),
-                           ", which the file does not; --prune stops such jobs"));
-    return absl::OkStatus();
+  const JobChange* ChangeNamed(const std::string& job) const {
+    const auto found = std::ranges::find_if(
+        changes_, [&job](const JobChange& each) { return each.after.name == job; });
+    return found == changes_.end() ? nullptr : &*found;
   }
 
   ProjectFlags project_;
@@ -297,7 +320,8 @@ class ApplyCommand {
   std::string key_file_;
   std::optional<SecretKey> key_;
   Installation installation_;
-  Words lingering_;
+  ReleaseRequest request_;
+  std::optional<ReleaseRunner> runner_;  // none if all jobs are written at once
   std::vector<JobChange> changes_;
 };
 
@@ -307,6 +331,25 @@ cli::Runner PrepareFleetApply(cli::FlagSet& flags) {
   return [command](cli::Session& session, const Words& arguments) {
     return command->Run(session, arguments);
   };
+}
+
+// A release that the user may not delete pauses when its jobs are gone.
+absl::Status DeleteProject(cli::Session& session, const FleetState& state,
+                           const std::string& name) {
+  Words keys;
+  for (const std::string& job : JobsOfProject(state, name)) keys.push_back(JobKey(job));
+  if (!state.projects.contains(name) || !MayWrite(session, ReleaseKey(name))) {
+    return DeleteKeys(session, keys);
+  }
+  keys.insert(keys.begin(), ReleaseKey(name));
+  for (const auto& [id, saved] : state.projects.at(name).saved) {
+    keys.push_back(SavedJobKey(name, id));
+  }
+  if (absl::Status deleted = DeleteKeys(session, keys); !deleted.ok()) return deleted;
+  // The release may have created a job meanwhile.
+  absl::StatusOr<FleetState> later = LoadFleet(session);
+  if (!later.ok() || later->projects.contains(name)) return later.status();
+  return DeleteProject(session, *later, name);
 }
 
 cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
@@ -321,15 +364,20 @@ cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
     const absl::StatusOr<FleetState> state = LoadFleet(session);
     if (!state.ok()) return state.status();
     const Words jobs = JobsOfProject(*state, *name);
-    if (jobs.empty()) {
+    const StoredProject* stored = ProjectNamed(*state, *name);
+    if (jobs.empty() && stored == nullptr) {
       return cli::Failure(
           cli::kExitError,
           absl::StrCat("project ", *name,
                        " has no jobs; `stele fleet ps -w json` shows each job's project"));
     }
-    std::vector<Judge> judges;
-    absl::Status stopped = StopJobs(session, jobs, deploy->dry_run, /*prints=*/true, judges);
-    return !stopped.ok() || deploy->dry_run ? stopped : Await(session, deploy->wait, judges);
+    if (!deploy->dry_run) {
+      if (absl::Status deleted = DeleteProject(session, *state, *name); !deleted.ok()) {
+        return deleted;
+      }
+    }
+    PrintStopped(session, jobs, deploy->dry_run);
+    return deploy->dry_run ? absl::OkStatus() : Await(session, deploy->wait, StopJudges(jobs));
   };
 }
 

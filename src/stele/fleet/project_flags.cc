@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/command/runner.h"
@@ -56,15 +58,38 @@ absl::StatusOr<std::string> ProjectOfWorkingDirectory() {
   return ReadProjectName(ProjectFlags().Options());
 }
 
-void WarnOfOtherProjectsJobs(const FleetState& state, const Words& jobs) {
+absl::Status CheckProjectOfJobs(const FleetState& state, const Words& jobs, Harm harm) {
   const absl::StatusOr<std::string> project = ProjectOfWorkingDirectory();
-  if (!project.ok()) return;
-  for (const std::string& own : JobsOfProject(state, *project)) {
-    const std::string& service = state.jobs.at(own).job->current.spec.container.service;
-    if (own == service || !IsAmong(service, jobs) || !state.jobs.contains(service)) continue;
-    cli::Warn(absl::StrCat("the job ", service, " is not of this directory's project ", *project,
-                           ", whose service ", service, " runs as ", own));
+  if (!project.ok()) return absl::OkStatus();
+  const Words own_jobs = JobsOfProject(state, *project);
+  const bool is_deployed =
+      !own_jobs.empty() || std::ranges::any_of(state.volumes, [&](const auto& each) {
+        return each.second.volume.project == *project;
+      });
+  for (const std::string& name : jobs) {
+    const Job* job = JobNamed(state, name);
+    if (!is_deployed || job == nullptr || IsAmong(name, own_jobs)) continue;
+    const auto own = std::ranges::find(own_jobs, name, [&state](const std::string& each) {
+      return JobNamed(state, each)->current.spec.container.service;
+    });
+    const std::string& other = job->current.spec.container.project;
+    if (own == own_jobs.end()) {
+      const absl::StatusOr<ComposeFile> file = ReadCompose(ProjectFlags().Options());
+      if (other.empty() || !file.ok() || !file->services.contains(name)) continue;
+    }
+    const std::string text = absl::StrCat(
+        "the job ", name, " is not of this directory's project ", *project, ", whose service ",
+        name, own == own_jobs.end() ? " does not run" : " runs as " + *own);
+    if (harm == Harm::kPossible) {
+      return cli::Failure(
+          cli::kExitError,
+          absl::StrCat(text, ". If you do mean the job ", name,
+                       ", run the command in another directory",
+                       other.empty() ? "" : ", or with COMPOSE_PROJECT_NAME=", other));
+    }
+    cli::Warn(text);
   }
+  return absl::OkStatus();
 }
 
 }  // namespace stele::fleet

@@ -23,8 +23,11 @@ class ProjectFlags {
 
 absl::StatusOr<std::string> ProjectOfWorkingDirectory();
 
+// Whether a command can damage data or end a service.
+enum class Harm { kNone, kPossible };
+
 // The project of the working directory may have a service with the name of one of these jobs,
-// while the job is another project's.
-void WarnOfOtherProjectsJobs(const FleetState& state, const Words& jobs);
+// while the job is another project's. That is an error if harm is possible, and else a warning.
+absl::Status CheckProjectOfJobs(const FleetState& state, const Words& jobs, Harm harm);
 
 }  // namespace stele::fleet

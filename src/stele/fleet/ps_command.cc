@@ -4,6 +4,7 @@
 #include "absl/time/clock.h"
 #include "src/command/listing.h"
 #include "src/fleet/health/assessment.h"
+#include "src/fleet/health/release_report.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/stele/fleet/commands.h"
@@ -17,6 +18,7 @@ std::string JobState(const JobOverview& overview, absl::Time now) {
   if (overview.job == nullptr) return overview.is_malformed ? "malformed" : "stopping";
   if (now >= overview.job->ends_at) return "ended";
   if (!overview.job->current.spec.schedule.empty()) return "scheduled";
+  if (overview.pending != nullptr) return "updating";
   const Job::Rollout rollout = overview.job->rollout;
   if (rollout == Job::Rollout::kPaused || rollout == Job::Rollout::kRolledBack) {
     return NameOf(rollout);
@@ -75,7 +77,9 @@ Json JobJson(const std::string& name, const JobOverview& overview, absl::Time no
                {"image_id", job.current.spec.container.image_id},
                {"digests", job.current.images},
                {"next_run", job.next_run != absl::InfiniteFuture() ? ToJson(job.next_run) : Json()},
-               {"awaits", overview.awaited ? overview.awaited->job : ""},
+               {"awaits", overview.awaited              ? overview.awaited->job
+                          : overview.pending != nullptr ? overview.pending->awaits
+                                                        : ""},
                {"failed_instance", job.failed_instance},
                {"message", job.reason},
                {"unplaced", shortfall(overview.unplaced)},
@@ -102,6 +106,9 @@ Words JobRow(const std::string& name, const JobOverview& overview, absl::Time no
     notes.push_back("next run at " + cli::OutputTime(job.next_run));
   }
   if (overview.awaited) notes.push_back(AwaitedText(*overview.awaited));
+  if (overview.pending != nullptr && !overview.pending->awaits.empty()) {
+    notes.push_back("its next version waits for " + overview.pending->awaits);
+  }
   std::erase(notes, "");
   return {name,
           JobState(overview, now),
@@ -149,6 +156,7 @@ absl::Status RunPs(cli::Session& session, const Words& names) {
     AddInstanceRows(name, overview, instances);
     json["jobs"].push_back(JobJson(name, overview, now));
   }
+  if (const Json releases = ReleasesJson(*state); !releases.empty()) json["releases"] = releases;
   absl::Status printed = cli::PrintListing(session, jobs, json);
   if (printed.ok() && session.format() != cli::Format::kJson && instances.size() > 1) {
     cli::Session::Write("\n" + text::Columns(instances));
@@ -164,6 +172,30 @@ Json JobsJson(const FleetState& state, absl::Time now) {
   MarkUnreachable(state, overviews);
   for (const auto& [name, overview] : overviews) {
     list.push_back(JobJson(name, overview, now));
+  }
+  return list;
+}
+
+Json ReleasesJson(const FleetState& state) {
+  Json list = Json::array();
+  for (const auto& [name, project] : state.projects) {
+    if (!project.release || JobsOfProject(state, name).empty()) continue;
+    const Release& release = *project.release;
+    Json steps = Json::array();
+    for (const ReleaseStep& step : release.steps) {
+      const std::string work = WorkOf(project, step);
+      if (work.empty()) continue;
+      steps.push_back({{"job", step.job},
+                       {"action", work},
+                       {"state", NameOf(step.state)},
+                       {"awaits", release.GoesBack() ? "" : step.awaits}});
+    }
+    list.push_back({{"project", name},
+                    {"number", release.number},
+                    {"state", NameOf(release.state)},
+                    {"rollback", release.is_rollback},
+                    {"message", Headline(release)},
+                    {"steps", steps}});
   }
   return list;
 }

@@ -69,11 +69,10 @@ volumes:
 
 TEST_F(ComposeTest, AnImageAloneGivesTheDefaults) {
   const ComposeFile file = Accepted(kWeb);
-  EXPECT_THAT(file.jobs, ElementsAre(JobRequest{"web",
-                                                {{.image = "nginx",
-                                                  .project = "p",
-                                                  .service = "web",
-                                                  .networks = {{"p_default", {"web"}}}}}}));
+  const ContainerSpec container = {
+      .image = "nginx", .project = "p", .service = "web", .networks = {{"p_default", {"web"}}}};
+  EXPECT_THAT(file.jobs, ElementsAre(JobRequest{
+                             .name = "web", .spec = {container}, .kind = JobKind::kUndecided}));
   EXPECT_THAT(file.warnings, IsEmpty());
 }
 

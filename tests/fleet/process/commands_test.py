@@ -1,5 +1,6 @@
 """The fleet's commands and the agent's flags, without an engine. usage: --server STELED"""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -7,6 +8,7 @@ import subprocess
 import sys
 import time
 import unittest
+import unittest.mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "process/harness/python"))
 
@@ -85,6 +87,15 @@ class CommandsTest(MembersTest):
         while not shown.endswith(b"END"):
             shown += os.read(screen, 4096)
         self.assertIn(b"runs as staging-web", shown)
+
+    def test_a_services_name_does_no_harm_in_another_project(self):
+        self.apply("live", "a")
+        with contextlib.chdir(self.apply("staging", "a")):
+            for line in ["exec web -- true", "stop web", "scale web 0", "rollback web",
+                         "run web --image=b"]:
+                self.assertIn("runs as staging-web", self.fleet(*line.split(), code=1))
+            with unittest.mock.patch.dict(os.environ, COMPOSE_PROJECT_NAME="live"):
+                self.fleet("stop", "web")
 
     def test_an_operator_chooses_between_copies_of_volumes(self):
         def states():

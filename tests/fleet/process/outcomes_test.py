@@ -65,7 +65,8 @@ class DomainTest(OutcomeCase):
             said = self.deploy("a", {"a": server("two", "127.0.0.1:3000", "a.test", 3000)}, code=1)
             self.assertRegex(said, "returns to version 1.*listen on 0.0.0.0:3000")
             self.deploy("a", {"a": server("one", "3000", "a.test", 3001)}, code=1)
-            self.assertIn("port 3001 for a.test", self.stele("status", "--fleet", code=3).stdout)
+            self.assertIn("port 3001 for a.test", self.stele("status", "--fleet").stdout)
+            self.assertEqual(self.jobs()["a"]["version"], 1)
         with self.visitors_see("a.test", "one", "three"):
             self.deploy("a", {"a": server("three", "4000", "a.test", 4000)})
 
@@ -96,9 +97,11 @@ class DomainTest(OutcomeCase):
         self.deploy("j", backends("two", "3000"))
         self.assertEqual(pages(), ["two"] * 3)
         self.deploy("j", backends("three", "127.0.0.1:3000"), code=1)
-        wait_until("all three have returned", lambda: self.fleet(
-            "ps", "checked", "exposed", "plain").count("version 3 failed") == 3)
+        self.assertEqual({self.jobs()[name]["version"] for name in backends("", "")}, {2})
         self.assertEqual(pages(), ["two"] * 3)
+        for name in "checked", "exposed", "plain":
+            one = {**backends("two", "3000"), name: backends("three", "127.0.0.1:3000")[name]}
+            self.assertIn(f"{name} returns to version 2", self.deploy("j", one, code=1))
 
     def test_the_rollback_of_a_failed_migration_does_not_release_the_new_code(self) -> None:
         def release(page: str, command: str) -> dict[str, object]:

@@ -61,6 +61,30 @@ TEST(FleetDataHistories, PlantedBugsAreFound) {
   }
 }
 
+TEST(FleetReleaseHistories, Short) {
+  const char* seed = std::getenv("STELE_FLEET_SEED");
+  if (seed == nullptr) return ExpectNoViolation(1, 15, RunReleaseHistory);
+  const HistoryResult result = RunReleaseHistory(std::strtoull(seed, nullptr, 10));
+  std::cout << result.trace;
+  EXPECT_EQ(result.violation, "");
+}
+
+TEST(FleetReleaseHistories, Long) { ExpectNoViolation(1, 2000, RunReleaseHistory); }
+
+TEST(FleetReleaseHistories, PlantedBugsAreFound) {
+  for (const auto& [bug, text] : {std::pair(PlantedBug::kNoOrder, "before its dependencies"),
+                                  std::pair(PlantedBug::kCommandDrives, "without its command"),
+                                  std::pair(PlantedBug::kShortBaseline, "another release"),
+                                  std::pair(PlantedBug::kEarlyPrune, "no ready instance"),
+                                  std::pair(PlantedBug::kUnmarkedTask, "the task")}) {
+    uint64_t seed = 1;
+    while (seed < 100 && RunReleaseHistory(seed, bug).violation.find(text) == std::string::npos) {
+      ++seed;
+    }
+    EXPECT_LT(seed, 100) << text;
+  }
+}
+
 TEST(FleetHistories, ASeedDecidesEverything) {
   EXPECT_EQ(RunHistory(7).trace, RunHistory(7).trace);
 }

@@ -7,7 +7,19 @@
 
 namespace stele::fleet::sim {
 
-enum class PlantedBug { kNone, kNoFence, kNoGuards, kNoVolumeRecords, kNoLabels, kNoSharers };
+enum class PlantedBug {
+  kNone,
+  kNoFence,
+  kNoGuards,
+  kNoVolumeRecords,
+  kNoLabels,
+  kNoSharers,
+  kNoOrder,
+  kCommandDrives,
+  kShortBaseline,
+  kEarlyPrune,
+  kUnmarkedTask
+};
 
 struct HistoryResult {
   std::string violation;  // empty if there is none
@@ -18,5 +30,8 @@ struct HistoryResult {
 HistoryResult RunHistory(uint64_t seed, PlantedBug bug = PlantedBug::kNone);
 // Two Compose projects with a database each, among renames, moves, and restored or empty stores.
 HistoryResult RunDataHistory(uint64_t seed, PlantedBug bug = PlantedBug::kNone);
+// Releases and rollbacks of a random project, among failing services, killed and concurrent
+// commands, drains and changes of scheduler.
+HistoryResult RunReleaseHistory(uint64_t seed, PlantedBug bug = PlantedBug::kNone);
 
 }  // namespace stele::fleet::sim

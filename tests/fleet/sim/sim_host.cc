@@ -72,6 +72,10 @@ absl::StatusOr<Container> SimHost::Start(const std::string& instance, absl::Dura
   }
   if (spec.image == "crashes") ExitLater(container, time.Millis(10, 700), 1);
   if (spec.image == "batch") ExitLater(container, absl::Seconds(3), 0);
+  if (spec.image == "crashes-later") ExitLater(container, absl::Seconds(9), 1);
+  if (spec.image.ends_with("migration")) {
+    ExitLater(container, time.Millis(8000, 20'000), spec.image == "migration" ? 0 : 1);
+  }
   on_start(*this, container);
   for (const std::string& name : VolumesOf(container.assignment)) volumes.insert(name);
   for (const Volume& label : LabelsFor(container.assignment)) {
@@ -117,6 +121,7 @@ void SimHost::Exit(const std::string& instance, int64_t code) {
   container.seen.state = Container::State::kExited;
   container.seen.exit_code = code;
   container.run = 0;
+  if (on_end) on_end(container);
   if (on_exit && is_engine_up) on_exit();
 }
 

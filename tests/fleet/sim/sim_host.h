@@ -16,6 +16,7 @@ namespace stele::fleet::sim {
 // Images behave as their names say: `crashes` exits with 1 after a moment, `batch` exits with 0
 // after three seconds, `deaf` never passes a check, `missing` cannot be pulled, and one that
 // starts with `db` has a VOLUME. Only port 80 is open, and that of `loopback` only from inside.
+// `crashes-later` exits with 1 after nine seconds; `migration` and `bad-migration` take up to 20.
 struct SimContainer {
   Assignment assignment;
   Container seen;
@@ -59,6 +60,7 @@ struct SimHost {
   int64_t starts = 0;
   std::function<void(const SimHost&, const SimContainer&)> on_start = nullptr;
   std::function<void()> on_exit = nullptr;
+  std::function<void(const SimContainer&)> on_end = nullptr;
 
   Uptime uptime() const { return time.now() - booted_at; }
   absl::Duration Delay(int64_t low_ms, int64_t high_ms);

@@ -9,6 +9,7 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/scheduler/plan.h"
+#include "src/fleet/scheduler/release_start.h"
 
 namespace stele::fleet::sim {
 namespace {
@@ -87,6 +88,23 @@ void World::Deploy(const JobRequest& request) {
   const std::optional<Job> existing =
       stored == store.state().jobs.end() ? std::nullopt : stored->second.job;
   Put(JobKey(request.name), Encode(fleet::Deploy(existing, request, time.wall())));
+}
+
+StoredProject World::Draft(const std::string& project, std::vector<JobRequest> jobs) const {
+  Words removed = JobsOfProject(store.state(), project);
+  for (JobRequest& job : jobs) {
+    job.spec.container.project = project;
+    job.spec.container.service = job.name;
+    job.spec.container.networks = {{project + "_default", {job.name}}};
+    std::erase(removed, job.name);
+  }
+  return BeginRelease(store.state(), {project, jobs, removed}, time.wall());
+}
+
+bool World::Commit(const std::string& name, const StoredProject& project) {
+  return std::ranges::all_of(CommitOf(name, project), [this](const Transaction& each) {
+    return store.Commit(each).value().succeeded;
+  });
 }
 
 void World::Edit(const std::string& job,

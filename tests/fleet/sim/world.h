@@ -27,6 +27,10 @@ class World {
   // `stele fleet hosts accept --all`
   void AcceptStore();
   void Deploy(const JobRequest& request);
+  // `stele fleet apply --prune`, up to its commit.
+  StoredProject Draft(const std::string& project, std::vector<JobRequest> jobs) const;
+  // Returns whether the release was stored.
+  bool Commit(const std::string& name, const StoredProject& project);
   // Ignores a job that does not exist, and an edit that fails.
   void Edit(const std::string& job, const std::function<absl::StatusOr<Job>(const Job&)>& edit);
   const Job& JobNamed(const std::string& name) const;

@@ -22,13 +22,31 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-Changes GoldenImagesAndCertificates() {
+Changes GoldenFleetRecords(const char* path) {
   Changes changes = {true, 1};
-  std::ifstream file(SourcePath("/tests/fleet/unit/golden/images_and_https.txt"));
+  std::ifstream file(SourcePath(path));
   for (std::string key, value; std::getline(file >> key >> std::ws, value);) {
     changes.entries.push_back({key, value, 1, 1, 0});
   }
   return changes;
+}
+
+Changes GoldenImagesAndCertificates() {
+  return GoldenFleetRecords("/tests/fleet/unit/golden/images_and_https.txt");
+}
+
+TEST(ProjectReleases, TheirRecordsOpenWhole) {
+  const Changes golden = GoldenFleetRecords("/tests/fleet/unit/golden/releases.txt");
+  FleetState state;
+  ASSERT_EQ(state.Apply(golden), Words());
+  const StoredProject& project = state.projects.at("shop");
+  const Words written = {Encode(*project.release), Encode(*project.InBaseline("web")),
+                         Encode(*state.hosts.at("h1").host),
+                         Encode(*state.instances.begin()->second.status)};
+  ASSERT_EQ(written.size(), golden.entries.size());
+  for (size_t i = 0; i < written.size(); ++i) {
+    EXPECT_EQ(Json::parse(written[i]), Json::parse(*golden.entries[i].value));
+  }
 }
 
 TEST(PushedImages, TheirRecordsAndThoseOfHttpsOpenWhole) {

@@ -13,6 +13,7 @@ from unittest import mock
 from members import MembersTest, start_all
 from name_server import RECORDS, use_own_name_server
 from start_test import StartCase
+from waiting import eventually
 
 SIZE = "_replicas._tcp.store-size.test"
 
@@ -56,7 +57,13 @@ class SizeTest(DeclaredCase):
     def test_a_majority_leaves_at_once_with_the_leader(self):
         first, *others = self.running(3)
         last = others[-1].call("maintenance/status")["header"]["member_id"]
-        first.try_call("maintenance/transfer-leadership", targetID=last)
+
+        def leads():
+            for pod in first, others[0]:
+                pod.try_call("maintenance/transfer-leadership", targetID=last)
+            return first.call("maintenance/status").get("leader") == last
+
+        eventually(leads, "the last pod does not become the leader")
         RECORDS[SIZE] = [1]
         self.stop(others)
         self.expect_members(first, 1)

@@ -44,6 +44,8 @@ class FleetTabsTest(BrowserCase):
                    subnet=f"10.80.2{number}.0/24",
                    url=f"http://127.0.0.1:{agent.server_port}", images=[IMAGE_ID], key_id="1f",
                    network={"tls_revision": 1000, "has_lego": True})
+        record("releases/shop/head", number=7, state="paused", reason=MARKUP,
+               steps=[{"job": "former", "removes": True}])
         record("images/names/shop-web:latest", id=IMAGE_ID, arch="amd64",
                pushed_at="2026-12-24T10:00:00Z")
         record("hosts/h1/volumes/stele.db.data", project="shop", source="data", bytes=3 << 30,
@@ -69,7 +71,7 @@ class FleetTabsTest(BrowserCase):
         for tab, texts in [("Volumes", ["3 GiB", "2026-12-2", MARKUP]),
                            ("Domains", ["2099-04-0", "h1, h2", "no such host"]),
                            ("Events", ["web-1-a"]),
-                           ("Projects", ["shop.example.com", IMAGE_ID[:12]])]:
+                           ("Projects", ["shop.example.com", IMAGE_ID[:12], "former"])]:
             page.click(".tabs a", tab)
             for text in texts:
                 page.wait_for("td", text)

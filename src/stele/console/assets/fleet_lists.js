@@ -22,14 +22,21 @@ const serviceRow = (job, domains) => [
   [el('a', {href: linkTo('fleet', {view: 'logs', job: job.name})}, 'Logs'), ' · ',
     el('a', {href: linkTo('fleet', {view: 'events', job: job.name})}, 'Events')]];
 
-/** @param {{jobs: any[], domains: any[], images: any[]}} answer @returns {Child} */
-export function drawProjects({jobs, domains, images}) {
+/** @param {{project: string, state: string, message: string, steps: any[]}} release @returns {Child} */
+const releaseCard = ({project, state, message, steps}) => card(`Last release of ${project}`, [
+  el('p.padded', visible(message)),
+  steps.length > 0 && table(['Job', 'Step', 'State', 'Waits for'],
+    steps.map((step) => [mono(step.job), step.action, pill(step.state), visible(step.awaits)]))], pill(state));
+
+/** @param {{jobs: any[], domains: any[], images: any[], releases: any[]}} answer @returns {Child} */
+export function drawProjects({jobs, domains, images, releases}) {
   const projects = [...new Set(jobs.map((job) => job.project))].filter(Boolean).sort();
   return [
     projects.length === 0 && el('div.card', empty('No projects', '`stele fleet apply` deploys a Compose file.')),
     projects.map((project) => card(project,
       table(['Service', 'State', 'Ready', 'Image', '#Version', 'Domains', 'Message', ''],
         jobs.filter((job) => job.project === project).map((job) => serviceRow(job, domains))))),
+    releases.map(releaseCard),
     images.length > 0 && card('Images', table(['Image', 'ID', 'Pushed', 'Jobs', 'Rollback of', 'Hosts'],
       images.map((image) => [
         mono(image.name), mono(image.id.slice(0, 12)), moment(image.pushed_at, 'earlier'), listed(image.jobs),

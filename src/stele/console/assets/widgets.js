@@ -9,8 +9,10 @@ import {linkTo} from './routes.js';
 
 /** @type {Record<Tone, string[]>} */
 const STATES = {
-  good: ['healthy', 'create', 'running', 'ready', 'up', 'done', 'finished', 'holds', 'https', 'in-use'],
-  warn: ['degraded', 'no leader', 'not started', 'paused', 'rolled-back', 'draining', 'backoff'],
+  good: ['healthy', 'create', 'running', 'ready', 'up', 'done', 'finished', 'holds', 'https', 'in-use',
+    'succeeded'],
+  warn: ['degraded', 'no leader', 'not started', 'paused', 'rolled-back', 'draining', 'backoff', 'reverting',
+    'reverted', 'kept'],
   bad: ['unavailable', 'down', 'delete', 'lost', 'unhealthy', 'malformed', 'failed', 'halted', 'expired',
     'host-down'],
   accent: ['leader', 'leads', 'update', 'updating', 'starting', 'soaking', 'downloading',

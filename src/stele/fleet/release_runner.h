@@ -1,0 +1,42 @@
+// A command's part in a release: it commits the release and watches it. Where a release cannot be
+// stored, the command also carries it out.
+#pragma once
+
+#include <string>
+
+#include "src/stele/fleet/fleet_access.h"
+
+namespace stele::fleet {
+
+class ReleaseRunner {
+ public:
+  // `project` has the new release, which was made from `state`.
+  ReleaseRunner(cli::Session& session, const FleetState& state, std::string name,
+                StoredProject project);
+
+  // Why the release cannot be stored, and what to do about it; empty if it can.
+  const std::string& obstacle() const { return obstacle_; }
+  // As last seen.
+  const StoredProject& project() const { return project_; }
+
+  void PrintSteps() const;
+  // False if the stored release has changed since `state`.
+  absl::StatusOr<bool> Commit();
+  absl::Status Await(const WaitFlags& flags);
+
+ private:
+  // Returns whether there was something to do.
+  absl::StatusOr<bool> Advance(const FleetState& state);
+  absl::Status TakeFirstSteps();
+  Verdict Watch(Observation& seen);
+  void PrintFailure() const;
+
+  cli::Session& session_;
+  const std::string name_;
+  StoredProject project_;
+  const std::string obstacle_;
+  const bool is_new_;
+  int64_t written_revision_ = 0;
+};
+
+}  // namespace stele::fleet

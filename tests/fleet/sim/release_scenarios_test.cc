@@ -1,0 +1,220 @@
+// The rules of releases that random histories do not reach.
+#include <gmock/gmock.h>
+
+#include "src/fleet/health/assessment.h"
+#include "src/fleet/model/deployment.h"
+#include "src/fleet/model/keys.h"
+#include "src/fleet/model/records.h"
+#include "src/fleet/scheduler/release_start.h"
+#include "tests/fleet/sim/scenario.h"
+
+namespace stele::fleet::sim {
+namespace {
+
+using testing::HasSubstr;
+
+class ReleaseScenario : public FleetScenario {
+ protected:
+  static JobRequest Service(const std::string& name, const std::string& image,
+                            const std::string& after = "") {
+    JobRequest job = Web(1, image, name);
+    using Condition = Dependency::Condition;
+    if (!after.empty()) {
+      job.spec.after = {{after, after == "migrate" ? Condition::kCompleted : Condition::kHealthy}};
+    }
+    return job;
+  }
+
+  static JobRequest WithData(JobRequest job) {
+    job.spec.container.mounts = {
+        {Mount::Type::kVolume, "data", "/data", false, "stele-p.data", true}};
+    return job;
+  }
+
+  static JobRequest Migration(const std::string& image) {
+    return {.name = "migrate",
+            .spec = {{.image = image, .restart = {RestartPolicy::Condition::kNever}}},
+            .kind = JobKind::kTask};
+  }
+
+  static JobRequest WithoutRestart(const std::string& image) {
+    return {.name = "plain", .spec = {{image}}, .kind = JobKind::kUndecided};
+  }
+
+  std::string Outcome() {
+    Run(Minutes(3));
+    return Headline(*world_.store.state().projects.at("p").release);
+  }
+
+  std::string Apply(const std::vector<JobRequest>& jobs) {
+    EXPECT_TRUE(world_.Commit("p", world_.Draft("p", jobs)));
+    return Outcome();
+  }
+
+  std::string RollBackProject() {
+    const absl::StatusOr<StoredProject> project = BeginRollback(world_.store.state(), "p");
+    if (!project.ok()) return project.status().ToString();
+    EXPECT_TRUE(world_.Commit("p", *project));
+    return Outcome();
+  }
+
+  std::string Images() const {
+    std::set<std::string> running;
+    for (const SimContainer* each : world_.Running()) {
+      running.insert(each->assignment.job + "=" + each->assignment.container.image);
+    }
+    std::string text;
+    for (const std::string& each : running) text += (text.empty() ? "" : " ") + each;
+    return text;
+  }
+
+  std::string Status() const {
+    std::string text;
+    for (const Finding& each : Assess(world_.store.Snapshot(kRoot), world_.time.wall()).findings) {
+      text += each.text + "\n";
+    }
+    return text;
+  }
+};
+
+TEST_F(ReleaseScenario, WithoutAReleaseARevertedDependencyDoesNotStartTheNewVersion) {
+  Start(Service("api", "v1"));
+  Start(Service("web", "v1", "api"));
+  world_.Deploy(Service("api", "crashes"));
+  world_.Deploy(Service("web", "v2", "api"));
+  Run(Minutes(2));
+  EXPECT_EQ(Images(), "api=v1 web=v1");
+  Start(Service("api", "v2"));
+  EXPECT_EQ(Images(), "api=v2 web=v2");
+}
+
+TEST_F(ReleaseScenario, AWorkerThatCrashesTwiceRevertsTheRelease) {
+  Apply({Service("web", "v1"), Service("worker", "v1")});
+  EXPECT_THAT(Apply({Web(5, "v2"), Service("worker", "crashes-later")}),
+              HasSubstr("keeps crashing"));
+  EXPECT_EQ(Images(), "web=v1 worker=v1");
+  EXPECT_EQ(Serving(), 1);
+}
+
+TEST_F(ReleaseScenario, AJobStaysInTheStatusBetweenItsCrashes) {
+  Start(Web(1));
+  for (int i = 0; i < 2; ++i) {
+    world_.hosts[HostOf("web")].Exit(world_.Running("web")[0]->assignment.id, 1);
+    Run(Minutes(2));
+  }
+  EXPECT_THAT(Status(), HasSubstr("web keeps crashing"));
+  Run(Minutes(10));
+  EXPECT_THAT(Status(), testing::Not(HasSubstr("web")));
+}
+
+TEST_F(ReleaseScenario, AJobWithDataKeepsItsVersionAndItsDependenciesUntilARollback) {
+  const auto file = [](const std::string& image, const std::string& front) {
+    return std::vector{Service("api", image), WithData(Service("app", image, "api")),
+                       Service("front", front, "app")};
+  };
+  Apply(file("v1", "v1"));
+  EXPECT_THAT(Apply(file("v2", "crashes")),
+              HasSubstr("reverted to release 1, except for api, app"));
+  EXPECT_EQ(Images(), "api=v2 app=v2 front=v1");
+  EXPECT_EQ(RollBackProject(), "release 3 has rolled back to release 1");
+  EXPECT_EQ(Images(), "api=v1 app=v1 front=v1");
+}
+
+TEST_F(ReleaseScenario, ARenamedDatabaseThatFailsGivesItsVolumeBack) {
+  Apply({WithData(Service("old", "v1"))});
+  EXPECT_THAT(Apply({WithData(Service("new", "crashes"))}), HasSubstr("has reverted"));
+  EXPECT_EQ(Images(), "old=v1");
+  Apply({WithData(Service("new", "v2"))});
+  EXPECT_EQ(Images(), "new=v2");
+}
+
+TEST_F(ReleaseScenario, ARemovedJobMakesRoomOnlyIfThatHelps) {
+  JobRequest job = Web(3, "v1", "old");
+  job.spec.container.limits.memory_bytes = 800 * kMiB;
+  Apply({job});
+  job.name = "new";
+  job.spec.placement.constraints = {{"host", "mistyped"}};
+  Apply({job});
+  EXPECT_EQ(Serving("old"), 3);
+  EXPECT_THAT(Status(), HasSubstr("release 2 is updating, but"));
+  job.spec.placement.constraints.clear();
+  Apply({job});
+  EXPECT_EQ(Serving("new"), 3);
+  RollBackProject();
+  EXPECT_EQ(Images(), "old=v1");
+}
+
+TEST_F(ReleaseScenario, APortPassesToAProxyThatDependsOnItsHolder) {
+  JobRequest web = Service("web", "v1");
+  JobRequest proxy = Service("proxy", "crashes", "web");
+  web.spec.container.ports = proxy.spec.container.ports = {{80, 8080}};
+  Apply({web});
+  const auto is_closed = [this] {
+    return std::ranges::none_of(world_.Running(), [](const SimContainer* each) {
+      return std::ranges::count(each->assignment.container.ports, 8080, &Port::host) > 0;
+    });
+  };
+  for (const char* image : {"crashes", "v2"}) {
+    proxy.spec.container.image = image;
+    world_.Commit("p", world_.Draft("p", {Service("web", "v2"), proxy}));
+    EXPECT_EQ(world_.Until(is_closed, Minutes(2)), absl::InfiniteDuration());
+  }
+  EXPECT_EQ(Outcome(), "release 3 has succeeded");
+  EXPECT_EQ(world_.JobNamed("web").current.spec.container.ports.size(), 1);
+}
+
+TEST_F(ReleaseScenario, AFailedMigrationBlocksNewCodeButNoRestart) {
+  Apply({Migration("migration"), Service("web", "v1", "migrate")});
+  EXPECT_THAT(Apply({Migration("bad-migration"), Service("web", "v2", "migrate")}),
+              HasSubstr("is paused"));
+  const int64_t starts = world_.Starts();
+  world_.Edit("web", Restart);
+  Run(Minutes(1));
+  EXPECT_EQ(world_.Starts(), starts + 1);
+  EXPECT_EQ(Images(), "web=v1");
+  world_.Edit("migrate", Restart);
+  Run(Seconds(5));
+  world_.hosts[HostOf("migrate")].Exit(world_.Running("migrate")[0]->assignment.id, 0);
+  EXPECT_EQ(Outcome(), "release 2 has succeeded");
+}
+
+TEST_F(ReleaseScenario, ATaskWithoutRestartRunsOnceForEachVersion) {
+  EXPECT_EQ(Apply({WithoutRestart("migration")}), "release 1 has succeeded");
+  EXPECT_EQ(Apply({WithoutRestart("batch")}), "release 2 has succeeded");
+  RollBackProject();
+  EXPECT_EQ(world_.Starts(), 2);
+}
+
+TEST_F(ReleaseScenario, AWorkerWithoutRestartIsNotTakenForATask) {
+  Apply({WithoutRestart("v1")});
+  Run(Minutes(10));
+  world_.hosts[HostOf("plain")].Exit(world_.Running("plain")[0]->assignment.id, 0);
+  EXPECT_THAT(Apply({WithoutRestart("batch")}), HasSubstr("has reverted"));
+  EXPECT_EQ(Images(), "plain=v1");
+}
+
+TEST_F(ReleaseScenario, AppliesThatChangeNothingKeepTheWayBack) {
+  for (const char* image : {"v1", "v2", "v2", "crashes", "v2"}) Apply({Service("web", image)});
+  EXPECT_EQ(RollBackProject(), "release 5 has rolled back to release 1");
+  EXPECT_EQ(Images(), "web=v1");
+  EXPECT_THAT(RollBackProject(), HasSubstr("no earlier release"));
+}
+
+TEST_F(ReleaseScenario, ARollbackDoesNotSkipAChangeThatNoReleaseHas) {
+  Apply({Service("web", "v1")});
+  Apply({Service("web", "v2")});
+  Start(InProjectOf(world_.JobNamed("web"), Web(1, "v3")));
+  EXPECT_THAT(RollBackProject(), HasSubstr("web was changed after release 2"));
+}
+
+TEST_F(ReleaseScenario, AReleaseWhoseRecordIsLostPausesUntilTheNextApply) {
+  Apply({Service("web", "v1")});
+  const StoredProject project = world_.Draft("p", {Service("web", "v2")});
+  world_.Commit("p", project);
+  world_.Put(SavedJobKey("p", project.release->baseline.jobs.at("web")), std::nullopt);
+  EXPECT_THAT(Outcome(), HasSubstr("inconsistent"));
+  EXPECT_EQ(Apply({Service("web", "v3")}), "release 3 has succeeded");
+}
+
+}  // namespace
+}  // namespace stele::fleet::sim
