@@ -30,6 +30,8 @@ constexpr absl::Duration kMaxBackoff = absl::Minutes(1);
 // Ready for this long, an instance has no failures in a row any more.
 constexpr absl::Duration kRecovery = absl::Seconds(30);
 constexpr absl::Duration kCrashMemory = absl::Minutes(10);
+// How long an instance that may be a one-time task is watched before it counts as a service.
+constexpr absl::Duration kTaskMonitor = absl::Minutes(1);
 constexpr int64_t kKilled = 128 + 9;
 
 absl::Duration Backoff(const RestartPolicy& policy, int64_t failures) {
@@ -241,9 +243,16 @@ class Decider {
     life_.was_served = true;
     if (status.failures > 0 && tick_.Reached(since + kRecovery)) status.failures = 0;
     Show(life_, State::kReady, MessageOr(life_, life_.ports.Remark()));
-    status.stable = tick_.Reached(since + assignment_->monitor);
+    const bool looks_like_task =
+        MayFinish() && assignment_->container.restart.condition == RestartPolicy::Condition::kNever;
+    status.stable = tick_.Reached(since + assignment_->monitor) &&
+                    (!looks_like_task || tick_.Reached(since + kTaskMonitor));
     life_.was_stable = life_.was_stable || status.stable;
     if (status.crashes > 0 && tick_.Reached(since + kCrashMemory)) status.crashes = 0;
+  }
+
+  bool MayFinish() const {
+    return tick_.wall < assignment_->may_finish_until && life_.status.open_ports.empty();
   }
 
   void JudgeExit() {
@@ -258,9 +267,8 @@ class Decider {
     const RestartPolicy& policy = spec.restart;
     const std::string message = killed.empty() ? ExitMessage(spec, code) : killed;
     const bool has_succeeded = code == 0 && killed.empty();
-    // A server also exits with 0 when its host shuts down.
-    const bool is_task = tick_.wall < assignment_->may_finish_until && life_.starts > 0 &&
-                         life_.status.open_ports.empty();
+    // A worker also exits with 0 when its host shuts down.
+    const bool is_task = assignment_->is_task || (MayFinish() && life_.starts > 0);
     if (has_succeeded && (is_task || policy.condition != RestartPolicy::Condition::kAlways)) {
       Finish(message);
       life_.status.failures = life_.status.crashes = 0;
@@ -270,6 +278,7 @@ class Decider {
     if (life_.was_stable && !has_succeeded) ++life_.status.crashes;
     Fail(life_, *assignment_, message, tick_.uptime);
     if (policy.condition == RestartPolicy::Condition::kNever ||
+        (assignment_->is_task && policy.condition == RestartPolicy::Condition::kAlways) ||
         (policy.max_attempts != 0 && life_.status.failures > policy.max_attempts)) {
       Finish(message);
     }

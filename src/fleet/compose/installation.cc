@@ -255,7 +255,7 @@ class Installer {
         return absl::FailedPreconditionError(absl::StrCat(
             job.name, ": the domain ", domain.name, " leads to ", holder,
             IsAmong(holder, result_.orphans) ? ", which the file no longer has; add --prune"
-                                             : "; remove it there first"));
+                                             : "; choose another, or remove it there first"));
       }
     }
     return absl::OkStatus();

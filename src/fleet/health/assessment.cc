@@ -66,6 +66,16 @@ std::optional<Finding> AboutJob(const std::string& name, const JobOverview& over
   return std::nullopt;
 }
 
+// After a rollback, nothing waits for the migration that failed.
+bool IsAbandonedTask(const FleetState& state, const JobOverview& overview) {
+  if (!overview.is_task || overview.job == nullptr) return false;
+  const StoredProject* project = ProjectNamed(state, overview.job->current.spec.container.project);
+  const ReleaseStep* step =
+      project == nullptr ? nullptr : project->release->StepOf(overview.job->name);
+  return step != nullptr && project->release->is_rollback &&
+         step->state == ReleaseStep::State::kKept;
+}
+
 std::optional<Finding> AboutDomains(const std::string& job, const JobOverview& overview) {
   for (const InstanceOverview& each : overview.instances) {
     const auto closed = UnservedDomain(each.assignment->domains, each.status);
@@ -204,7 +214,10 @@ Assessment Assess(const Changes& snapshot, absl::Time now) {
   AssessHosts(state, assessment);
   std::map<std::string, JobOverview> overviews = OverviewOf(state, now);
   for (const auto& [name, overview] : overviews) {
-    if (const auto finding = AboutJob(name, overview, now)) assessment.findings.push_back(*finding);
+    if (auto finding = AboutJob(name, overview, now)) {
+      finding->is_problem = !IsAbandonedTask(state, overview);
+      assessment.findings.push_back(*finding);
+    }
     if (const auto finding = AboutDomains(name, overview)) assessment.findings.push_back(*finding);
   }
   Observation seen = {state, overviews, now};

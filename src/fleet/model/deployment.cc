@@ -69,16 +69,14 @@ JobKind KindAfter(const JobVersion& before, const JobRequest& request) {
   const ContainerSpec& old = before.spec.container;
   const ContainerSpec& spec = request.spec.container;
   if (!request.kind) return old.restart == spec.restart ? before.kind : JobKind::kService;
-  if (old == spec && before.kind == JobKind::kService) return before.kind;
-  if (request.kind != JobKind::kUndecided) return *request.kind;
-  if (old == spec) return before.kind;
-  if (before.kind == JobKind::kTask) {
-    return old.command == spec.command && old.entrypoint == spec.entrypoint ? JobKind::kTask
-                                                                            : JobKind::kUndecided;
+  if (old == spec && (before.kind == JobKind::kService || request.kind != JobKind::kService)) {
+    return before.kind;
   }
-  return before.completed && spec.restart.condition == RestartPolicy::Condition::kAlways
-             ? JobKind::kService
-             : JobKind::kUndecided;
+  if (request.kind != JobKind::kUndecided) return *request.kind;
+  if (before.kind == JobKind::kTask) return before.kind;
+  const bool stops_restarting =
+      old.restart != spec.restart && spec.restart.condition != RestartPolicy::Condition::kAlways;
+  return before.completed && !stops_restarting ? JobKind::kService : JobKind::kUndecided;
 }
 
 }  // namespace

@@ -89,6 +89,7 @@ struct Assignment {
   std::vector<Domain> domains = {};   // those of its job; the agent tests their ports
   std::vector<Domain> routes = {};    // the same, but a change waits until the new ports are open
   int64_t required_port = 0;          // its ServicePort, if its predecessor had that open
+  bool is_task = false;  // it runs once, although its restart policy may be the default
   // Until then, an exit with code 0 shows that it is a one-time task.
   absl::Time may_finish_until = absl::InfinitePast();
 

@@ -376,6 +376,7 @@ void Fields(Visitor& field, Assignment& assignment) {
   field("domains", assignment.domains);
   field("routes", assignment.routes);
   field("required_port", assignment.required_port);
+  field("is_task", assignment.is_task);
   field("may_finish_until", assignment.may_finish_until);
 }
 

@@ -29,7 +29,7 @@ struct ReleaseStep {
   std::string target = {};  // empty if the job is left alone or removed
   std::optional<int64_t> count = {};
   bool removes = false;
-  bool restarts = false;  // its tag has a new image, or it is a migration whose data was replaced
+  bool restarts = false;  // its tag has a new image, it has failed, or its data was replaced
   State state = State::kWaiting;
   int64_t version = 0;         // the number that the job had after the step's last write
   std::string awaits = {};     // the job that holds it back

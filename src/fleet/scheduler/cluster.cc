@@ -97,9 +97,10 @@ bool Cluster::IsRunningTask(const Placed& placed, absl::Time now) const {
   const RestartPolicy::Condition restart = assignment.container.restart.condition;
   const bool may_finish = now < assignment.may_finish_until;
   const bool listens = placed.status != nullptr && !placed.status->open_ports.empty();
-  const bool is_task = MustComplete(assignment.job)
-                           ? may_finish || restart != RestartPolicy::Condition::kAlways
-                           : may_finish && !listens && restart == RestartPolicy::Condition::kNever;
+  const bool is_task =
+      MustComplete(assignment.job)
+          ? assignment.is_task || may_finish || restart != RestartPolicy::Condition::kAlways
+          : may_finish && !listens && restart == RestartPolicy::Condition::kNever;
   return is_task && !assignment.stop && !assignment.finished &&
          (placed.status == nullptr || placed.Is(State::kStarting) || placed.Is(State::kReady) ||
           placed.Is(State::kUnhealthy) || (placed.Is(State::kExited) && placed.IsStable()));

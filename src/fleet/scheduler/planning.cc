@@ -24,9 +24,7 @@ std::string Base36(int64_t number) {
 // Some workers exit with 0 after an hour of work, and expect to be started again.
 absl::Time MayFinishUntil(const Job& job, absl::Time now) {
   constexpr absl::Duration kFirstRun = absl::Minutes(10);
-  constexpr absl::Duration kKnownTask = absl::Hours(365 * 24);
   const JobVersion& version = TargetOf(job);
-  if (version.kind == JobKind::kTask) return now + kKnownTask;
   const bool is_restart =
       job.previous && job.previous->completed && IsSameSpec(job.previous->spec, version.spec);
   return version.kind == JobKind::kUndecided && !version.completed && !is_restart
@@ -102,6 +100,7 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
       .tried = tried,
       .run_at = job.run_at,
       .sharers = target.sharers,
+      .is_task = target.kind == JobKind::kTask,
       .may_finish_until = MayFinishUntil(job, planning.timing.now)};
   assignment.filled_volumes = planning.data.FilledVolumesOf(assignment);
   if (!assignment.address.empty()) assignment.routes = assignment.domains = target.spec.domains;

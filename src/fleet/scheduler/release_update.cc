@@ -294,13 +294,31 @@ class ReleaseUpdate {
     step.keeps_ingress = false;
   }
 
-  // After one crash, the instance either recovers or crashes again.
+  // A job is watched until its old instances are gone. After one crash, the instance either
+  // recovers or crashes again.
   bool HasSucceeded(const ReleaseStep& step) const {
     if (step.state != StepState::kDone || step.keeps_ingress || pass_.IsWritten(step)) return false;
     return !IsWatched(step) ||
-           std::ranges::none_of(pass_.CurrentInstances(step), [](const Placed* each) {
-             return each->IsFailing() && each->status->crashes == 1 && !each->assignment->finished;
+           std::ranges::none_of(pass_.cluster.InstancesOf(step.job), [](const Placed& each) {
+             if (each.assignment->stop)
+               return each.load != nullptr && each.load->host->problem.empty();
+             return each.IsFailing() && each.status->crashes == 1 && !each.assignment->finished;
            });
+  }
+
+  // The rollback of one job must not lead to a version that was only a stage of a release.
+  void ForgetStages(const ReleaseStep& step) {
+    const Job* job = pass_.Actual(step);
+    const Job* old = pass_.Old(step);
+    if (step.target.empty() || old == nullptr || !old->current.completed ||
+        !job->current.completed || !job->previous || Runs(job, old) ||
+        IsSameSpec(job->previous->spec, old->current.spec) ||
+        pass_.cluster.MustComplete(step.job)) {
+      return;
+    }
+    Job whole = *job;
+    whole.previous = old->current;
+    if (Validate(whole).ok()) pass_.Put(step, whole);
   }
 
   void Conclude() {
@@ -312,6 +330,7 @@ class ReleaseUpdate {
       return step.state == StepState::kStarted && pass_.NeedsRoomOf(step, former);
     });
     for (ReleaseStep& step : release_.steps) {
+      if (is_updated) ForgetStages(step);
       if (step.removes && step.state != StepState::kDone) {
         const bool is_due = is_updated || release_.baseline.jobs.empty();
         if (lacks_room || (is_due && UnreadySuccessor(step).empty())) Remove(step);

@@ -9,6 +9,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
+#include "src/fleet/scheduler/handover.h"
 #include "src/fleet/scheduler/saved_jobs.h"
 #include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
@@ -182,12 +183,31 @@ absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& st
   return absl::OkStatus();
 }
 
+void WarnOfRollback(const FleetState& state, const std::string& name) {
+  const Job* job = JobNamed(state, name);
+  if (job == nullptr || !job->previous) return;
+  const std::string& project = job->current.spec.container.project;
+  const std::string advice =
+      project.empty() ? "" : "; `stele fleet rollback -p " + project + "` avoids that";
+  if (job->previous->kind == JobKind::kTask) {
+    cli::Warn(absl::StrCat("the former version of the task ", name, " runs again", advice));
+  }
+  for (const auto& [other, stored] : state.jobs) {
+    if (other != name && stored.job &&
+        SharesIngress(job->previous->spec, stored.job->current.spec)) {
+      cli::Warn(
+          absl::StrCat(name, " claims a domain or a port again that ", other, " has", advice));
+    }
+  }
+}
+
 absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
                          const DeployFlags& flags) {
   if (fleet) {
     const absl::StatusOr<bool> is_back = WithdrawFromRelease(session, *fleet, name, flags.dry_run);
     if (!is_back.ok()) return is_back.status();
     if (*is_back) return EditJob(session, name, flags, [](const Job& job) { return job; });
+    WarnOfRollback(*fleet, name);
     absl::Status withdrawn =
         flags.dry_run ? absl::OkStatus() : WithdrawWaitingVersions(session, *fleet, name);
     if (!withdrawn.ok()) return withdrawn;

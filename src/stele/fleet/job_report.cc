@@ -71,11 +71,27 @@ void WarnOfRunningJob(const FleetState& state, const Job& job) {
                        " has exited with code 0, and counts as a one-time task; if it is a "
                        "service, give it `restart: always`");
     }
+    if (job.current.kind == JobKind::kUndecided &&
+        spec.restart.condition != RestartPolicy::Condition::kAlways &&
+        each.status->state == InstanceStatus::State::kReady && each.status->open_ports.empty()) {
+      return cli::Warn(job.name +
+                       " still runs, and counts as a service; if it is a one-time task, check its "
+                       "result with `stele fleet ps`");
+    }
     if (each.status->message == closed) return cli::Warn(job.name + ": so far, " + closed);
     if (each.status->failures > 0 && each.status->restarts > 0) {
       return cli::Warn(Printable(
           absl::StrCat(name.first, " runs, but has just been restarted: ", each.status->message,
                        "; see `stele fleet logs ", job.name, "`")));
+    }
+  }
+}
+
+void WarnOfCrashes(const FleetState& state, const std::string& job) {
+  for (const auto& [name, each] : state.instances) {
+    if (each.status && each.status->crashes >= kRepeatedCrashes &&
+        JobOfInstance(name.first) == job) {
+      return cli::Warn(absl::StrCat(job, " keeps crashing; see `stele fleet logs ", job, "`"));
     }
   }
 }
@@ -127,6 +143,7 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
   if (awaited.ok()) {
     for (const JobChange& change : changes) {
       if (state.ok() && change.before != change.after) WarnOfRunningJob(*state, change.after);
+      if (state.ok() && change.before == change.after) WarnOfCrashes(*state, change.after.name);
       const Job& job = change.after;
       if (!job.global && CountAt(job, absl::Now()) == 0 && !job.current.spec.domains.empty()) {
         cli::Warn(job.name + " has no instance for its domains; see `stele fleet scale`");

@@ -68,6 +68,18 @@ absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& f
   return reading;
 }
 
+// Whether an instance of the job's current version has exited for good, with this result.
+bool HasFinished(const FleetState& state, const Job& job, bool with_success) {
+  return job.current.spec.schedule.empty() &&
+         std::ranges::any_of(state.instances, [&](const auto& each) {
+           const auto& [assignment, status] = each.second;
+           return assignment && assignment->job == job.name &&
+                  assignment->container == job.current.spec.container && !assignment->stop &&
+                  status && status->state == InstanceStatus::State::kExited &&
+                  status->stable == with_success;
+         });
+}
+
 class ApplyCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -207,6 +219,11 @@ class ApplyCommand {
           absl::StrCat("the agent of ", old, " is too old for backups; upgrade all agents"));
     }
     JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
+    if (request.kind == JobKind::kUndecided && change.before &&
+        request.spec.container.restart.condition == RestartPolicy::Condition::kNever &&
+        HasFinished(state, *change.before, /*with_success=*/true)) {
+      request.kind = JobKind::kTask;
+    }
     change.after = Deploy(change.before, request, absl::Now());
     request_.jobs.emplace_back(request).spec = change.after.current.spec;
     if (change.before &&
@@ -215,6 +232,10 @@ class ApplyCommand {
       change.after = Restart(change.after);
       request_.restarted.push_back(request.name);
       installation_.warnings.push_back(request.name + " runs again, because its data was replaced");
+    }
+    if (change.after.count == 1 && HasFinished(state, change.after, /*with_success=*/false)) {
+      change.after = Restart(change.after);
+      request_.restarted.push_back(request.name);
     }
     if (const absl::Status valid = Validate(change.after); !valid.ok()) {
       return BadArguments(valid.message());

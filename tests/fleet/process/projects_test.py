@@ -160,6 +160,15 @@ class ProjectsTest(LabCase):
                          r"(?s)version 1 deployed.*version 1 rolled out.*"
                          r"exited: exited with code 3.*paused: version 2 failed.*version 3 rolled")
 
+    def test_the_next_apply_starts_a_service_that_has_failed_for_good(self):
+        text = """
+            services:
+              seed: {BASE, restart: "no", volumes: [/state],
+                     command: [sh, -c, "test -e /state/x || { touch /state/x; exit 4; }"]}"""
+        self.assertIn("exited with code 4", self.apply(text, code=1).stderr)
+        self.apply(text)
+        self.assertIn("unchanged", self.apply(text).stdout)
+
     def test_a_private_image_is_pinned_to_its_digest(self):
         with Registry(self.lab.image.read_bytes(), login="deployer:pass:word") as registry:
             run = ["fleet", "run", "private", f"--image={REGISTRY}/private", "--pull=always",

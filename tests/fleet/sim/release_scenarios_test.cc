@@ -161,6 +161,7 @@ TEST_F(ReleaseScenario, APortPassesToAProxyThatDependsOnItsHolder) {
   }
   EXPECT_EQ(Outcome(), "release 3 has succeeded");
   EXPECT_EQ(world_.JobNamed("web").current.spec.container.ports.size(), 1);
+  EXPECT_EQ(world_.JobNamed("web").previous->spec.container.image, "v1");
 }
 
 TEST_F(ReleaseScenario, AFailedMigrationBlocksNewCodeButNoRestart) {
@@ -183,6 +184,28 @@ TEST_F(ReleaseScenario, ATaskWithoutRestartRunsOnceForEachVersion) {
   EXPECT_EQ(Apply({WithoutRestart("batch")}), "release 2 has succeeded");
   RollBackProject();
   EXPECT_EQ(world_.Starts(), 2);
+}
+
+TEST_F(ReleaseScenario, ATaskStaysOneWhenItsCommandChanges) {
+  Apply({WithoutRestart("batch")});
+  JobRequest next = WithoutRestart("bad-migration");
+  next.spec.container.command = {"other"};
+  EXPECT_THAT(Apply({next}), HasSubstr("is paused"));
+  EXPECT_EQ(world_.Starts(), 2);
+}
+
+TEST_F(ReleaseScenario, TheFirstRunOfAJobThatIsNotRestartedIsWatched) {
+  Apply({Service("web", "v1")});
+  JobRequest seed = Migration("bad-migration");
+  seed.kind = JobKind::kUndecided;
+  EXPECT_THAT(Apply({Service("web", "v1"), seed}), HasSubstr("exited with code 1"));
+}
+
+TEST_F(ReleaseScenario, AReleaseLastsUntilTheOldInstancesAreGone) {
+  Apply({Service("web", "v1")});
+  world_.Commit("p", world_.Draft("p", {Service("web", "v2")}));
+  world_.Until([this] { return world_.store.state().projects.at("p").release->HasEnded(); });
+  EXPECT_EQ(Images(), "web=v2");
 }
 
 TEST_F(ReleaseScenario, AWorkerWithoutRestartIsNotTakenForATask) {
