@@ -138,11 +138,17 @@ Findings ReleaseFindings(Observation& seen) {
       if (verdict.kind != Verdict::Kind::kBlocked) continue;
       absl::StrAppend(&text, ", but ", verdict.text);
     }
+    // The old versions may look for a renamed service under its former name.
+    const bool lacks_job =
+        !release.is_rollback && std::ranges::any_of(release.steps, [&](const ReleaseStep& step) {
+          return step.removes && step.state == ReleaseStep::State::kKept &&
+                 !seen.state.jobs.contains(step.job);
+        });
     // An operator who has changed single jobs has taken the release over.
     const bool is_taken_over =
         release.state == Release::State::kPaused && release.failed_instance.empty();
-    findings.push_back(
-        {"job", name, text, AdviceFor(name, project), !release.HasEnded() && !is_taken_over});
+    findings.push_back({"job", name, text, AdviceFor(name, project),
+                        lacks_job || (!release.HasEnded() && !is_taken_over)});
   }
   return findings;
 }

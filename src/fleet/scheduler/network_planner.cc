@@ -29,6 +29,43 @@ const JobSpec* SpecOnNetwork(const Job& job) {
              : nullptr;
 }
 
+bool NamesDomain(const JobSpec& spec, const Domain& domain) {
+  return std::ranges::count(spec.domains, domain.name, &Domain::name) > 0;
+}
+
+bool IsServedByOther(const FleetState& state, const std::string& job, const Domain& domain) {
+  const auto serves = [&domain](const auto& each) {
+    return std::ranges::count(each.second.domains, domain.name, &Domain::name) > 0;
+  };
+  const auto own = state.network_jobs.find(job);
+  return (own == state.network_jobs.end() || !serves(*own)) &&
+         std::ranges::any_of(state.network_jobs, serves);
+}
+
+// Until an update has succeeded, visitors may reach the previous version. So the job keeps that
+// version's domains unless another job wants them, and takes none from another job.
+std::vector<Domain> ServedDomains(const FleetState& state, const Job& job, const JobSpec& spec) {
+  if (job.current.completed || !job.previous || !job.previous->completed ||
+      (job.count == 0 && !job.global)) {
+    return spec.domains;
+  }
+  const auto is_claimed = [&](const Domain& domain) {
+    return std::ranges::any_of(state.jobs, [&](const auto& each) {
+      return each.first != job.name && each.second.job &&
+             NamesDomain(each.second.job->current.spec, domain);
+    });
+  };
+  std::vector<Domain> domains = spec.domains;
+  std::erase_if(domains, [&](const Domain& each) {
+    return !NamesDomain(job.previous->spec, each) && is_claimed(each) &&
+           IsServedByOther(state, job.name, each);
+  });
+  for (const Domain& each : job.previous->spec.domains) {
+    if (!NamesDomain(spec, each) && !is_claimed(each)) domains.push_back(each);
+  }
+  return domains;
+}
+
 Action Writing(const std::string& description, Write write) {
   return {.description = description, .records = {std::move(write)}};
 }
@@ -68,7 +105,7 @@ std::vector<Action> PlanNetwork(const FleetState& state) {
     const bool is_known = known != state.network_jobs.end();
     const NetworkJob wanted = {
         name, is_known ? known->second.number : TakeNumber(numbers, state.revision),
-        spec.container.project, spec.container.networks, spec.domains};
+        spec.container.project, spec.container.networks, ServedDomains(state, *stored.job, spec)};
     if (wanted.number == 0 || (is_known && known->second == wanted)) continue;
     actions.push_back(Writing(name + " is on the network", {NetworkJobKey(name), Encode(wanted)}));
   }

@@ -190,7 +190,10 @@ Plan Schedule(const FleetState& state, const Timing& timing) {
     if (!progress.is_settled) continue;
     settled.push_back({job, instances});
     planning.plan.settled.insert(job->name);
-    const bool runs = std::ranges::any_of(*instances, &Placed::staying);
+    const bool runs = std::ranges::any_of(*instances, [](const Placed& placed) {
+      // An instance on a lost host may have any version, and proves nothing.
+      return placed.staying && placed.IsStable();
+    });
     if (must_complete && std::ranges::any_of(*instances, [](const Placed& placed) {
           return placed.staying && !placed.assignment->finished;
         })) {

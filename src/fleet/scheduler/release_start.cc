@@ -71,8 +71,9 @@ bool IsCovered(const FleetState& state, const StoredProject& project, const Rele
                absl::Time now) {
   const ReleaseStep* last = project.release->StepOf(step.job);
   if (last == nullptr || WasChangedOutside(state, project, *last)) return false;
-  if (step.target.empty())
+  if (step.target.empty()) {
     return !step.removes || (last->removes && last->state == StepState::kWaiting);
+  }
   if (step.target != last->target || step.count != last->count) return false;
   if (last->state == StepState::kWaiting) return last->restarts || !step.restarts;
   JobRequest request = RequestOf(*project.Saved(step.target));

@@ -300,8 +300,9 @@ class ReleaseUpdate {
     if (step.state != StepState::kDone || step.keeps_ingress || pass_.IsWritten(step)) return false;
     return !IsWatched(step) ||
            std::ranges::none_of(pass_.cluster.InstancesOf(step.job), [](const Placed& each) {
-             if (each.assignment->stop)
+             if (each.assignment->stop) {
                return each.load != nullptr && each.load->host->problem.empty();
+             }
              return each.IsFailing() && each.status->crashes == 1 && !each.assignment->finished;
            });
   }

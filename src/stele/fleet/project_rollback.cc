@@ -65,6 +65,11 @@ absl::StatusOr<RollbackReport> ReviewRollback(const FleetState& state,
       report.warnings.push_back(step.job + " gets its former version, but its data stays as it is");
     }
   }
+  if (report.changes.empty() && report.stopped.empty() && !project.release->earlier.jobs.empty()) {
+    report.warnings.push_back(
+        absl::StrCat("the services already run release ", project.release->baseline.number,
+                     "; another rollback goes to release ", project.release->earlier.number));
+  }
   return report;
 }
 

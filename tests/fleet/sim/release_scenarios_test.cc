@@ -208,6 +208,34 @@ TEST_F(ReleaseScenario, AReleaseLastsUntilTheOldInstancesAreGone) {
   EXPECT_EQ(Images(), "web=v2");
 }
 
+TEST_F(ReleaseScenario, AVersionDoesNotSucceedWhileTheHostOfItsDataIsDown) {
+  Apply({WithData(Service("db", "v1"))});
+  const size_t home = HostOf("db");
+  world_.KillHost(home);
+  Run(Minutes(1));
+  EXPECT_EQ(Apply({WithData(Service("db", "crashes"))}), "release 2 is updating");
+  world_.StartAgent(home);
+  EXPECT_THAT(Outcome(), HasSubstr("has reverted"));
+  EXPECT_EQ(Images(), "db=v1");
+}
+
+TEST_F(ReleaseScenario, DomainsStayWithTheOldVersionsUntilTheNewOneHasSucceeded) {
+  JobRequest site = Service("site", "v1");
+  JobRequest admin = Service("admin", "v1");
+  site.spec.domains = {{"www.test", 80}};
+  const std::vector<Domain> own = admin.spec.domains = {{"admin.test", 80}};
+  Apply({site, admin});
+  admin.spec.domains = std::exchange(site.spec.domains, {});
+  admin.spec.container.image = "deaf";
+  admin.spec.update.on_failure = UpdatePolicy::OnFailure::kPause;
+  world_.Commit("p", world_.Draft("p", {site, admin}));
+  const auto domains = [this] { return world_.store.state().network_jobs.at("admin").domains; };
+  EXPECT_EQ(world_.Until([&] { return domains() != own; }), absl::InfiniteDuration());
+  admin.spec.container.image = "v2";
+  Apply({site, admin});
+  EXPECT_EQ(domains(), admin.spec.domains);
+}
+
 TEST_F(ReleaseScenario, AWorkerWithoutRestartIsNotTakenForATask) {
   Apply({WithoutRestart("v1")});
   Run(Minutes(10));
