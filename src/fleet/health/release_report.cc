@@ -141,7 +141,7 @@ Findings ReleaseFindings(Observation& seen) {
     // The old versions may look for a renamed service under its former name.
     const bool lacks_job =
         !release.is_rollback && std::ranges::any_of(release.steps, [&](const ReleaseStep& step) {
-          return step.removes && step.state == ReleaseStep::State::kKept &&
+          return step.target.empty() && step.state == ReleaseStep::State::kKept &&
                  !seen.state.jobs.contains(step.job);
         });
     // An operator who has changed single jobs has taken the release over.

@@ -104,10 +104,11 @@ StoredProject BeginRelease(const FleetState& state, const ReleaseRequest& reques
   Release next = {.number = number + 1,
                   .baseline = {has_succeeded ? number : last.baseline.number},
                   .earlier = has_succeeded ? last.baseline : last.earlier};
-  // An unfinished release passes its baseline on, so that a failure does not return to a mixture.
+  // An unfinished or failed release may leave a mixture, so it passes its baseline on.
+  const bool is_whole = has_succeeded || (last.is_rollback && last.HasEnded());
   std::set<std::string> inherited;
   for (const ReleaseStep& step : last.steps) {
-    if (last.HasEnded() || WasChangedOutside(state, project, step)) continue;
+    if (is_whole || WasChangedOutside(state, project, step)) continue;
     inherited.insert(step.job);
     if (!last.baseline.jobs.contains(step.job)) continue;
     Job old = *project.InBaseline(step.job);

@@ -87,8 +87,9 @@ class ReleaseHistory {
     spec.environment["VERSION"] = absl::StrCat(name, "@", ++versions_);
     spec.ready_timeout = absl::Seconds(10);
     const bool fails = may_fail && time_.Chance(15);
-    if (fails)
+    if (fails) {
       spec.image = Words{"crashes", "deaf", "missing"}[static_cast<size_t>(time_.Below(3))];
+    }
     if (time_.Chance(8)) job.spec.update.on_failure = UpdatePolicy::OnFailure::kPause;
     if (name == kDatabase) spec.mounts = {{Mount::Type::kVolume, "data", "/data"}};
     if (name == kWorker && fails) spec.image = "crashes-later";
@@ -149,9 +150,9 @@ class ReleaseHistory {
   // The command does nothing after this, as if it were killed.
   void Commit(const StoredProject& project, const ProjectFile& file) {
     if (bug_ == PlantedBug::kCommandDrives && is_deployed_) return;
-    const bool was_reverted = is_deployed_ && release().state == Release::State::kReverted;
+    const bool was_rolled_back = is_deployed_ && release().is_rollback && release().HasEnded();
     if (!world_.Commit("p", project)) return;
-    if (was_reverted) wholes_.back() = reverted_;
+    if (was_rolled_back) wholes_.back() = reverted_;
     files_[project.release->number] = file;
     for (const ReleaseStep& step : project.release->steps) {
       if (step.removes && bug_ == PlantedBug::kEarlyPrune) {
@@ -279,8 +280,9 @@ class ReleaseHistory {
     if (ProjectNamed(state(), "p") == nullptr) return;
     if (state().projects.at("p").mod_revision != state().revision) return;
     std::string steps;
-    for (const ReleaseStep& step : release().steps)
+    for (const ReleaseStep& step : release().steps) {
       absl::StrAppend(&steps, " ", step.job, "=", NameOf(step.state));
+    }
     time_.Trace("store", Headline(release()) + steps);
     if (absl::StrContains(release().reason, "inconsistent")) time_.Violate(release().reason);
     if (!release().HasEnded() || std::exchange(judged_, release().number) == release().number) {

@@ -116,7 +116,9 @@ TEST_F(ReleaseScenario, AJobWithDataKeepsItsVersionAndItsDependenciesUntilARollb
   EXPECT_THAT(Apply(file("v2", "crashes")),
               HasSubstr("reverted to release 1, except for api, app"));
   EXPECT_EQ(Images(), "api=v2 app=v2 front=v1");
-  EXPECT_EQ(RollBackProject(), "release 3 has rolled back to release 1");
+  EXPECT_THAT(Apply(file("v2", "crashes")), HasSubstr("except for api, app"));
+  EXPECT_EQ(Images(), "api=v2 app=v2 front=v1");
+  EXPECT_EQ(RollBackProject(), "release 4 has rolled back to release 1");
   EXPECT_EQ(Images(), "api=v1 app=v1 front=v1");
 }
 
