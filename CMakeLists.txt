@@ -30,7 +30,7 @@ else()
 endif()
 
 # Debian's gRPC library is not instrumented, so the thread sanitizer sees false races in whatever
-# links it: such tests are left out then, and tools/sanitizers.sh runs those of the release build.
+# links it: such tests are left out then, and tools/dev/sanitizers.sh runs those of the release build.
 if(STELE_SANITIZE STREQUAL "thread")
   set(STELE_WITHOUT_GRPC ON)
 endif()
@@ -70,7 +70,7 @@ add_subdirectory(proto)
 add_subdirectory(src)
 # The manual pages are the output of programs that a cross build cannot run.
 if(NOT CMAKE_CROSSCOMPILING)
-  add_subdirectory(tools/manual)
+  add_subdirectory(tools/release/manual)
 endif()
 if(STELE_PROGRAMS_ONLY)
   return()

@@ -1,6 +1,6 @@
 include(GoogleTest)
 
-# Puts the programs from tools/unpack_references and tools/prepare_long_tests first in the PATH of
+# Puts the programs from tools/references/unpack_references and tools/references/prepare_long_tests first in the PATH of
 # every test.
 # ctest reads the file written here before it starts a test, and tests inherit its environment.
 function(stele_tests_use_references)
@@ -57,7 +57,7 @@ endmacro()
 # short form runs beside the others, and checks everything but the speed.
 #
 # SHARDS divides the cases of a test that mostly waits among that many processes, which run at once
-# and share the test's slots (tools/run_shards.py). A long form, and any test under a sanitizer, runs
+# and share the test's slots (tools/dev/run_shards.py). A long form, and any test under a sanitizer, runs
 # in one process.
 #
 # A LONG test runs only in ./dev test --long. SHORT_ARGS and SHORT_SCALE imply LONG, and add the
@@ -93,7 +93,7 @@ function(stele_add_test name)
     endif()
     # Before ctest's own limit, which would lose the output of the shards.
     math(EXPR seconds "${ARG_TIMEOUT} - 5")
-    list(PREPEND default_command /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tools/run_shards.py
+    list(PREPEND default_command /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tools/dev/run_shards.py
          ${ARG_SHARDS} ${seconds} ${program})
   endif()
   # COST: the tests that may take longest start first, so that none is left alone at the end.

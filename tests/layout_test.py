@@ -13,41 +13,45 @@ def subdirectories(folder):
 
 
 def folder_order():
-    nested = {"src/server/": [*subdirectories("src/server"), "src/server/main.cc"],
+    nested = {"src/base/": ["src/base/", *subdirectories("src/base")],
+              "src/storage/": ["src/storage/", "src/storage/member/", "src/storage/archive/"],
+              "src/server/": [*subdirectories("src/server"), "src/server/main.cc"],
+              "src/command/": ["src/command/", *subdirectories("src/command")],
               "src/fleet/": subdirectories("src/fleet"),
               "src/stele/": [*subdirectories("src/stele"), "src/stele/extensions.",
                              "src/stele/main.cc"]}
     return [part for folder in subdirectories("src") for part in nested.get(folder, [folder])]
 
 
-# What the order alone does not express: the first line that fits a file lists all it may include.
-COMMANDS = ("src/command/", "src/client/", "src/pki/", "src/status/", "src/text/", "src/base/")
-SHARED_WITH_FLEET = ("src/system/", "src/checks/", "src/records/", "src/discovery/")
+# What the order alone does not express. The first pattern that matches the start of a file's path
+# below src/ gives the pattern for all that it may include.
+BASE = "base/[^/]+$"
+COMMANDS = f"command/[^/]+$|client/|base/(pki|status|text)/|{BASE}"
 ALLOWED = {
-    "src/text/": ("src/text/",),
-    "src/status/": ("src/status/", "src/text/", "src/base/"),
-    "src/pki/": ("src/pki/", "src/text/", "src/base/"),
-    "src/client/": ("src/client/", "src/base/"),
-    "src/command/": COMMANDS,
-    "src/http/": ("src/http/", "src/base/"),
-    "src/curl/": ("src/curl/",),
-    **{folder: (*SHARED_WITH_FLEET, "src/curl/", *COMMANDS) for folder in SHARED_WITH_FLEET},
-    "src/fleet/": ("src/fleet/", "src/curl/", "src/http/", *SHARED_WITH_FLEET, *COMMANDS),
-    "src/stele/values/": ("src/stele/values/", "src/text/"),
-    "src/stele/history/": ("src/stele/", *COMMANDS),
-    "src/stele/status/": ("src/stele/", *COMMANDS),
-    "src/stele/offline/": ("src/stele/offline/", "src/archive/", "src/member/", "src/storage/",
-                           *COMMANDS),
-    "src/stele/backup/": ("src/stele/", "src/archive/", "src/storage/", *COMMANDS),
-    "src/stele/etcd/": ("src/stele/", *COMMANDS),
-    "src/stele/fleet/": ("src/stele/", "src/fleet/", "src/http/", *SHARED_WITH_FLEET, *COMMANDS),
-    "src/stele/": ("src/stele/", "src/http/", *SHARED_WITH_FLEET, *COMMANDS),
+    "base/text/": "base/text/",
+    "base/status/": f"base/(status|text)/|{BASE}",
+    "base/pki/": f"base/(pki|text)/|{BASE}",
+    "base/http/": f"base/http/|{BASE}",
+    "base/curl/": "base/curl/",
+    "storage/(?!member/|archive/)": f"storage/|raft/|{BASE}",
+    "storage/|server/": "(?!base/http/)",
+    "client/": f"client/|{BASE}",
+    "command/.*/": f"command/|base/curl/|{COMMANDS}",
+    "command/": COMMANDS,
+    "fleet/": "fleet/|command/|client/|base/",
+    "stele/values/": "stele/values/|base/text/",
+    "stele/(history|status|etcd)/": f"stele/|{COMMANDS}",
+    "stele/offline/": f"stele/offline/|storage/|{COMMANDS}",
+    "stele/backup/": f"stele/|storage/(?!member/)|{COMMANDS}",
+    "stele/fleet/": f"stele/|fleet/|command/|base/http/|{COMMANDS}",
+    "stele/": f"stele/|command/|base/http/|{COMMANDS}",
 }
 
 
 def is_forbidden(path, included):
-    allowed = next((each for folder, each in ALLOWED.items() if path.startswith(folder)), ("",))
-    return not included.startswith(allowed)
+    allowed = next((each for files, each in ALLOWED.items() if re.match(f"src/({files})", path)),
+                   "")
+    return not re.match(f"src/({allowed})", included)
 
 
 def violations(sources):
@@ -55,7 +59,7 @@ def violations(sources):
     order = folder_order()
 
     def rank(path):
-        return next((i for i, folder in enumerate(order) if path.startswith(folder)), None)
+        return max((i for i, folder in enumerate(order) if path.startswith(folder)), default=None)
 
     found = []
     for path, text in sources.items():
@@ -92,11 +96,11 @@ class LayoutTest(unittest.TestCase):
                                ("src/fleet/model/job.cc", "src/fleet/store/fleet_state.h"),
                                ("src/stele/delivery/feed.cc", "src/fleet/model/job.h"),
                                ("src/stele/console/api.cc", "src/stele/fleet/commands.h"),
-                               ("src/http/server.cc", "src/client/client.h"),
+                               ("src/base/http/server.cc", "src/client/client.h"),
                                ("src/client/client.cc", "src/storage/log_store.h"),
                                ("src/stele/offline/snapshot_file.cc", "src/server/rpc/call.h"),
                                ("src/stele/main.cc", "src/server/rpc/call.h"),
-                               ("src/stele/etcd/commands_kv.cc", "src/member/data_dir.h"),
+                               ("src/stele/etcd/commands_kv.cc", "src/storage/member/data_dir.h"),
                                ("src/stele/history/point.cc", "src/fleet/model/text.h"),
                                ("src/stele/history/point.cc", "src/stele/fleet/commands.h"),
                                ("src/stele/status/survey.cc", "src/fleet/model/text.h"),

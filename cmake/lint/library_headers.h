@@ -1,4 +1,4 @@
-// What tools/tidy.py precompiles for clang-tidy.
+// What tools/dev/tidy.py precompiles for clang-tidy.
 #define SPDLOG_COMPILED_LIB 1
 #define SPDLOG_FMT_EXTERNAL 1
 

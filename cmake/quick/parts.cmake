@@ -95,10 +95,11 @@ set(cold_headers <fstream> <future> <iostream> <random> <absl/strings/str_format
 set(header_libraries stele_proto stele_cluster_proto spdlog::spdlog)
 
 stele_header_set(stele_hot_headers
-  FOLDERS "src/(member|server)|src/storage/(backup|etcd|state_machine)|bench/paths|tests/sim/"
+  FOLDERS "src/server|src/storage/(backup|etcd|member|state_machine)|bench/paths|tests/sim/"
   HEADERS ${common_headers} ${server_headers} <src/server/rpc/ports.h>
   LIBS ${header_libraries})
-stele_header_set(stele_server_headers COLD FOLDERS "src/(archive|curl|member|pki|server|status|storage|text)"
+stele_header_set(stele_server_headers COLD
+  FOLDERS "src/base/(curl|pki|status|text)|src/(server|storage)"
   HEADERS ${common_headers} ${server_headers} ${cold_headers}
           <src/server/api/client_methods.h> <src/server/front/front.h>
           <src/server/replication/apply_loop.h> <src/server/replication/raft_loop.h>

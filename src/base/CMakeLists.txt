@@ -8,3 +8,12 @@ stele_library(stele_base
 stele_library(stele_version SOURCES version.cc)
 set_target_properties(stele_version PROPERTIES EXCLUDE_FROM_ALL TRUE)
 target_compile_definitions(stele_version PRIVATE STELE_VERSION="${PROJECT_VERSION}")
+
+if(STELE_CLIENT_ONLY)
+  return()
+endif()
+add_subdirectory(curl)
+add_subdirectory(text)
+add_subdirectory(status)
+add_subdirectory(pki)
+add_subdirectory(http)

@@ -8,3 +8,8 @@ stele_optimize(1 stele_command)
 
 stele_library(stele_join_calls SOURCES join_calls.cc LIBS stele_client stele_cluster_stubs stele_pki)
 stele_optimize(0 stele_join_calls)
+
+add_subdirectory(system)
+add_subdirectory(checks)
+add_subdirectory(records)
+add_subdirectory(discovery)

@@ -8,7 +8,7 @@
 
 #include "absl/time/clock.h"
 #include "src/base/archive_wait.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::client {
 namespace {

@@ -10,8 +10,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/time_text.h"
 #include "src/command/go_text.h"
-#include "src/text/time_text.h"
 
 namespace stele::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "src/text/utf8.h"
+#include "src/base/text/utf8.h"
 
 namespace stele::cli {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/text/byte_size.h"
+#include "src/base/text/byte_size.h"
 
 namespace stele::cli {
 

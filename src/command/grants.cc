@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "src/pki/client_files.h"
-#include "src/text/printable.h"
+#include "src/base/pki/client_files.h"
+#include "src/base/text/printable.h"
 
 namespace stele::cli {
 namespace {

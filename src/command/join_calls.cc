@@ -1,8 +1,8 @@
 #include "src/command/join_calls.h"
 
 #include "proto/cluster.grpc.pb.h"
+#include "src/base/pki/authorities.h"
 #include "src/client/unary_call.h"
-#include "src/pki/authorities.h"
 
 namespace stele::client {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "src/pki/join_client.h"
+#include "src/base/pki/join_client.h"
 
 namespace stele::client {
 

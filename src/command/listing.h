@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/base/text/columns.h"
+#include "src/base/text/json_fields.h"
 #include "src/command/session.h"
-#include "src/text/columns.h"
-#include "src/text/json_fields.h"
 
 namespace stele::cli {
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "src/base/text/utf8.h"
 #include "src/command/go_text.h"
-#include "src/text/utf8.h"
 
 namespace stele::cli {
 namespace {

@@ -5,8 +5,8 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
-#include "src/text/printable.h"
-#include "src/text/time_text.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/time_text.h"
 
 namespace stele::cli {
 

@@ -19,8 +19,6 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
-#include "src/member/data_dir.h"
-#include "src/member/listed_urls.h"
 #include "src/server/enrolment/first_start.h"
 #include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
@@ -35,6 +33,8 @@
 #include "src/server/runtime/service_notify.h"
 #include "src/server/runtime/service_report.h"
 #include "src/server/runtime/system_host.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/listed_urls.h"
 
 // Read by jemalloc before main(). What a burst of work took goes back to the system a second later,
 // even if nothing happens any more: without a thread of its own, jemalloc gives back only while it

@@ -1,4 +1,4 @@
-#include "src/archive/catalog.h"
+#include "src/storage/archive/catalog.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,8 +6,8 @@
 #include <random>
 #include <string>
 
-#include "src/archive/losses.h"
-#include "src/archive/retention.h"
+#include "src/storage/archive/losses.h"
+#include "src/storage/archive/retention.h"
 
 namespace stele::archive {
 namespace {

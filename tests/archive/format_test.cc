@@ -4,10 +4,10 @@
 #include <optional>
 #include <string>
 
-#include "src/archive/envelope.h"
-#include "src/archive/location.h"
-#include "src/archive/s3_credentials.h"
-#include "src/archive/s3_listing.h"
+#include "src/storage/archive/envelope.h"
+#include "src/storage/archive/location.h"
+#include "src/storage/archive/s3_credentials.h"
+#include "src/storage/archive/s3_listing.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
 

@@ -4,7 +4,8 @@ usage: tour_test.py --server STELED [TEST...]
 
 Each indented line of a page runs in bash, in a directory that looks like a built source tree. Only
 ports and <placeholders> are replaced. The test starts members in place of `./dev up`, and
-tools/unpack_references, which would download, only links the etcdctl that is in the PATH.
+tools/references/unpack_references, which would download, only links the etcdctl that is in the
+PATH.
 """
 
 import json
@@ -36,9 +37,10 @@ class TourTest(MembersTest):
         super().setUp()
         (self.root / "build" / "release").mkdir(parents=True)
         (self.root / "build" / "release" / "bin").symlink_to(pathlib.Path(self.server).parent)
-        (self.root / "tools").mkdir()
-        (self.root / "tools" / "unpack_references").write_text(UNPACK_REFERENCES)
-        (self.root / "tools" / "unpack_references").chmod(0o755)
+        unpack = self.root / "tools/references/unpack_references"
+        unpack.parent.mkdir(parents=True)
+        unpack.write_text(UNPACK_REFERENCES)
+        unpack.chmod(0o755)
         self.environment = {name: value for name, value in os.environ.items()
                             if not name.startswith(("STELE_", "ETCDCTL_"))}
         self.environment["STELE_DISK_RESERVE_BYTES"] = "0"

@@ -10,7 +10,7 @@ import sys
 from secure_members import Repeater
 from site_under_test import wait_until
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools/lab"))
 
 import fleet_lab  # noqa: E402
 

@@ -12,7 +12,7 @@ from etcdctl_cluster import dying_with_parent
 SKIPPED = 77
 ISOLATED = ["unshare", "--net", "--mount-proc", "--pid", "--kill-child"]
 NUMBERS = itertools.count(1)
-FLEET_HOSTS = "10.77.0.0/24"  # of tools/fleet_lab.py
+FLEET_HOSTS = "10.77.0.0/24"  # of tools/lab/fleet_lab.py
 
 
 def system(command):

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "src/base/text/printable.h"
 #include "src/fleet/compose/compose.h"
 #include "src/fleet/model/validation.h"
 #include "src/raft/check.h"
-#include "src/text/printable.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::fleet {

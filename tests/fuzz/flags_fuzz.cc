@@ -3,12 +3,12 @@
 #include <vector>
 
 #include "src/base/url.h"
-#include "src/member/founding.h"
 #include "src/raft/check.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/flags/command_words.h"
 #include "src/server/flags/flag_value.h"
 #include "src/server/flags/go_value.h"
+#include "src/storage/member/founding.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::server {

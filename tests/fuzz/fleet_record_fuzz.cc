@@ -1,7 +1,7 @@
 // The fleet's records, which any user with write permission can put into the store.
 #include <string>
 
-#include "src/discovery/service_record.h"
+#include "src/command/discovery/service_record.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/reboot/lock_state.h"

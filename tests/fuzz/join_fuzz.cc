@@ -2,10 +2,10 @@
 // and tokens. Its transport has the targets `connection` and `grpc`.
 #include <string>
 
-#include "src/pki/authorities.h"
-#include "src/pki/certificate.h"
-#include "src/pki/setting_names.h"
-#include "src/pki/token.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/pki/token.h"
 #include "src/raft/check.h"
 #include "tests/fuzz/fuzz_target.h"
 

@@ -2,10 +2,10 @@
 #include <string>
 #include <vector>
 
+#include "src/base/text/printable.h"
 #include "src/raft/check.h"
 #include "src/stele/history/key_file.h"
 #include "src/stele/history/key_source.h"
-#include "src/text/printable.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::history {

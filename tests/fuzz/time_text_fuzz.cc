@@ -3,8 +3,8 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "src/base/text/time_text.h"
 #include "src/raft/check.h"
-#include "src/text/time_text.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::text {

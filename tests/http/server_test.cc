@@ -1,4 +1,4 @@
-#include "src/http/server.h"
+#include "src/base/http/server.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

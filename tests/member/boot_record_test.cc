@@ -1,4 +1,4 @@
-#include "src/member/boot_record.h"
+#include "src/storage/member/boot_record.h"
 
 #include <unistd.h>
 

@@ -1,5 +1,5 @@
 // Whose data directory a member takes (data_dir.h). Root alone can try it out.
-#include "src/member/data_dir.h"
+#include "src/storage/member/data_dir.h"
 
 #include <sys/fsuid.h>
 #include <sys/stat.h>

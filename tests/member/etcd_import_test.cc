@@ -4,9 +4,9 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/member/data_dir.h"
-#include "src/member/etcd_dir.h"
-#include "src/member/import_record.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/etcd_dir.h"
+#include "src/storage/member/import_record.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "tests/sim/sim_file_system.h"
 #include "tests/storage/etcd/bolt_pages.h"

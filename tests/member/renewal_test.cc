@@ -5,7 +5,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/member/data_dir.h"
+#include "src/storage/member/data_dir.h"
 #include "tests/sim/sim_file_system.h"
 
 namespace stele::server {

@@ -62,7 +62,8 @@ def make_local_mirror(root):
     It includes the dependencies of the reference packages, so installing one would succeed and
     start its service, as on a real machine.
     """
-    lists = "".join(each.read_text() for each in SOURCE.glob("packages*.txt"))
+    lists = "".join(each.read_text()
+                    for each in (SOURCE / "packages.txt", *SOURCE.glob("tools/packages-*.txt")))
     packages = [word for line in lists.splitlines() for word in line.split("#")[0].split()]
     root.download(["--reinstall", *packages])
     mirror = root.path / "srv/mirror"

@@ -278,8 +278,8 @@ if __name__ == "__main__":
         unittest.main(argv=[sys.argv[0], "-v", *sys.argv[4:]])
     require_root()
     with tempfile.TemporaryDirectory(prefix="stele-helm-") as scratch:
-        run(SOURCE / "tools/make_tarball", sys.argv[1], scratch)
-        run(SOURCE / "tools/make_image", *pathlib.Path(scratch).glob("*.tar.gz"))
+        run(SOURCE / "tools/release/make_tarball", sys.argv[1], scratch)
+        run(SOURCE / "tools/release/make_image", *pathlib.Path(scratch).glob("*.tar.gz"))
         code = run_isolated("--inside", scratch, os.path.abspath(sys.argv[1] + "/bin"),
                             *sys.argv[2:])
         image_test.remove_cgroups(os.path.basename(scratch))

@@ -16,7 +16,7 @@ import urllib.request
 import yaml
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(SOURCE / "tests/process/harness/python"), str(SOURCE / "tools")]
+sys.path[:0] = [str(SOURCE / "tests/process/harness/python"), str(SOURCE / "tools/lab")]
 
 from fleet_lab import CONTAINERS_CONF, ENGINE_ROOT, STORAGE_CONF, wait_until  # noqa: E402
 from isolation import require_root, run_isolated  # noqa: E402
@@ -207,8 +207,8 @@ if __name__ == "__main__":
         if os.path.isfile(sys.argv[1]):
             run("cp", sys.argv[1], f"{sys.argv[1]}.sha256", scratch)
         else:
-            run(SOURCE / "tools/make_tarball", sys.argv[1], scratch)
-            run(SOURCE / "tools/make_image", *pathlib.Path(scratch).glob("*.tar.gz"))
+            run(SOURCE / "tools/release/make_tarball", sys.argv[1], scratch)
+            run(SOURCE / "tools/release/make_image", *pathlib.Path(scratch).glob("*.tar.gz"))
         code = run_isolated("--inside", scratch, *sys.argv[2:])
         remove_cgroups(os.path.basename(scratch))
     sys.exit(code)

@@ -277,8 +277,8 @@ def prepare_and_run(build, arguments):
         return 77
     with tempfile.TemporaryDirectory(prefix="stele-node-") as name:
         scratch = pathlib.Path(name)
-        run(SOURCE / "tools/make_tarball", build, scratch)
-        run(SOURCE / "tools/make_image", *scratch.glob("*.tar.gz"))
+        run(SOURCE / "tools/release/make_tarball", build, scratch)
+        run(SOURCE / "tools/release/make_image", *scratch.glob("*.tar.gz"))
         run("git", "-C", SOURCE, "archive", "--prefix=released/", f"--output={scratch}/old.tar",
             RELEASED, "contrib")
         run("tar", "-xf", scratch / "old.tar", "-C", scratch)

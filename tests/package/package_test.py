@@ -74,9 +74,10 @@ def check_build_depends():
     control = (SOURCE / "debian/control").read_text()
     wanted = re.search(r"^Build-Depends:\n((?: .*\n)+)", control, re.M).group(1)
     names = set(re.findall(r"^ ([\w.+-]+)", wanted, re.M)) - {"debhelper-compat"}
-    packages = "".join(each.read_text() for each in SOURCE.glob("packages*.txt"))
+    packages = "".join(each.read_text()
+                       for each in (SOURCE / "packages.txt", *SOURCE.glob("tools/packages-*.txt")))
     listed = {line.split("#")[0].strip() for line in packages.splitlines()}
-    assert names <= listed, f"not in packages*.txt: {names - listed}"
+    assert names <= listed, f"in no package list: {names - listed}"
 
 
 def check_sample_configuration(root):

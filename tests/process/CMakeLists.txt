@@ -27,7 +27,7 @@ function(stele_python_test name script)
             --server ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/steled)
 endfunction()
 
-# From tools/build_release.
+# From tools/references/build_release.
 set(last_release ${CMAKE_SOURCE_DIR}/build/long/release-1c18fb1/steled)
 set(previous_release ${CMAKE_SOURCE_DIR}/build/long/release-44ed22e/steled)
 

@@ -1,4 +1,4 @@
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 #include <gtest/gtest.h>
 

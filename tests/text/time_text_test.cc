@@ -1,4 +1,4 @@
-#include "src/text/time_text.h"
+#include "src/base/text/time_text.h"
 
 #include <gtest/gtest.h>
 

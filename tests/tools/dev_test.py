@@ -20,7 +20,7 @@ WITH_SERVICES = {"etcd-server", "prometheus", "patroni", "e2fsprogs", "man-db", 
 # What each fake does after it has logged its arguments.
 FAKES = {
     "apt-get": 'case " $* " in *" --simulate "*) echo "$PLAN";; *" download "*) touch x.deb;;\n'
-               # On Debian 13, tools/unpack_references needs a mirror for Debian 12's etcd.
+               # On Debian 13, unpack_references needs a mirror for Debian 12's etcd.
                '*" indextargets "*) case $PWD in */reference.new/*) echo trixie file:/m;; esac;;\n'
                'esac',
     "dpkg-query": '[ "$1 $2" != "-L sshd" ] || echo /lib/systemd/system/ssh.service',
@@ -51,9 +51,9 @@ class DevTest(unittest.TestCase):
         holder = tempfile.TemporaryDirectory(prefix="stele-dev-")
         self.addCleanup(holder.cleanup)
         self.tree = pathlib.Path(holder.name).resolve()
-        for file in SOURCE / "dev", *SOURCE.glob("packages*.txt"), *SOURCE.glob("tools/*"):
+        for file in SOURCE / "dev", SOURCE / "packages.txt", *SOURCE.glob("tools/**/*"):
             copy = self.tree / file.relative_to(SOURCE)
-            copy.parent.mkdir(exist_ok=True)
+            copy.parent.mkdir(parents=True, exist_ok=True)
             if file.is_file():
                 shutil.copy(file, copy)
         (self.tree / "fakes").mkdir()
@@ -173,12 +173,12 @@ class DevTest(unittest.TestCase):
         for line, name in [("#!/usr/bin/env python3", "script.py"), ("#!/bin/sh -e", "script.sh"),
                            ("#!/usr/bin/env bash", "script.sh"), ("python", "script")]:
             (self.tree / "script").write_text(line + "\n")
-            done = subprocess.run(["bash", "-c", "source tools/lint.sh; lint_name script"],
+            done = subprocess.run(["bash", "-c", "source tools/dev/lint.sh; lint_name script"],
                                   cwd=self.tree, capture_output=True, text=True, check=True)
             self.assertEqual(done.stdout, name + "\n")
 
     def test_default_ports(self):
-        script = 'source tools/ports.sh; client_ports "$DEFAULT_PORT" 3'
+        script = 'source tools/dev/ports.sh; client_ports "$DEFAULT_PORT" 3'
         ports = subprocess.check_output(["bash", "-c", script], cwd=self.tree, text=True)
         self.assertEqual(ports.split(), ["2379", "22379", "32379"])
 

@@ -1,4 +1,4 @@
-"""tools/job_count on a simulated machine with 64 CPUs and 256 GiB."""
+"""tools/dev/job_count on a simulated machine with 64 CPUs and 256 GiB."""
 
 import os
 import pathlib
@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-JOB_COUNT = pathlib.Path(__file__).resolve().parents[2] / "tools/job_count"
+JOB_COUNT = pathlib.Path(__file__).resolve().parents[2] / "tools/dev/job_count"
 GIB = 1 << 30
 V1 = "4:memory:/box\n2:cpu,cpuacct:/box\n0::/"
 

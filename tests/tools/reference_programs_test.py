@@ -17,7 +17,8 @@ class ReferenceProgramsTest(unittest.TestCase):
                 done = subprocess.run(command, shell=True, capture_output=True, text=True,
                                       timeout=60, check=False)
                 self.assertEqual(done.returncode, 0,
-                                 f"{done.stderr}Run tools/unpack_references, then ctest again.")
+                                 f"{done.stderr}Run tools/references/unpack_references, "
+                                 "then ctest again.")
 
 
 if __name__ == "__main__":

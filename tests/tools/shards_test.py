@@ -1,4 +1,4 @@
-"""tools/run_shards.py, with the loader that shards a unittest script."""
+"""tools/dev/run_shards.py, with the loader that shards a unittest script."""
 
 import os
 import pathlib
@@ -20,7 +20,7 @@ PRELUDE = "import os, sys, time, shards; shards.ShardLoader(); n = os.getenv('GT
 
 def run(script, seconds=60):
     return subprocess.run(
-        [sys.executable, "-B", ROOT / "tools/run_shards.py", "3", str(seconds), sys.executable,
+        [sys.executable, "-B", ROOT / "tools/dev/run_shards.py", "3", str(seconds), sys.executable,
          "-B", "-c", script], capture_output=True, text=True, timeout=100, check=False,
         env={**os.environ, "PYTHONPATH": str(ROOT / "tests/process/harness/python")})
 

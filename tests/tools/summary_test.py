@@ -6,7 +6,7 @@ import sys
 import tempfile
 import unittest
 
-SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "tools" / "summarize_tests.py"
+SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "tools/dev/summarize_tests.py"
 
 
 def summarize(statuses, code, output="", line=-1, tier="default", name="case"):

@@ -7,7 +7,8 @@
 #include <set>
 #include <string>
 
-#include "src/discovery/service.h"
+#include "src/command/discovery/service.h"
+#include "src/command/records/store.h"
 #include "src/fleet/agent/engine.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/agent/presence.h"
@@ -15,7 +16,6 @@
 #include "src/fleet/agent/scheduler_loop.h"
 #include "src/fleet/agent/supervisor.h"
 #include "src/fleet/agent/volume_keeper.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "src/command/records/store.h"
 #include "src/fleet/model/host.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

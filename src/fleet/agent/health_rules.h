@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "src/checks/health.h"
+#include "src/command/checks/health.h"
 #include "src/fleet/model/job.h"
 
 namespace stele::fleet {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/discovery/service.h"
+#include "src/command/discovery/service.h"
 #include "src/fleet/agent/health_rules.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"

@@ -17,7 +17,7 @@
 #include <optional>
 #include <string>
 
-#include "src/checks/health.h"
+#include "src/command/checks/health.h"
 #include "src/fleet/agent/engine.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/agent/port_checks.h"

@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/command/system/uptime.h"
 #include "src/fleet/model/host.h"
-#include "src/system/uptime.h"
 
 namespace stele::fleet {
 

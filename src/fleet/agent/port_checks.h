@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "src/checks/health.h"
+#include "src/command/checks/health.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/model/host.h"
 

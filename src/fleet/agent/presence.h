@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 
+#include "src/command/records/store.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/discovery/service.h"
+#include "src/command/discovery/service.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 

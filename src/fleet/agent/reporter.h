@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "src/command/records/store.h"
 #include "src/fleet/agent/machine.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

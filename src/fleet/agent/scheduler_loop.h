@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
+#include "src/command/records/store.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -6,9 +6,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/text_file.h"
 #include "src/fleet/model/image.h"
 #include "src/fleet/model/text.h"
-#include "src/text/text_file.h"
 
 namespace stele::fleet::compose {
 namespace {

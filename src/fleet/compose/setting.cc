@@ -6,9 +6,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/text/nearest.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/text.h"
-#include "src/text/nearest.h"
 
 namespace stele::fleet::compose {
 namespace {

@@ -4,9 +4,9 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/text_file.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/text.h"
-#include "src/text/text_file.h"
 
 namespace stele::fleet {
 

@@ -6,12 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "src/base/text/env_file.h"
+#include "src/base/text/report.h"
+#include "src/base/text/substitution.h"
+#include "src/base/text/text_file.h"
+#include "src/base/text/yaml_tree.h"
 #include "src/fleet/model/job.h"
-#include "src/text/env_file.h"
-#include "src/text/report.h"
-#include "src/text/substitution.h"
-#include "src/text/text_file.h"
-#include "src/text/yaml_tree.h"
 
 namespace stele::fleet::compose {
 

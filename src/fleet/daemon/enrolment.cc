@@ -10,15 +10,15 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/base/pki/address.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/key_pair.h"
+#include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
+#include "src/base/text/time_text.h"
 #include "src/command/interrupt.h"
 #include "src/command/join_calls.h"
-#include "src/pki/address.h"
-#include "src/pki/authorities.h"
-#include "src/pki/key_pair.h"
-#include "src/pki/private_file.h"
-#include "src/system/log.h"
-#include "src/text/time_text.h"
+#include "src/command/system/log.h"
 
 namespace stele::fleet {
 namespace {

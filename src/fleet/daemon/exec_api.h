@@ -6,9 +6,9 @@
 #include <mutex>
 #include <string>
 
+#include "src/base/http/server.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/engine/exec_session.h"
-#include "src/http/server.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

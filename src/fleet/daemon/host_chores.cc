@@ -7,9 +7,9 @@
 
 #include "absl/time/clock.h"
 #include "src/base/descriptor.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/program_versions.h"
 #include "src/fleet/model/text.h"
-#include "src/system/program.h"
 
 namespace stele::fleet {
 namespace {

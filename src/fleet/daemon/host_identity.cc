@@ -8,12 +8,12 @@
 #include <array>
 
 #include "absl/strings/str_join.h"
+#include "src/command/system/files.h"
+#include "src/command/system/log.h"
 #include "src/fleet/agent/copied_disk.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/system/files.h"
-#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

@@ -6,14 +6,14 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/discovery/catalog.h"
+#include "src/base/http/server.h"
+#include "src/command/discovery/catalog.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/daemon/exec_api.h"
 #include "src/fleet/daemon/image_api.h"
 #include "src/fleet/daemon/metrics_page.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/transfer/transfer_context.h"
-#include "src/http/server.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

@@ -9,12 +9,12 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
 #include "src/client/boot_time.h"
+#include "src/command/system/files.h"
 #include "src/fleet/daemon/exec_api.h"
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/images/covered_files.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/log_ticket.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

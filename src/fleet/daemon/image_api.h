@@ -12,9 +12,9 @@
 #include <atomic>
 #include <string>
 
+#include "src/base/http/server.h"
 #include "src/fleet/engine/volume_disk.h"
 #include "src/fleet/images/image_holder.h"
-#include "src/http/server.h"
 
 namespace stele::fleet {
 

@@ -10,13 +10,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
+#include "src/command/system/files.h"
+#include "src/command/system/log.h"
 #include "src/fleet/engine/docker_engine.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/system/files.h"
-#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

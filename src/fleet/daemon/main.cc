@@ -15,6 +15,7 @@
 #include "src/client/boot_time.h"
 #include "src/command/interrupt.h"
 #include "src/command/session.h"
+#include "src/command/system/log.h"
 #include "src/fleet/agent/agent.h"
 #include "src/fleet/agent/guarded_feed.h"
 #include "src/fleet/daemon/agent_flags.h"
@@ -35,7 +36,6 @@
 #include "src/fleet/tls/orderer.h"
 #include "src/fleet/transfer/chores.h"
 #include "src/fleet/update/updater.h"
-#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

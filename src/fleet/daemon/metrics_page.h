@@ -4,8 +4,8 @@
 #include <mutex>
 #include <string>
 
+#include "src/command/records/client_calls.h"
 #include "src/fleet/agent/machine.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

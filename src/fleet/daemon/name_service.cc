@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/command/system/files.h"
+#include "src/command/system/log.h"
 #include "src/fleet/discovery/dns_standby.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/network/mirror.h"
-#include "src/system/files.h"
-#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

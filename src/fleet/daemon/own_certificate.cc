@@ -3,9 +3,9 @@
 #include <filesystem>
 
 #include "absl/time/clock.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/key_pair.h"
 #include "src/fleet/model/data.h"
-#include "src/pki/certificate.h"
-#include "src/pki/key_pair.h"
 
 namespace stele::fleet {
 

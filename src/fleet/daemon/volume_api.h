@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "src/base/http/server.h"
 #include "src/fleet/transfer/transfer_context.h"
-#include "src/http/server.h"
 
 namespace stele::fleet {
 

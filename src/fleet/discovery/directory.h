@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "src/command/system/ipv4.h"
 #include "src/fleet/model/network.h"
-#include "src/system/ipv4.h"
 
 namespace stele::fleet {
 

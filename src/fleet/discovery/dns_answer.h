@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "src/discovery/catalog.h"
+#include "src/command/discovery/catalog.h"
 
 namespace stele::fleet::dns {
 

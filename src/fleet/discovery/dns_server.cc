@@ -11,13 +11,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/command/system/files.h"
 #include "src/fleet/discovery/directory.h"
 #include "src/fleet/discovery/dns_answer.h"
 #include "src/fleet/discovery/dns_forwarder.h"
 #include "src/fleet/discovery/dns_socket.h"
 #include "src/fleet/discovery/local_networks.h"
 #include "src/fleet/discovery/reply_budget.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace dns {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/discovery/catalog.h"
+#include "src/command/discovery/catalog.h"
 #include "src/fleet/discovery/dns_socket.h"
 #include "src/fleet/model/job.h"
 

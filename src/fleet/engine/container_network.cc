@@ -8,8 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "src/system/files.h"
-#include "src/system/ipv4.h"
+#include "src/command/system/files.h"
+#include "src/command/system/ipv4.h"
 
 namespace stele::fleet {
 namespace {

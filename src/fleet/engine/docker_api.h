@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "src/checks/http_call.h"
+#include "src/command/checks/http_call.h"
 #include "src/fleet/engine/docker_json.h"
 
 namespace stele::fleet {

@@ -10,13 +10,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/container_options.h"
 #include "src/fleet/engine/default_bridge.h"
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/visitor_ports.h"
 #include "src/fleet/model/volume_records.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "src/checks/http_call.h"
+#include "src/command/checks/http_call.h"
 #include "src/fleet/agent/engine.h"
 #include "src/fleet/engine/docker_api.h"
 #include "src/fleet/engine/docker_json.h"

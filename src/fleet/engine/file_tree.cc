@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/file_replacement.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet {
 namespace {

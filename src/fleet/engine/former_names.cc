@@ -1,7 +1,7 @@
 #include "src/fleet/engine/former_names.h"
 
 #include "absl/strings/str_cat.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet {
 namespace {

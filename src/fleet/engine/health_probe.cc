@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "src/checks/url_probe.h"
+#include "src/command/checks/url_probe.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/visitor_ports.h"
 

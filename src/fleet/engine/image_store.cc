@@ -8,9 +8,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/text/text_file.h"
 #include "src/fleet/engine/file_tree.h"
 #include "src/fleet/engine/registry_auth.h"
-#include "src/text/text_file.h"
 
 namespace stele::fleet {
 

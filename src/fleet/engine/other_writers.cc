@@ -5,9 +5,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/command/system/log.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
-#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/command/system/files.h"
+#include "src/command/system/log.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
-#include "src/system/files.h"
-#include "src/system/log.h"
 
 namespace stele::fleet {
 namespace {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/file_tree.h"
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/data.h"
@@ -16,7 +17,6 @@
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -11,8 +11,8 @@
 #include <ctime>
 
 #include "src/base/descriptor.h"
+#include "src/command/system/deadline.h"
 #include "src/fleet/fence/protocol.h"
-#include "src/system/deadline.h"
 
 namespace {
 

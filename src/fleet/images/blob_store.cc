@@ -12,8 +12,8 @@
 #include "src/base/descriptor.h"
 #include "src/base/openssl_types.h"
 #include "src/command/go_text.h"
+#include "src/command/system/files.h"
 #include "src/fleet/images/gzip_file.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "src/text/words.h"
+#include "src/base/text/words.h"
 
 namespace stele::fleet {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet {
 namespace {

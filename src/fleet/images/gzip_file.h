@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "src/system/program.h"
+#include "src/command/system/program.h"
 
 namespace stele::fleet {
 

@@ -5,9 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 namespace {

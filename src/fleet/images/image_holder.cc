@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/registry_auth.h"
 #include "src/fleet/images/gzip_file.h"
 #include "src/fleet/model/text.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

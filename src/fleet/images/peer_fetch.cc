@@ -6,11 +6,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/text/words.h"
+#include "src/base/text/words.h"
 
 namespace stele::fleet {
 

@@ -1,4 +1,5 @@
-// The fleet's records in the store: JSON objects (src/text/json_fields.h) with a format number.
+// The fleet's records in the store: JSON objects (src/base/text/json_fields.h) with a format
+// number.
 #pragma once
 
 #include <cstdint>
@@ -7,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/base/text/json_fields.h"
 #include "src/fleet/model/job.h"
-#include "src/text/json_fields.h"
 
 namespace stele::fleet {
 

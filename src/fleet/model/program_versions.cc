@@ -5,7 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "src/text/words.h"
+#include "src/base/text/words.h"
 
 namespace stele::fleet {
 namespace {
@@ -16,7 +16,7 @@ struct TestedRange {
   ProgramVersion newest;
 };
 
-// Debian 12, and tools/unpack_newest_engines.
+// Debian 12, and tools/references/unpack_newest_engines.
 constexpr std::array<TestedRange, 6> kTestedRanges = {{
     {"docker", {20, 10}, {28, 5}},
     {"podman", {4, 3}, {6, 1}},

@@ -7,8 +7,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/text/text_file.h"
 #include "src/fleet/model/data.h"
-#include "src/text/text_file.h"
 
 namespace stele::fleet {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/discovery/notation.h"
+#include "src/base/text/printable.h"
+#include "src/command/discovery/notation.h"
 #include "src/fleet/model/job.h"
-#include "src/text/printable.h"
 
 namespace stele::fleet {
 

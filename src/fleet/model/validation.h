@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/discovery/notation.h"
+#include "src/command/discovery/notation.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/job.h"
 #include "src/fleet/model/network.h"

@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
+#include "src/command/system/files.h"
 #include "src/fleet/network/plan.h"
 #include "src/fleet/tls/pem.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::network {
 

@@ -1,9 +1,9 @@
 #include "src/fleet/network/devices.h"
 
 #include "absl/strings/ascii.h"
+#include "src/command/system/files.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/tool.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

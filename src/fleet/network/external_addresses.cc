@@ -5,9 +5,9 @@
 
 #include "src/base/socket_address.h"
 #include "src/client/endpoints.h"
+#include "src/command/system/files.h"
 #include "src/fleet/discovery/dns_server.h"
 #include "src/fleet/network/overlap.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

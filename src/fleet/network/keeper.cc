@@ -10,12 +10,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
+#include "src/command/system/files.h"
 #include "src/fleet/network/engine_network.h"
 #include "src/fleet/network/logins.h"
 #include "src/fleet/network/overlap.h"
 #include "src/fleet/network/ruleset.h"
 #include "src/fleet/network/tool.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

@@ -11,7 +11,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

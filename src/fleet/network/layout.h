@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
+#include "src/command/system/ipv4.h"
 #include "src/fleet/model/network.h"
-#include "src/system/ipv4.h"
 
 namespace stele::fleet::network {
 

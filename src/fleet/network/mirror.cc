@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "src/client/boot_time.h"
+#include "src/command/system/files.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

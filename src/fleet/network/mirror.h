@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "src/discovery/catalog.h"
+#include "src/command/discovery/catalog.h"
 #include "src/fleet/agent/machine.h"
 #include "src/fleet/network/view.h"
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "src/command/system/files.h"
 #include "src/fleet/network/proxy_config.h"
 #include "src/fleet/network/tool.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::network {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "src/system/program.h"
+#include "src/command/system/program.h"
 
 namespace stele::fleet::network {
 

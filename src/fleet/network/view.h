@@ -8,10 +8,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/command/records/store.h"
 #include "src/fleet/discovery/directory.h"
 #include "src/fleet/network/layout.h"
 #include "src/fleet/store/tls_records.h"
-#include "src/records/store.h"
 
 namespace stele::fleet::network {
 

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/http/server.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/host_addresses.h"
-#include "src/http/server.h"
 
 namespace stele::fleet::reboot {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "src/command/system/host_name.h"
 #include "src/fleet/model/job.h"
-#include "src/system/host_name.h"
 
 namespace stele::fleet::reboot {
 

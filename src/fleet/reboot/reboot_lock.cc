@@ -2,9 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/window.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet::reboot {
 namespace {

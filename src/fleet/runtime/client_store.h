@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
+#include "src/command/records/client_calls.h"
+#include "src/command/records/store.h"
 #include "src/fleet/runtime/threads.h"
-#include "src/records/client_calls.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

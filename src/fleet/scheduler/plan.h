@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/command/records/store.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -8,13 +8,13 @@
 #include <string>
 #include <utility>
 
+#include "src/command/records/store.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/image.h"
 #include "src/fleet/model/job.h"
 #include "src/fleet/model/network.h"
 #include "src/fleet/model/release.h"
 #include "src/fleet/store/tls_records.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "src/command/system/ipv4.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/system/ipv4.h"
 
 namespace stele::fleet {
 

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "src/command/records/store.h"
 #include "src/fleet/model/network.h"
-#include "src/records/store.h"
 
 namespace stele::fleet {
 

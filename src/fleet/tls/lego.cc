@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/command/system/files.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/json_record.h"
-#include "src/system/files.h"
-#include "src/system/program.h"
 
 namespace stele::fleet::tls {
 namespace {

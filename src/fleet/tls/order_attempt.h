@@ -5,9 +5,9 @@
 #include <functional>
 #include <string>
 
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/secret_key.h"
 #include "src/fleet/store/tls_records.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet::tls {
 

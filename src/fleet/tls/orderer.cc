@@ -4,8 +4,8 @@
 
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
+#include "src/command/system/program.h"
 #include "src/fleet/tls/renewal_info.h"
-#include "src/system/program.h"
 
 namespace stele::fleet::tls {
 namespace {

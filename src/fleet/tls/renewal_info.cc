@@ -3,11 +3,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
-#include "src/curl/client.h"
+#include "src/base/curl/client.h"
+#include "src/command/system/files.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/tls/pem.h"
 #include "src/fleet/tls/renewal.h"
-#include "src/system/files.h"
 
 namespace stele::fleet::tls {
 namespace {

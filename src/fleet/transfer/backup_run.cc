@@ -17,6 +17,8 @@
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/client/session.h"
+#include "src/command/records/client_calls.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/exec_session.h"
 #include "src/fleet/engine/file_tree.h"
 #include "src/fleet/model/cron.h"
@@ -27,8 +29,6 @@
 #include "src/fleet/transfer/repository_check.h"
 #include "src/fleet/transfer/restic.h"
 #include "src/fleet/transfer/tree_stream.h"
-#include "src/records/client_calls.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/command/system/files.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/secret_key.h"
-#include "src/system/files.h"
-#include "src/system/program.h"
 
 namespace stele::fleet {
 namespace {

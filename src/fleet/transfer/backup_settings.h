@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/base/text/words.h"
 #include "src/command/flags.h"
-#include "src/text/words.h"
 
 namespace stele::fleet {
 

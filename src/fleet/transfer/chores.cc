@@ -8,12 +8,12 @@
 
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/cron.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/transfer/backup_run.h"
 #include "src/fleet/transfer/tar.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 namespace {

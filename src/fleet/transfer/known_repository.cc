@@ -6,10 +6,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/command/records/client_calls.h"
+#include "src/command/system/files.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
-#include "src/records/client_calls.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

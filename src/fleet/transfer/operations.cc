@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
+#include "src/command/records/client_calls.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/other_writers.h"
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/data.h"
@@ -21,8 +23,6 @@
 #include "src/fleet/transfer/tar.h"
 #include "src/fleet/transfer/tree_receiver.h"
 #include "src/fleet/transfer/tree_sender.h"
-#include "src/records/client_calls.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

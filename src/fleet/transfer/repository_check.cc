@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/command/system/files.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/image.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

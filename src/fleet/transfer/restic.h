@@ -5,9 +5,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/command/system/program.h"
 #include "src/fleet/transfer/backup_catalog.h"
 #include "src/fleet/transfer/transfer_context.h"
-#include "src/system/program.h"
 
 namespace stele::fleet {
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet {
 namespace {

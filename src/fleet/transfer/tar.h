@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "absl/status/statusor.h"
-#include "src/system/program.h"
+#include "src/command/system/program.h"
 
 namespace stele::fleet {
 

@@ -4,10 +4,10 @@
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

@@ -9,7 +9,7 @@
 #include <filesystem>
 
 #include "absl/time/time.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -13,7 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/base/descriptor.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet {
 namespace {

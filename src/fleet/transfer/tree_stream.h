@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "src/text/words.h"
+#include "src/base/text/words.h"
 
 namespace stele::fleet {
 

@@ -4,11 +4,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/reboot/host_addresses.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet::update {
 namespace {

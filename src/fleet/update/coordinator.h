@@ -7,12 +7,12 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/command/records/store.h"
 #include "src/fleet/model/host.h"
 #include "src/fleet/reboot/reboot_lock.h"
 #include "src/fleet/update/rollout.h"
 #include "src/fleet/update/settings.h"
 #include "src/fleet/update/steps.h"
-#include "src/records/store.h"
 
 namespace stele::fleet::update {
 

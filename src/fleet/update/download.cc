@@ -10,8 +10,8 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/curl/client.h"
 #include "src/base/descriptor.h"
-#include "src/curl/client.h"
 
 namespace stele::fleet::update {
 namespace {

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <system_error>
 
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::fleet::update {
 

@@ -9,8 +9,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/json_record.h"
-#include "src/system/program.h"
 
 namespace stele::fleet::update {
 namespace {

@@ -5,11 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/client/boot_time.h"
+#include "src/command/records/client_calls.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/update/download.h"
 #include "src/fleet/update/progress_file.h"
-#include "src/records/client_calls.h"
-#include "src/system/program.h"
 
 namespace stele::fleet::update {
 namespace {

@@ -4,12 +4,12 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/restore.h"
-#include "src/archive/source_time.h"
 #include "src/base/archive_wait.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/check_method.h"
 #include "src/server/backup/leader_source.h"
+#include "src/storage/archive/restore.h"
+#include "src/storage/archive/source_time.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/state_machine/apply_rules.h"
 

@@ -11,13 +11,13 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/archive/losses.h"
-#include "src/archive/source_time.h"
-#include "src/archive/succession.h"
 #include "src/base/sha256.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/text_file.h"
 #include "src/server/backup/leader_source.h"
-#include "src/text/printable.h"
-#include "src/text/text_file.h"
+#include "src/storage/archive/losses.h"
+#include "src/storage/archive/source_time.h"
+#include "src/storage/archive/succession.h"
 
 namespace stele::server {
 namespace {

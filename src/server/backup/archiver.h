@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/archive/uploader.h"
 #include "src/server/backup/backup_member.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/verifier.h"
+#include "src/storage/archive/uploader.h"
 
 namespace stelepb {
 class BackupReport;

@@ -6,12 +6,12 @@
 #include <functional>
 #include <string>
 
-#include "src/archive/location.h"
-#include "src/member/disk.h"
 #include "src/server/replication/apply_loop.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/host.h"
+#include "src/storage/archive/location.h"
+#include "src/storage/member/disk.h"
 
 namespace stele::server {
 

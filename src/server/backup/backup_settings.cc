@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/archive/uploader.h"
+#include "src/storage/archive/uploader.h"
 
 namespace stele::server {
 

@@ -6,10 +6,10 @@
 #include <system_error>
 #include <utility>
 
-#include "src/archive/archive.h"
-#include "src/archive/directory_storage.h"
-#include "src/archive/location.h"
 #include "src/base/sha256.h"
+#include "src/storage/archive/archive.h"
+#include "src/storage/archive/directory_storage.h"
+#include "src/storage/archive/location.h"
 
 namespace stele::server {
 namespace {

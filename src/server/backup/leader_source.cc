@@ -5,11 +5,11 @@
 #include "absl/strings/str_join.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/archive/source_time.h"
-#include "src/archive/time_search.h"
 #include "src/raft/raft_log.h"
 #include "src/server/rpc/setting_port.h"
 #include "src/server/runtime/awaited.h"
+#include "src/storage/archive/source_time.h"
+#include "src/storage/archive/time_search.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {

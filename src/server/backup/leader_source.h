@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "src/archive/uploader.h"
 #include "src/server/backup/backup_member.h"
+#include "src/storage/archive/uploader.h"
 
 namespace stele::server {
 

@@ -11,9 +11,9 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "src/archive/archive_chain.h"
-#include "src/archive/replay.h"
 #include "src/server/backup/backup_member.h"
+#include "src/storage/archive/archive_chain.h"
+#include "src/storage/archive/replay.h"
 
 namespace stele::server {
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::server {
 namespace {

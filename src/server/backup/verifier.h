@@ -9,9 +9,9 @@
 #include <optional>
 #include <string>
 
-#include "src/archive/proof.h"
 #include "src/server/backup/backup_member.h"
 #include "src/server/backup/backup_settings.h"
+#include "src/storage/archive/proof.h"
 
 namespace stele::server {
 

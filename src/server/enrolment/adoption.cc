@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "proto/cluster.pb.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/enrolment/initial_auth.h"
 
 namespace stele::server {

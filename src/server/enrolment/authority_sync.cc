@@ -7,10 +7,10 @@
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
-#include "src/member/identity.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/enrolment/rotation.h"
 #include "src/server/recovery/join_plan.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/pki/authorities.h"
+#include "src/base/pki/authorities.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/peer/peer_network.h"

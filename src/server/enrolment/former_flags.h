@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
-#include "src/pki/address.h"
+#include "src/base/pki/address.h"
 #include "src/server/flags/options.h"
 
 namespace stele::server {

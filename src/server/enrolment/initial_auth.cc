@@ -1,10 +1,10 @@
 #include "src/server/enrolment/initial_auth.h"
 
 #include "spdlog/spdlog.h"
+#include "src/base/pki/setting_names.h"
 #include "src/base/prefix.h"
-#include "src/pki/setting_names.h"
+#include "src/base/text/text_file.h"
 #include "src/server/auth/password.h"
-#include "src/text/text_file.h"
 
 namespace stele::server {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/pki/authorities.h"
 #include "src/base/prefix.h"
-#include "src/pki/authorities.h"
 #include "src/server/enrolment/join_service.h"
 #include "src/server/peer/call_once.h"
 #include "src/server/peer/peer_dialer.h"

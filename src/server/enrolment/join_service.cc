@@ -7,12 +7,12 @@
 #include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/pki/authorities.h"
-#include "src/pki/setting_names.h"
-#include "src/pki/token.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/pki/token.h"
+#include "src/base/text/time_text.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/storage/state_machine/apply_rules.h"
-#include "src/text/time_text.h"
 
 namespace stele::server {
 namespace {

@@ -6,13 +6,13 @@
 
 #include "absl/time/clock.h"
 #include "fmt/format.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/client_files.h"
+#include "src/base/pki/join_client.h"
+#include "src/base/pki/key_pair.h"
+#include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
-#include "src/pki/authorities.h"
-#include "src/pki/client_files.h"
-#include "src/pki/join_client.h"
-#include "src/pki/key_pair.h"
-#include "src/pki/private_file.h"
-#include "src/text/time_text.h"
+#include "src/base/text/time_text.h"
 
 namespace stele::server {
 namespace {

@@ -17,8 +17,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "proto/cluster.pb.h"
-#include "src/pki/address.h"
-#include "src/pki/certificate.h"
+#include "src/base/pki/address.h"
+#include "src/base/pki/certificate.h"
 #include "src/server/runtime/repeating_task.h"
 
 namespace stele::server {

@@ -10,13 +10,13 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/join_client.h"
+#include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
-#include "src/member/data_origin.h"
-#include "src/pki/authorities.h"
-#include "src/pki/join_client.h"
-#include "src/pki/private_file.h"
 #include "src/server/enrolment/join_calls.h"
 #include "src/server/start/obstacle.h"
+#include "src/storage/member/data_origin.h"
 
 namespace stele::server {
 namespace {

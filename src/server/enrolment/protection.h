@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "src/member/data_origin.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/replication/blocking_replica.h"
 #include "src/server/runtime/repeating_task.h"
+#include "src/storage/member/data_origin.h"
 
 namespace stele::server {
 

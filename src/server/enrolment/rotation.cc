@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "src/pki/certificate.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/setting_names.h"
 #include "src/raft/check.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/runtime/mutation.h"

@@ -8,7 +8,7 @@
 
 #include "absl/time/time.h"
 #include "proto/command.pb.h"
-#include "src/pki/authorities.h"
+#include "src/base/pki/authorities.h"
 
 namespace stele::server {
 

@@ -6,11 +6,11 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/member/boot_record.h"
-#include "src/member/offline_backup.h"
-#include "src/member/set_aside.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/storage/member/boot_record.h"
+#include "src/storage/member/offline_backup.h"
+#include "src/storage/member/set_aside.h"
 
 namespace stele::server {
 

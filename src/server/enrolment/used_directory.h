@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/boot.pb.h"
-#include "src/member/data_dir.h"
+#include "src/storage/member/data_dir.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::server {

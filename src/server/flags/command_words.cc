@@ -3,9 +3,9 @@
 #include <optional>
 
 #include "fmt/format.h"
+#include "src/base/text/nearest.h"
 #include "src/server/flags/flag_table.h"
 #include "src/server/flags/flag_value.h"
-#include "src/text/nearest.h"
 
 namespace stele::server {
 namespace {

@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "fmt/format.h"
+#include "src/base/text/nearest.h"
 #include "src/server/flags/flag_table.h"
 #include "src/server/flags/flag_value.h"
-#include "src/text/nearest.h"
 
 namespace stele::server {
 namespace {

@@ -5,10 +5,10 @@
 
 #include "absl/strings/ascii.h"
 #include "fmt/format.h"
+#include "src/base/text/nearest.h"
 #include "src/base/url.h"
 #include "src/server/flags/go_value.h"
 #include "src/server/metrics/etcd_features.h"
-#include "src/text/nearest.h"
 
 namespace stele::server {
 namespace {

@@ -13,8 +13,8 @@
 #include "absl/time/time.h"
 #include "src/base/program_name.h"
 #include "src/base/url.h"
-#include "src/member/founding.h"
 #include "src/server/maintenance/auto_compaction.h"
+#include "src/storage/member/founding.h"
 
 namespace stele::server {
 

@@ -1,7 +1,7 @@
 #include "src/server/flags/pod_names.h"
 
 #include "absl/strings/str_cat.h"
-#include "src/pki/address.h"
+#include "src/base/pki/address.h"
 
 namespace stele::server {
 

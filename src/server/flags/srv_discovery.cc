@@ -9,8 +9,8 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
-#include "src/member/data_dir.h"
-#include "src/member/listed_urls.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/listed_urls.h"
 
 namespace stele::server {
 namespace {

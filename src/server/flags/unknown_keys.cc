@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_replace.h"
 #include "fmt/format.h"
+#include "src/base/text/nearest.h"
 #include "src/server/flags/flag_table.h"
-#include "src/text/nearest.h"
 
 namespace stele::server {
 namespace {

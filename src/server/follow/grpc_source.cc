@@ -9,9 +9,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/curl/client.h"
 #include "src/base/prefix.h"
+#include "src/base/text/text_file.h"
 #include "src/base/url.h"
-#include "src/curl/client.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/follow/snapshot_download.h"
@@ -19,7 +20,6 @@
 #include "src/server/rpc/errors.h"
 #include "src/server/tls/pem_files.h"
 #include "src/server/tls/tls_layer.h"
-#include "src/text/text_file.h"
 
 namespace stele::server {
 namespace {

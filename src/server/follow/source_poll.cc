@@ -6,10 +6,10 @@
 #include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/archive/source_time.h"
 #include "src/base/prefix.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/switch_rules.h"
+#include "src/storage/archive/source_time.h"
 #include "src/storage/follow/follow_rules.h"
 
 namespace stele::server {

@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/pki/authorities.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/setting_names.h"
 
 namespace stele::server {
 namespace {

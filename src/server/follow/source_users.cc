@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/follow/source_metrics.h"
 #include "src/server/follow/users_check.h"
 #include "src/storage/auth/auth_errors.h"

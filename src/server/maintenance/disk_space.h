@@ -26,9 +26,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/member/disk_size.h"
 #include "src/server/runtime/pump.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/disk_size.h"
 
 namespace stele::server {
 

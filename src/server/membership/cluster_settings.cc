@@ -6,10 +6,10 @@
 
 #include "fmt/format.h"
 #include "google/protobuf/util/json_util.h"
-#include "src/member/identity.h"
-#include "src/pki/address.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/address.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/api/member_rules.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "src/base/status/cluster_findings.h"
 #include "src/server/monitoring/member_report.h"
-#include "src/status/cluster_findings.h"
 
 namespace stele::server {
 

@@ -8,13 +8,13 @@
 #include <memory>
 #include <vector>
 
-#include "src/member/current_store.h"
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/replication/apply_loop.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"
 #include "src/server/watch/watch_hub.h"
+#include "src/storage/member/current_store.h"
 
 namespace stele::server {
 

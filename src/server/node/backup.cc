@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "src/archive/sealed_authorities.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/monitoring/metrics_text.h"
+#include "src/storage/archive/sealed_authorities.h"
 
 namespace stele::server {
 

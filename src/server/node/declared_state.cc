@@ -5,17 +5,17 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "src/archive/location.h"
 #include "src/base/dns_srv.h"
-#include "src/pki/address.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/address.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/text/text_file.h"
 #include "src/server/auth/password.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/monitoring/metrics_text.h"
+#include "src/storage/archive/location.h"
 #include "src/storage/follow/follow_rules.h"
-#include "src/text/text_file.h"
 
 namespace stele::server {
 namespace {

@@ -16,10 +16,6 @@
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/prefix.h"
-#include "src/member/boot_record.h"
-#include "src/member/etcd_dir.h"
-#include "src/member/import_staging.h"
-#include "src/member/wal_dir.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/node/listeners.h"
 #include "src/server/node/security.h"
@@ -33,6 +29,10 @@
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/etcd/replay_etcd.h"
+#include "src/storage/member/boot_record.h"
+#include "src/storage/member/etcd_dir.h"
+#include "src/storage/member/import_staging.h"
+#include "src/storage/member/wal_dir.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::server {

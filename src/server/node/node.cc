@@ -4,8 +4,8 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
+#include "src/base/pki/client_files.h"
 #include "src/base/prefix.h"
-#include "src/pki/client_files.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"

@@ -8,11 +8,11 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
-#include "src/member/stored_history.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/peer/peer_service.h"
 #include "src/server/recovery/moved_member.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/member/stored_history.h"
 
 namespace stele::server {
 

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "src/pki/address.h"
+#include "src/base/pki/address.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/recovery/node_parts.h"
 

@@ -5,10 +5,10 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/text/printable.h"
 #include "src/raft/conf_change.h"
 #include "src/server/rpc/setting_port.h"
-#include "src/text/printable.h"
 
 namespace stele::server {
 namespace {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "spdlog/spdlog.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/setting_names.h"
 #include "src/base/prefix.h"
-#include "src/pki/authorities.h"
-#include "src/pki/certificate.h"
-#include "src/pki/setting_names.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/enrolment/rotation.h"
 #include "src/server/flags/feature_gates.h"

@@ -6,8 +6,8 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/version.h"
-#include "src/member/identity.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 namespace {

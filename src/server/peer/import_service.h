@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "proto/etcd_import.pb.h"
-#include "src/member/etcd_dir.h"
 #include "src/server/rpc/call.h"
+#include "src/storage/member/etcd_dir.h"
 
 namespace stele::server {
 

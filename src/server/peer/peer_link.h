@@ -14,11 +14,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/member/identity.h"
 #include "src/server/metrics/meter.h"
 #include "src/server/peer/peer_network.h"
 #include "src/server/peer/transfer_meter.h"
 #include "src/server/runtime/task_loop.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "src/member/identity.h"
 #include "src/raft/message.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/lease/lease_keeper.h"
@@ -18,6 +17,7 @@
 #include "src/server/peer/peer_gate.h"
 #include "src/server/peer/snapshot_receiver.h"
 #include "src/server/rpc/ports.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

@@ -16,13 +16,13 @@
 
 #include "proto/command.pb.h"
 #include "proto/peer.pb.h"
-#include "src/member/identity.h"
 #include "src/server/lease/lease_keeper.h"
 #include "src/server/metrics/peer_values.h"
 #include "src/server/peer/admission.h"
 #include "src/server/peer/peer_link.h"
 #include "src/server/replication/transport.h"
 #include "src/server/runtime/task_loop.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

@@ -9,13 +9,13 @@
 #include <memory>
 #include <string>
 
-#include "src/member/identity.h"
 #include "src/raft/message.h"
 #include "src/server/peer/snapshot_files.h"
 #include "src/server/peer/transfer_meter.h"
 #include "src/server/rpc/call.h"
 #include "src/server/runtime/task_pump.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

@@ -19,12 +19,12 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/member/identity.h"
 #include "src/raft/types.h"
 #include "src/server/peer/peer_link.h"
 #include "src/server/runtime/task_loop.h"
 #include "src/server/runtime/task_pump.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

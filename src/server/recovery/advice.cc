@@ -7,9 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "fmt/format.h"
-#include "src/member/import_staging.h"
-#include "src/member/member_switch.h"
 #include "src/server/flags/pod_names.h"
+#include "src/storage/member/import_staging.h"
+#include "src/storage/member/member_switch.h"
 
 namespace stele::server {
 namespace {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/member/data_dir.h"
 #include "src/server/flags/options.h"
+#include "src/storage/member/data_dir.h"
 
 namespace stele::server {
 

@@ -6,9 +6,9 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/member/boot_record.h"
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/member/boot_record.h"
 
 namespace stele::server {
 

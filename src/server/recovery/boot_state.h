@@ -14,15 +14,15 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/boot.pb.h"
-#include "src/member/data_dir.h"
-#include "src/member/data_origin.h"
-#include "src/member/identity.h"
 #include "src/server/peer/vote_floor.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/recovery/lifecycle.h"
 #include "src/storage/engine/flush_fence.h"
 #include "src/storage/file_system.h"
 #include "src/storage/log_store.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/data_origin.h"
+#include "src/storage/member/identity.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {

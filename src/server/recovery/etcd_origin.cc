@@ -5,10 +5,10 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/member/import_switch.h"
-#include "src/member/nested_import.h"
-#include "src/member/wal_dir.h"
 #include "src/server/recovery/advice.h"
+#include "src/storage/member/import_switch.h"
+#include "src/storage/member/nested_import.h"
+#include "src/storage/member/wal_dir.h"
 
 namespace stele::server {
 namespace {

@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "src/member/data_dir.h"
-#include "src/member/etcd_dir.h"
 #include "src/server/flags/options.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/etcd_dir.h"
 
 namespace stele::server {
 

@@ -4,9 +4,9 @@
 #include <set>
 
 #include "spdlog/spdlog.h"
-#include "src/member/member_ids.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/storage/member/member_ids.h"
 
 namespace stele::server {
 namespace {

@@ -1,8 +1,8 @@
 // With data, the --initial-* flags are ignored, as in etcd. This warns if they do not fit.
 #pragma once
 
-#include "src/member/data_origin.h"
 #include "src/server/flags/options.h"
+#include "src/storage/member/data_origin.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {

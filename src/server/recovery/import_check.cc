@@ -6,11 +6,11 @@
 
 #include "absl/strings/escaping.h"
 #include "fmt/format.h"
-#include "src/member/data_dir.h"
-#include "src/member/import_switch.h"
-#include "src/member/wal_dir.h"
 #include "src/server/maintenance/disk_space.h"
 #include "src/server/recovery/advice.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/import_switch.h"
+#include "src/storage/member/wal_dir.h"
 
 namespace stele::server {
 namespace {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/member/disk.h"
-#include "src/member/etcd_dir.h"
 #include "src/server/flags/options.h"
+#include "src/storage/member/disk.h"
+#include "src/storage/member/etcd_dir.h"
 
 namespace stele::server {
 

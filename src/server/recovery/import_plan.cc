@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "fmt/format.h"
-#include "src/member/import_record.h"
+#include "src/storage/member/import_record.h"
 
 namespace stele::server {
 namespace {

@@ -8,9 +8,9 @@
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
 #include "proto/peer.pb.h"
-#include "src/member/identity.h"
 #include "src/raft/types.h"
 #include "src/server/flags/options.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

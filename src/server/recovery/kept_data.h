@@ -8,10 +8,10 @@
 #include "absl/status/status.h"
 #include "proto/boot.pb.h"
 #include "proto/history.pb.h"
-#include "src/member/data_dir.h"
-#include "src/member/disk.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/disk.h"
 
 namespace stele::server {
 

@@ -9,15 +9,15 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
-#include "src/member/committed_log.h"
-#include "src/member/new_member.h"
-#include "src/member/replay_log.h"
-#include "src/member/stored_history.h"
 #include "src/server/recovery/ignored_flags.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/open_files.h"
 #include "src/storage/engine/rocks_options.h"
+#include "src/storage/member/committed_log.h"
+#include "src/storage/member/new_member.h"
+#include "src/storage/member/replay_log.h"
+#include "src/storage/member/stored_history.h"
 
 namespace stele::server {
 namespace {

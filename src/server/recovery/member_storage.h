@@ -9,10 +9,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/member/current_store.h"
-#include "src/member/data_dir.h"
-#include "src/member/disk.h"
-#include "src/member/identity.h"
 #include "src/server/flags/memory_budget.h"
 #include "src/server/flags/options.h"
 #include "src/server/maintenance/disk_space.h"
@@ -24,6 +20,10 @@
 #include "src/storage/engine/flush_fence.h"
 #include "src/storage/file_system.h"
 #include "src/storage/log_store.h"
+#include "src/storage/member/current_store.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/disk.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "proto/command.pb.h"
-#include "src/member/identity.h"
 #include "src/server/flags/options.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

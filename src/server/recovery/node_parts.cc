@@ -1,7 +1,7 @@
 #include "src/server/recovery/node_parts.h"
 
-#include "src/member/boot_record.h"
-#include "src/member/data_dir.h"
+#include "src/storage/member/boot_record.h"
+#include "src/storage/member/data_dir.h"
 
 namespace stele::server {
 namespace {

@@ -9,11 +9,11 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/command.pb.h"
-#include "src/member/founding.h"
-#include "src/member/identity.h"
 #include "src/raft/raw_node.h"
 #include "src/server/flags/options.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/founding.h"
+#include "src/storage/member/identity.h"
 #include "src/storage/state_machine/state_machine.h"
 
 namespace stele::server {

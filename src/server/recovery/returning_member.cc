@@ -8,12 +8,12 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/member/member_ids.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/kept_data.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/recovery/replace_self.h"
 #include "src/server/rpc/errors.h"
+#include "src/storage/member/member_ids.h"
 
 namespace stele::server {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "spdlog/spdlog.h"
-#include "src/member/etcd_barrier.h"
-#include "src/member/wal_dir.h"
+#include "src/storage/member/etcd_barrier.h"
+#include "src/storage/member/wal_dir.h"
 
 namespace stele::server {
 

@@ -1,5 +1,6 @@
-// Where the WAL of the running member is (src/member/wal_dir.h): creates it, follows --wal-dir,
-// holds the lock of a WAL outside the data directory, and logs what looks like a mistake.
+// Where the WAL of the running member is (src/storage/member/wal_dir.h): creates it, follows
+// --wal-dir, holds the lock of a WAL outside the data directory, and logs what looks like a
+// mistake.
 //
 // Of the thread that starts the node. Once Raft runs, the accessors may be used by any thread.
 #pragma once
@@ -9,11 +10,11 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/member/data_dir.h"
-#include "src/member/disk.h"
-#include "src/member/identity.h"
 #include "src/server/flags/options.h"
 #include "src/storage/log_store.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/disk.h"
+#include "src/storage/member/identity.h"
 
 namespace stele::server {
 

@@ -20,7 +20,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/member/current_store.h"
 #include "src/raft/types.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/replication/raft_loop.h"
@@ -29,6 +28,7 @@
 #include "src/server/runtime/mailbox.h"
 #include "src/server/runtime/pump.h"
 #include "src/server/runtime/slow_requests.h"
+#include "src/storage/member/current_store.h"
 #include "src/storage/state_machine/space_use.h"
 
 namespace stele::server {

@@ -7,9 +7,9 @@
 
 #include "google/protobuf/io/coded_stream.h"
 #include "proto/command.pb.h"
-#include "src/archive/location.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/archive/location.h"
 
 namespace stele::server {
 namespace {

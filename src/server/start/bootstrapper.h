@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "src/member/founding.h"
 #include "src/server/start/obstacle.h"
 #include "src/server/start/start_context.h"
+#include "src/storage/member/founding.h"
 
 namespace stele::server {
 

@@ -5,7 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
-#include "src/pki/address.h"
+#include "src/base/pki/address.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/recovery/moved_member.h"
 #include "src/server/recovery/node_parts.h"

@@ -6,10 +6,10 @@
 
 #include "absl/strings/match.h"
 #include "fmt/format.h"
-#include "src/member/data_origin.h"
-#include "src/member/member_ids.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/recovery/fetch_members.h"
+#include "src/storage/member/data_origin.h"
+#include "src/storage/member/member_ids.h"
 
 namespace stele::server {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <unordered_set>
 
-#include "src/pki/revocations.h"
+#include "src/base/pki/revocations.h"
 
 namespace stele::server {
 

@@ -9,7 +9,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/certificate_chain.h"
 #include "src/base/managed_authority.h"
-#include "src/pki/certificate.h"
+#include "src/base/pki/certificate.h"
 #include "src/server/tls/pem_files.h"
 
 namespace stele::server {

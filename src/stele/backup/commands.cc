@@ -4,14 +4,14 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/location.h"
+#include "src/base/text/json_fields.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/time_text.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/stored_config.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
-#include "src/text/json_fields.h"
-#include "src/text/printable.h"
-#include "src/text/time_text.h"
+#include "src/storage/archive/location.h"
 
 namespace stele::backup {
 namespace {

@@ -7,13 +7,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/finalization.h"
+#include "src/base/text/printable.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/stored_config.h"
 #include "src/stele/offline/archive_flags.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
-#include "src/text/printable.h"
 
 namespace stele::backup {
 namespace {

@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/prune.h"
+#include "src/base/text/columns.h"
+#include "src/base/text/json_fields.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
-#include "src/text/columns.h"
-#include "src/text/json_fields.h"
+#include "src/storage/archive/prune.h"
 
 namespace stele::backup {
 namespace {

@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/archive/source_time.h"
 #include "src/command/printer.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
+#include "src/storage/archive/source_time.h"
 
 namespace stele::backup {
 namespace {

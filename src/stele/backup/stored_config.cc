@@ -6,14 +6,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "src/archive/location.h"
-#include "src/archive/losses.h"
 #include "src/base/monotonic_time.h"
+#include "src/base/text/printable.h"
 #include "src/command/exit_status.h"
 #include "src/command/runner.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
-#include "src/text/printable.h"
+#include "src/storage/archive/location.h"
+#include "src/storage/archive/losses.h"
 
 namespace stele::backup {
 namespace {

@@ -4,14 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "src/archive/key_chain.h"
-#include "src/archive/retention.h"
-#include "src/archive/succession.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
 #include "src/stele/backup/stored_config.h"
 #include "src/stele/offline/archive_flags.h"
+#include "src/storage/archive/key_chain.h"
+#include "src/storage/archive/retention.h"
+#include "src/storage/archive/succession.h"
 
 namespace stele::backup {
 namespace {

@@ -1,10 +1,10 @@
 // stele cluster auth.
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/text/text_file.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
-#include "src/text/text_file.h"
 
 namespace stele::cluster {
 namespace {

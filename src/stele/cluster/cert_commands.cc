@@ -6,17 +6,17 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/base/managed_authority.h"
+#include "src/base/pki/key_pair.h"
+#include "src/base/pki/private_file.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/text/printable.h"
 #include "src/command/join_calls.h"
 #include "src/command/listing.h"
-#include "src/pki/key_pair.h"
-#include "src/pki/private_file.h"
-#include "src/pki/setting_names.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 #include "src/stele/cluster/revocation.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/survey.h"
-#include "src/text/printable.h"
 
 namespace stele::cluster {
 namespace {

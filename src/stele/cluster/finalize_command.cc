@@ -3,12 +3,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/finalization.h"
-#include "src/status/verdict.h"
+#include "src/base/status/verdict.h"
+#include "src/base/text/printable.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/survey.h"
-#include "src/text/printable.h"
 
 namespace stele::cluster {
 namespace {

@@ -8,13 +8,13 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/pki/address.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/text/time_text.h"
 #include "src/client/boot_time.h"
 #include "src/command/listing.h"
-#include "src/pki/address.h"
-#include "src/pki/setting_names.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
-#include "src/text/time_text.h"
 
 namespace stele::cluster {
 namespace {

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
-#include "src/pki/setting_names.h"
-#include "src/status/follow_findings.h"
-#include "src/text/printable.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/status/follow_findings.h"
+#include "src/base/text/printable.h"
 
 namespace stele::cluster {
 

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/base/pki/authorities.h"
 #include "src/command/runner.h"
-#include "src/pki/authorities.h"
 
 namespace stele::cluster {
 

@@ -5,11 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/private_file.h"
 #include "src/command/child_program.h"
 #include "src/command/join_calls.h"
 #include "src/command/runner.h"
-#include "src/pki/authorities.h"
-#include "src/pki/private_file.h"
 #include "src/stele/cluster/commands.h"
 
 namespace stele::cluster {

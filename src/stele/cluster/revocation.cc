@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/base/finalization.h"
+#include "src/base/pki/client_files.h"
+#include "src/base/pki/setting_names.h"
 #include "src/client/boot_time.h"
-#include "src/pki/client_files.h"
-#include "src/pki/setting_names.h"
 #include "src/stele/cluster/registry.h"
 
 namespace stele::cluster {

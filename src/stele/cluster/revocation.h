@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/base/pki/authorities.h"
 #include "src/command/stele_calls.h"
-#include "src/pki/authorities.h"
 
 namespace stele::cluster {
 

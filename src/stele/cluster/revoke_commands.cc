@@ -4,16 +4,16 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "src/pki/certificate.h"
-#include "src/pki/client_files.h"
-#include "src/pki/private_file.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/client_files.h"
+#include "src/base/pki/private_file.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/text/printable.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 #include "src/stele/cluster/revocation.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/survey.h"
-#include "src/text/printable.h"
 
 namespace stele::cluster {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 

@@ -10,7 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::console {
 

@@ -7,9 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/command/archive_reads.h"
 #include "src/stele/history/paired_secrets.h"
-#include "src/text/printable.h"
 
 namespace stele::console {
 namespace {

@@ -6,10 +6,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/http/server.h"
+#include "src/base/text/json_fields.h"
 #include "src/command/exit_status.h"
-#include "src/http/server.h"
 #include "src/stele/console/assets.h"
-#include "src/text/json_fields.h"
 
 namespace stele::console {
 namespace {

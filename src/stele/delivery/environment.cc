@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::delivery {
 namespace {

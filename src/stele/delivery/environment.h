@@ -2,8 +2,8 @@
 #pragma once
 
 #include "absl/status/statusor.h"
+#include "src/base/text/words.h"
 #include "src/stele/delivery/layers.h"
-#include "src/text/words.h"
 
 namespace stele::delivery {
 

@@ -6,11 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/printable.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/environment.h"
 #include "src/stele/delivery/replica.h"
 #include "src/stele/supervisor/supervisor.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/strip.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::delivery {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/text/json_fields.h"
+#include "src/base/text/json_fields.h"
 
 struct lua_State;
 

@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/client/resumption.h"
+#include "src/command/discovery/catalog.h"
+#include "src/command/discovery/service.h"
 #include "src/command/grants.h"
-#include "src/discovery/catalog.h"
-#include "src/discovery/service.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/service/service_access.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 namespace {

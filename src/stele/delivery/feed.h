@@ -11,8 +11,8 @@
 #include <thread>
 #include <vector>
 
+#include "src/command/records/client_calls.h"
 #include "src/command/runner.h"
-#include "src/records/client_calls.h"
 #include "src/stele/delivery/snapshot.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/wakeups.h"

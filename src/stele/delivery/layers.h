@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "src/text/words.h"
+#include "src/base/text/words.h"
 
 namespace stele::delivery {
 

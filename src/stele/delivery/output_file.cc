@@ -14,8 +14,8 @@
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
 #include "src/base/sha256.h"
-#include "src/system/files.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
+#include "src/command/system/files.h"
 
 namespace stele::delivery {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/escaping.h"
 #include "src/base/sha256.h"
-#include "src/system/files.h"
-#include "src/system/host_name.h"
+#include "src/command/system/files.h"
+#include "src/command/system/host_name.h"
 
 namespace stele::delivery {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "src/base/descriptor.h"
-#include "src/text/words.h"
+#include "src/base/text/words.h"
 
 namespace stele::delivery {
 

@@ -13,15 +13,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/text_file.h"
 #include "src/client/boot_time.h"
-#include "src/discovery/service.h"
+#include "src/command/discovery/service.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/renderer.h"
 #include "src/stele/delivery/replica.h"
 #include "src/stele/supervisor/health_monitor.h"
 #include "src/stele/supervisor/process_tree.h"
-#include "src/text/printable.h"
-#include "src/text/text_file.h"
 
 namespace stele::delivery {
 namespace {

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "src/base/sha256.h"
+#include "src/command/system/program.h"
 #include "src/stele/supervisor/notice.h"
-#include "src/system/program.h"
 
 namespace stele::delivery {
 namespace {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/base/text/words.h"
 #include "src/stele/delivery/layers.h"
 #include "src/stele/supervisor/decisions.h"
-#include "src/text/words.h"
 
 namespace stele::delivery {
 

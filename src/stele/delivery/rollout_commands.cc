@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/client/resumption.h"
 #include "src/command/listing.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/delivery/rollout_survey.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 namespace {

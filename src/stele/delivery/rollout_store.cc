@@ -8,10 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/base/sha256.h"
+#include "src/base/text/json_fields.h"
+#include "src/base/text/printable.h"
 #include "src/client/txn_builder.h"
 #include "src/command/exit_status.h"
-#include "src/text/json_fields.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 

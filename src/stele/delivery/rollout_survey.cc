@@ -5,8 +5,8 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/stele/delivery/rollout_store.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 namespace {

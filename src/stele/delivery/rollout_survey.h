@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "src/base/status/finding.h"
 #include "src/command/grants.h"
-#include "src/status/finding.h"
 #include "src/stele/delivery/rollout.h"
 
 namespace stele::delivery {

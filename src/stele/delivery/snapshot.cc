@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/client/resumption.h"
 #include "src/command/grants.h"
 #include "src/stele/delivery/layers.h"
 #include "src/stele/history/key_diff.h"
 #include "src/stele/status/queues.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 namespace {

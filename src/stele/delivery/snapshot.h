@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "src/discovery/service_record.h"
-#include "src/records/store.h"
+#include "src/base/text/words.h"
+#include "src/command/discovery/service_record.h"
+#include "src/command/records/store.h"
 #include "src/stele/delivery/layers.h"
 #include "src/stele/history/own_records.h"
-#include "src/text/words.h"
 
 namespace stele::client {
 struct Caller;

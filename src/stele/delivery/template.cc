@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/base/text/printable.h"
 #include "src/stele/delivery/expressions.h"
 #include "src/stele/values/json_text.h"
-#include "src/text/printable.h"
 
 namespace stele::delivery {
 namespace {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/time_text.h"
 #include "src/client/election.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
@@ -15,7 +16,6 @@
 #include "src/stele/etcd/kv_requests.h"
 #include "src/stele/supervisor/queue_claim.h"
 #include "src/stele/supervisor/supervisor.h"
-#include "src/text/time_text.h"
 
 namespace stele::cli {
 namespace {

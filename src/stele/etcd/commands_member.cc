@@ -9,11 +9,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/base/pki/setting_names.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
 #include "src/command/runner.h"
-#include "src/pki/setting_names.h"
 #include "src/stele/etcd/kv_requests.h"
 
 namespace stele::cli {

@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/base/text/nearest.h"
 #include "src/stele/etcd/command_lookup.h"
-#include "src/text/nearest.h"
 
 namespace stele::cli {
 namespace {

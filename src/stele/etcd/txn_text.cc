@@ -7,11 +7,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/text/utf8.h"
 #include "src/command/exit_status.h"
 #include "src/command/flags.h"
 #include "src/command/go_text.h"
 #include "src/stele/etcd/kv_requests.h"
-#include "src/text/utf8.h"
 
 namespace stele::cli {
 namespace {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/text/time_text.h"
 #include "src/command/listing.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
@@ -19,7 +20,6 @@
 #include "src/fleet/transfer/backup_catalog.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/volume_transfer.h"
-#include "src/text/time_text.h"
 
 namespace stele::fleet {
 namespace {

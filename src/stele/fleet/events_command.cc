@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/text/time_text.h"
 #include "src/client/watcher.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
@@ -11,7 +12,6 @@
 #include "src/stele/fleet/events.h"
 #include "src/stele/fleet/fleet_access.h"
 #include "src/stele/fleet/listing_json.h"
-#include "src/text/time_text.h"
 
 namespace stele::fleet {
 namespace {

@@ -12,12 +12,12 @@
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/grants.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/health/network_findings.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 namespace {

@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
@@ -17,7 +18,6 @@
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/network/view.h"
 #include "src/fleet/scheduler/succession.h"
-#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/volume_transfer.h"
 

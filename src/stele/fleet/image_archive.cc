@@ -5,11 +5,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "src/base/text/text_file.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
-#include "src/system/program.h"
-#include "src/text/text_file.h"
 
 namespace stele::fleet {
 namespace {

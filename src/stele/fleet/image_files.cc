@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/base/descriptor.h"
+#include "src/command/system/files.h"
+#include "src/command/system/program.h"
 #include "src/fleet/images/covered_files.h"
-#include "src/system/files.h"
-#include "src/system/program.h"
 
 namespace stele::fleet {
 namespace {

@@ -5,11 +5,11 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/command/records/client_calls.h"
 #include "src/command/session.h"
 #include "src/command/stele_calls.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

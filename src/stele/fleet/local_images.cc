@@ -13,11 +13,11 @@
 #include "absl/strings/str_replace.h"
 #include "src/command/child_program.h"
 #include "src/command/exit_status.h"
+#include "src/command/system/files.h"
+#include "src/command/system/program.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
-#include "src/system/files.h"
-#include "src/system/program.h"
 
 namespace stele::fleet {
 namespace {

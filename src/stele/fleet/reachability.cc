@@ -9,9 +9,9 @@
 #include "absl/time/clock.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/health/network_findings.h"
 #include "src/fleet/model/keys.h"
-#include "src/records/client_calls.h"
 #include "src/stele/fleet/status_section.h"
 
 namespace stele::fleet {

@@ -4,11 +4,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/command/records/client_calls.h"
 #include "src/command/session.h"
 #include "src/fleet/health/assessment.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
-#include "src/records/client_calls.h"
 
 namespace stele::fleet {
 

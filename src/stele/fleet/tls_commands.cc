@@ -7,18 +7,18 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/base/pem_text.h"
+#include "src/base/text/text_file.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
+#include "src/command/records/client_calls.h"
+#include "src/command/system/ipv4.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/fleet/tls/pem.h"
-#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/domains.h"
-#include "src/system/ipv4.h"
-#include "src/text/text_file.h"
 
 namespace stele::fleet {
 namespace {

@@ -5,17 +5,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/text/time_text.h"
 #include "src/command/exit_status.h"
 #include "src/command/listing.h"
+#include "src/command/records/client_calls.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/reboot_lock.h"
 #include "src/fleet/update/rollout.h"
-#include "src/records/client_calls.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/fleet_access.h"
 #include "src/stele/fleet/listing_json.h"
-#include "src/text/time_text.h"
 
 namespace stele::fleet {
 namespace update {

@@ -12,12 +12,12 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
 #include "src/command/progress.h"
+#include "src/command/system/files.h"
 #include "src/fleet/compose/source_folders.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/transfer/tar.h"
 #include "src/stele/fleet/volume_transfer.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

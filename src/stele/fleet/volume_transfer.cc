@@ -17,6 +17,8 @@
 #include "absl/time/clock.h"
 #include "src/command/exit_status.h"
 #include "src/command/progress.h"
+#include "src/command/records/client_calls.h"
+#include "src/command/system/files.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
@@ -25,9 +27,7 @@
 #include "src/fleet/model/volume_records.h"
 #include "src/fleet/scheduler/data_relations.h"
 #include "src/fleet/scheduler/succession.h"
-#include "src/records/client_calls.h"
 #include "src/stele/fleet/job_report.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

@@ -10,12 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "nlohmann/json.hpp"
+#include "src/base/text/json_fields.h"
+#include "src/base/text/printable.h"
 #include "src/command/runner.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/follow_text.h"
 #include "src/stele/status/status_text.h"
-#include "src/text/json_fields.h"
-#include "src/text/printable.h"
 
 namespace stele::follow {
 namespace {

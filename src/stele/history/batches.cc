@@ -1,7 +1,7 @@
 #include "src/stele/history/batches.h"
 
 #include "absl/strings/str_cat.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::client {
 namespace {

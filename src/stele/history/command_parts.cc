@@ -6,10 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/base/change_message.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/text_file.h"
 #include "src/stele/history/open_prefix.h"
 #include "src/stele/history/point.h"
-#include "src/text/printable.h"
-#include "src/text/text_file.h"
 
 namespace stele::history {
 

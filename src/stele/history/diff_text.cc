@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "src/text/printable.h"
-#include "src/text/utf8.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/utf8.h"
 
 namespace stele::history {
 namespace {

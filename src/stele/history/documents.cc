@@ -9,8 +9,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "src/text/printable.h"
-#include "src/text/utf8.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/utf8.h"
 
 namespace stele::history {
 namespace {

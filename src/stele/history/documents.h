@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "src/text/report.h"
-#include "src/text/yaml_tree.h"
+#include "src/base/text/report.h"
+#include "src/base/text/yaml_tree.h"
 
 namespace stele::history {
 

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/yaml_pitfalls.h"
 #include "src/command/confirm.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
@@ -17,8 +19,6 @@
 #include "src/stele/history/own_records.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/values/secrets.h"
-#include "src/text/printable.h"
-#include "src/text/yaml_pitfalls.h"
 
 namespace stele::history {
 namespace {

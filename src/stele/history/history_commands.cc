@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "src/base/text/printable.h"
 #include "src/command/archive_reads.h"
 #include "src/command/json_message.h"
 #include "src/command/listing.h"
@@ -19,7 +20,6 @@
 #include "src/stele/history/point.h"
 #include "src/stele/values/kubernetes.h"
 #include "src/stele/values/secrets.h"
-#include "src/text/printable.h"
 
 namespace stele::history {
 namespace {

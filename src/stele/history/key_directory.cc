@@ -7,9 +7,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/text/printable.h"
-#include "src/text/report.h"
-#include "src/text/text_file.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/report.h"
+#include "src/base/text/text_file.h"
 
 namespace stele::history {
 namespace {

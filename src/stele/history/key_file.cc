@@ -7,10 +7,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/report.h"
+#include "src/base/text/yaml_tree.h"
 #include "src/stele/history/documents.h"
-#include "src/text/printable.h"
-#include "src/text/report.h"
-#include "src/text/yaml_tree.h"
 
 namespace stele::history {
 namespace {

@@ -9,10 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "src/base/text/utf8.h"
+#include "src/base/text/yaml_input.h"
 #include "src/stele/history/diff_text.h"
 #include "src/stele/history/key_file.h"
-#include "src/text/utf8.h"
-#include "src/text/yaml_input.h"
 
 namespace stele::history {
 namespace {

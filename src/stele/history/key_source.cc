@@ -11,16 +11,16 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/env_file.h"
+#include "src/base/text/ini_file.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/properties_file.h"
+#include "src/base/text/text_file.h"
+#include "src/base/text/toml_file.h"
 #include "src/stele/history/documents.h"
 #include "src/stele/history/key_directory.h"
 #include "src/stele/history/own_records.h"
 #include "src/stele/history/spring_profiles.h"
-#include "src/text/env_file.h"
-#include "src/text/ini_file.h"
-#include "src/text/printable.h"
-#include "src/text/properties_file.h"
-#include "src/text/text_file.h"
-#include "src/text/toml_file.h"
 
 namespace stele::history {
 namespace {

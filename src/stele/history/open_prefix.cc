@@ -2,7 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::history {
 

@@ -9,12 +9,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/printable.h"
 #include "src/command/confirm.h"
 #include "src/command/progress.h"
 #include "src/stele/history/batches.h"
 #include "src/stele/history/own_records.h"
 #include "src/stele/history/paired_secrets.h"
-#include "src/text/printable.h"
 
 namespace stele::history {
 namespace {

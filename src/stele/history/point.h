@@ -7,8 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/base/text/time_text.h"
 #include "src/command/stele_calls.h"
-#include "src/text/time_text.h"
 
 namespace stele::client {
 

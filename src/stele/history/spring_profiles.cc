@@ -12,7 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::history {
 namespace {

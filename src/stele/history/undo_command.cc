@@ -6,12 +6,12 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/history/point.h"
 #include "src/stele/history/undo_plan.h"
-#include "src/text/printable.h"
 
 namespace stele::history {
 namespace {

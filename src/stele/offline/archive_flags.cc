@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
-#include "src/archive/s3_credentials.h"
+#include "src/base/text/time_text.h"
 #include "src/command/runner.h"
-#include "src/text/time_text.h"
+#include "src/storage/archive/s3_credentials.h"
 
 namespace stele::cli {
 

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/archive/restore.h"
 #include "src/command/flags.h"
 #include "src/command/progress.h"
+#include "src/storage/archive/restore.h"
 
 namespace stele::cli {
 

@@ -16,8 +16,8 @@
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/runner.h"
-#include "src/member/undo_import.h"
 #include "src/stele/offline/running_etcd.h"
+#include "src/storage/member/undo_import.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::cli {

@@ -8,10 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "src/command/exit_status.h"
 #include "src/command/runner.h"
-#include "src/member/committed_log.h"
-#include "src/member/current_store.h"
-#include "src/member/data_dir.h"
 #include "src/storage/engine/rocks_engine.h"
+#include "src/storage/member/committed_log.h"
+#include "src/storage/member/current_store.h"
+#include "src/storage/member/data_dir.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::cli {

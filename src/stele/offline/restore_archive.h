@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/member/restore_backup.h"
 #include "src/stele/offline/archive_flags.h"
+#include "src/storage/member/restore_backup.h"
 
 namespace stele::cli {
 

@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "src/command/exit_status.h"
 #include "src/command/progress.h"
-#include "src/member/offline_backup.h"
 #include "src/stele/offline/snapshot_file.h"
 #include "src/storage/backup/backup_state.h"
+#include "src/storage/member/offline_backup.h"
 #include "src/storage/synced_file.h"
 
 namespace stele::cli {

@@ -7,13 +7,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/quota_names.h"
+#include "src/base/text/json_fields.h"
+#include "src/base/text/printable.h"
 #include "src/command/progress.h"
 #include "src/command/runner.h"
 #include "src/stele/quota/amount.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/quota_use.h"
-#include "src/text/json_fields.h"
-#include "src/text/printable.h"
 
 namespace stele::quota {
 namespace {

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/base/text/json_fields.h"
 #include "src/command/command.h"
-#include "src/records/client_calls.h"
-#include "src/text/json_fields.h"
+#include "src/command/records/client_calls.h"
 
 namespace stele::fleet {
 

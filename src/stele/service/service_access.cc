@@ -1,6 +1,6 @@
 #include "src/stele/service/service_access.h"
 
-#include "src/discovery/service.h"
+#include "src/command/discovery/service.h"
 
 namespace stele::fleet {
 

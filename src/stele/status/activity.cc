@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::status {
 namespace {

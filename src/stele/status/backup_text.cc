@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
-#include "src/text/time_text.h"
+#include "src/base/text/time_text.h"
 
 namespace stele::status {
 

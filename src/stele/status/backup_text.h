@@ -4,7 +4,7 @@
 #include <string>
 
 #include "nlohmann/json_fwd.hpp"
-#include "src/status/backup_findings.h"
+#include "src/base/status/backup_findings.h"
 
 namespace stele::status {
 

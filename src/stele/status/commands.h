@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "src/base/status/finding.h"
 #include "src/command/command.h"
-#include "src/status/finding.h"
 #include "src/stele/status/fleet_section.h"
 #include "src/stele/status/survey.h"
 

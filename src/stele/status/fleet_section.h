@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "src/status/verdict.h"
+#include "src/base/status/verdict.h"
 #include "src/stele/status/survey.h"
 
 namespace stele::status {

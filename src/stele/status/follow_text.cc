@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
-#include "src/text/printable.h"
-#include "src/text/time_text.h"
+#include "src/base/text/printable.h"
+#include "src/base/text/time_text.h"
 
 namespace stele::status {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "nlohmann/json_fwd.hpp"
-#include "src/status/follow_findings.h"
+#include "src/base/status/follow_findings.h"
 
 namespace stele::status {
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/printable.h"
 #include "src/command/go_text.h"
 #include "src/command/listing.h"
 #include "src/stele/history/command_parts.h"
@@ -14,7 +15,6 @@
 #include "src/stele/status/commands.h"
 #include "src/stele/status/list_json.h"
 #include "src/stele/status/queues.h"
-#include "src/text/printable.h"
 
 namespace stele::status {
 namespace {

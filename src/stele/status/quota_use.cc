@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
+#include "src/base/text/columns.h"
+#include "src/base/text/printable.h"
 #include "src/command/go_text.h"
-#include "src/text/columns.h"
-#include "src/text/printable.h"
 
 namespace stele::status {
 namespace {

@@ -3,12 +3,12 @@
 #include <iterator>
 
 #include "absl/time/clock.h"
-#include "src/status/verdict.h"
+#include "src/base/status/verdict.h"
+#include "src/base/text/json_fields.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/status_text.h"
 #include "src/stele/status/survey.h"
-#include "src/text/json_fields.h"
 
 namespace stele::status {
 namespace {

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "src/status/verdict.h"
+#include "src/base/status/verdict.h"
 #include "src/stele/status/survey.h"
 
 namespace stele::status {

@@ -10,11 +10,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/cluster.pb.h"
+#include "src/base/pki/setting_names.h"
+#include "src/base/status/protection_findings.h"
+#include "src/base/text/printable.h"
 #include "src/client/retry.h"
 #include "src/command/session.h"
-#include "src/pki/setting_names.h"
-#include "src/status/protection_findings.h"
-#include "src/text/printable.h"
 
 namespace stele::status {
 namespace {

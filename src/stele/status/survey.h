@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/base/status/survey.h"
 #include "src/command/stele_calls.h"
-#include "src/status/survey.h"
 
 namespace stele::status {
 

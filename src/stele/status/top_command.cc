@@ -8,15 +8,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
+#include "src/base/status/verdict.h"
+#include "src/base/text/json_fields.h"
+#include "src/base/text/time_text.h"
 #include "src/command/listing.h"
-#include "src/status/verdict.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/quota_use.h"
 #include "src/stele/status/survey.h"
-#include "src/text/json_fields.h"
-#include "src/text/time_text.h"
 
 namespace stele::status {
 namespace {

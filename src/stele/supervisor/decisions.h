@@ -7,8 +7,8 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "src/system/deadline.h"
-#include "src/text/words.h"
+#include "src/base/text/words.h"
+#include "src/command/system/deadline.h"
 
 namespace stele::supervisor {
 

@@ -17,7 +17,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/numbers.h"
 #include "src/base/descriptor.h"
-#include "src/system/files.h"
+#include "src/command/system/files.h"
 
 namespace stele::supervisor {
 namespace {

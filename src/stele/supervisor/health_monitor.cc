@@ -8,11 +8,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "src/checks/health.h"
-#include "src/checks/url_probe.h"
+#include "src/base/text/printable.h"
 #include "src/client/boot_time.h"
-#include "src/system/program.h"
-#include "src/text/printable.h"
+#include "src/command/checks/health.h"
+#include "src/command/checks/url_probe.h"
+#include "src/command/system/program.h"
 
 namespace stele::supervisor {
 namespace {

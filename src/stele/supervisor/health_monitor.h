@@ -8,10 +8,10 @@
 #include <string>
 #include <thread>
 
+#include "src/base/text/words.h"
 #include "src/command/flags.h"
 #include "src/stele/supervisor/decisions.h"
 #include "src/stele/supervisor/wakeups.h"
-#include "src/text/words.h"
 
 namespace stele::supervisor {
 

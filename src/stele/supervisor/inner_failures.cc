@@ -9,8 +9,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/pki/certificate.h"
 #include "src/base/sha256.h"
-#include "src/pki/certificate.h"
 #include "src/stele/supervisor/notice.h"
 
 namespace stele::supervisor {

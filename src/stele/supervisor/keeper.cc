@@ -17,8 +17,8 @@
 
 #include "src/base/descriptor.h"
 #include "src/client/boot_time.h"
+#include "src/command/system/files.h"
 #include "src/stele/supervisor/descendants.h"
-#include "src/system/files.h"
 
 namespace stele::supervisor {
 namespace {

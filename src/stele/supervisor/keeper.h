@@ -6,9 +6,9 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
+#include "src/base/text/words.h"
 #include "src/command/child_program.h"
-#include "src/system/deadline.h"
-#include "src/text/words.h"
+#include "src/command/system/deadline.h"
 
 namespace stele::supervisor {
 

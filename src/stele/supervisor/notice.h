@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <string>
 
-#include "src/text/printable.h"
+#include "src/base/text/printable.h"
 
 namespace stele::supervisor {
 

@@ -10,9 +10,9 @@
 #include <csignal>
 #include <system_error>
 
+#include "src/base/text/printable.h"
 #include "src/command/exit_status.h"
 #include "src/stele/supervisor/descendants.h"
-#include "src/text/printable.h"
 
 namespace stele::supervisor {
 namespace {

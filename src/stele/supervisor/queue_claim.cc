@@ -5,9 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "src/client/queue_place.h"
 #include "src/client/txn_builder.h"
+#include "src/command/system/host_name.h"
 #include "src/stele/status/queues.h"
 #include "src/stele/supervisor/notice.h"
-#include "src/system/host_name.h"
 
 namespace stele::supervisor {
 namespace {

@@ -10,7 +10,7 @@ set(api ${STELE_KUBERNETES_API})
 if(NOT api AND EXISTS /usr/share/gocode/src/k8s.io/api)
   set(api /usr/share/gocode/src)
 elseif(NOT api)
-  set(api ${PROJECT_SOURCE_DIR}/build/kubernetes-api)  # from tools/unpack_kubernetes_api
+  set(api ${PROJECT_SOURCE_DIR}/build/kubernetes-api)  # from tools/references/unpack_kubernetes_api
 endif()
 file(GLOB protos CONFIGURE_DEPENDS
   ${api}/k8s.io/api/*/*/generated.proto ${api}/k8s.io/kube-aggregator/pkg/apis/*/*/generated.proto)

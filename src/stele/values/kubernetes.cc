@@ -17,8 +17,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/base/text/printable.h"
 #include "src/stele/values/json_text.h"
-#include "src/text/printable.h"
 
 namespace stele::values {
 namespace {

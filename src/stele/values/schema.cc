@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/text/printable.h"
 #include "src/stele/values/built_in_descriptors.h"
-#include "src/text/printable.h"
 
 namespace stele::values {
 

@@ -8,11 +8,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
+#include "src/base/text/printable.h"
 #include "src/stele/values/json_text.h"
 #include "src/stele/values/kubernetes.h"
 #include "src/stele/values/secrets.h"
 #include "src/stele/values/yaml_text.h"
-#include "src/text/printable.h"
 
 namespace stele::values {
 namespace {

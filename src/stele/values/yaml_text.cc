@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/text/printable.h"
 #include "src/stele/values/json_text.h"
-#include "src/text/printable.h"
 
 namespace stele::values {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/discovery/catalog.h"
+#include "src/command/discovery/catalog.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

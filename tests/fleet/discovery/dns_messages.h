@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
-#include "src/discovery/catalog.h"
+#include "src/command/discovery/catalog.h"
 #include "src/fleet/discovery/dns_packet.h"
 
 namespace stele::fleet::dns {

@@ -3,8 +3,8 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/container_network.h"
-#include "src/system/files.h"
 
 namespace stele::fleet {
 namespace {

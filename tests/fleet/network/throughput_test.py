@@ -1,6 +1,7 @@
 """TCP throughput between containers on two hosts, beside that between the hosts themselves.
 
-Needs root, and iperf3 from `tools/unpack_engine docker`. Fails if VXLAN gives less than half.
+Needs root, and iperf3 from `tools/references/unpack_engine docker`. Fails if VXLAN gives less than
+half.
 """
 
 import json
@@ -27,7 +28,7 @@ class Throughput(NetworkCase):
 
     def test_throughput(self):
         if not IPERF.exists():
-            self.skipTest("iperf3 is missing; tools/unpack_engine docker unpacks it")
+            self.skipTest("iperf3 is missing; tools/references/unpack_engine docker unpacks it")
         self.wait_for_subnets()
         self.deploy({name: job("bench", [attachment("bench.default", name)], on_host(host))
                      for name, host in [("client", "host1"), ("server", "host2")]})

@@ -13,7 +13,7 @@ import time
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tools"))
+sys.path.insert(0, str(ROOT / "tools/lab"))
 
 import fleet_lab  # noqa: E402
 import host_ufw  # noqa: E402
@@ -205,7 +205,7 @@ def main():
         print("skipped: podman is missing; ./dev test unpacks it")
         sys.exit(SKIPPED)
     if arguments.engine == "docker" and not fleet_lab.DOCKER_ROOT.exists():
-        print("skipped: Docker is missing; tools/unpack_engine docker unpacks it")
+        print("skipped: Docker is missing; tools/references/unpack_engine docker unpacks it")
         sys.exit(SKIPPED)
     for is_needed, path in [(arguments.newest, fleet_lab.NEWEST_ROOT),
                             (arguments.ufw, host_ufw.PACKAGE)]:

@@ -35,7 +35,7 @@ class TourTest(unittest.TestCase):
         (checkout / "build").mkdir()
         (checkout / "examples").symlink_to(ROOT / "examples")
         fleet = subprocess.Popen(
-            [sys.executable, "-B", ROOT / "tools/fleet_up.py", LabCase.programs, "2379",
+            [sys.executable, "-B", ROOT / "tools/lab/fleet_up.py", LabCase.programs, "2379",
              *["--docker"] * (LabCase.engine == "docker"), *["--newest"] * LabCase.newest],
             cwd=checkout, stdout=subprocess.PIPE, text=True, preexec_fn=fleet_lab.die_with_parent)
         self.addCleanup(fleet.communicate, timeout=fleet_lab.PATIENCE_S)

@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
+#include "src/command/records/store.h"
 #include "src/fleet/store/fleet_state.h"
-#include "src/records/store.h"
 #include "tests/fleet/sim/timeline.h"
 
 namespace stele::fleet::sim {

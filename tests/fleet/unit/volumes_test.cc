@@ -10,6 +10,7 @@
 #include <random>
 
 #include "absl/time/clock.h"
+#include "src/command/system/files.h"
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/records.h"
@@ -18,7 +19,6 @@
 #include "src/fleet/transfer/backup_catalog.h"
 #include "src/fleet/transfer/tree_receiver.h"
 #include "src/fleet/transfer/tree_sender.h"
-#include "src/system/files.h"
 #include "tests/paths.h"
 
 namespace stele::fleet {

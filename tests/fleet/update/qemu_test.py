@@ -19,7 +19,7 @@ import unittest
 from bundle_server import BundleServer
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tools"))
+sys.path.insert(0, str(ROOT / "tools/lab"))
 sys.path.insert(0, str(ROOT / "tests/fleet/process"))
 
 import example_images  # noqa: E402

@@ -15,7 +15,7 @@
 #include <functional>
 #include <iostream>
 
-#include "src/curl/client.h"
+#include "src/base/curl/client.h"
 #include "src/raft/check.h"
 #include "tests/process/harness/ports.h"
 

@@ -289,7 +289,7 @@ def main():
     arguments, rest = parser.parse_known_args()
     Programs.steled = pathlib.Path(arguments.server).resolve()
     if arguments.etcd and not os.path.exists(arguments.etcd):
-        print(f"skipped: there is no {arguments.etcd}; run tools/unpack_bench_reference")
+        print(f"skipped: there is no {arguments.etcd}; run tools/references/unpack_bench_reference")
         sys.exit(77)
     Programs.release = arguments.release
     Programs.etcd = pathlib.Path(arguments.etcd or shutil.which("etcd"))

@@ -12,11 +12,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "src/pki/address.h"
-#include "src/pki/authorities.h"
-#include "src/pki/certificate.h"
-#include "src/pki/private_file.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/address.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/private_file.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/enrolment/join_service.h"
 #include "src/server/enrolment/rotation.h"
 

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <limits>
 
+#include "src/base/text/nearest.h"
 #include "src/server/flags/go_value.h"
-#include "src/text/nearest.h"
 
 namespace stele::server {
 namespace {

@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "src/archive/source_time.h"
 #include "src/server/follow/comparison.h"
 #include "src/server/follow/source_leases.h"
+#include "src/storage/archive/source_time.h"
 
 namespace stele::server {
 namespace {

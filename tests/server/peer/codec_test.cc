@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "src/member/member_ids.h"
+#include "src/storage/member/member_ids.h"
 
 namespace stele::server {
 namespace {

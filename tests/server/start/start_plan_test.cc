@@ -9,10 +9,10 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/member/data_origin.h"
-#include "src/member/import_record.h"
 #include "src/server/runtime/mutation.h"
 #include "src/server/start/obstacle.h"
+#include "src/storage/member/data_origin.h"
+#include "src/storage/member/import_record.h"
 
 namespace stele::server {
 namespace {

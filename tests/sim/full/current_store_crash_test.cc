@@ -5,8 +5,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/member/current_store.h"
 #include "src/storage/engine/mem_engine.h"
+#include "src/storage/member/current_store.h"
 #include "tests/sim/sim_file_system.h"
 
 namespace stele::sim {

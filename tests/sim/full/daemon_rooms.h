@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "src/member/current_store.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/node/apply_stage.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/engine/mem_engine.h"
+#include "src/storage/member/current_store.h"
 #include "tests/sim/application.h"
 #include "tests/sim/full/full_marks.h"
 #include "tests/sim/full/full_swarm.h"

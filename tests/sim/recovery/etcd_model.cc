@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "src/member/data_dir.h"
+#include "src/storage/member/data_dir.h"
 #include "src/storage/replace_file.h"
 
 namespace stele::sim {

@@ -10,11 +10,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
-#include "src/archive/restore.h"
-#include "src/archive/time_search.h"
 #include "src/base/finalization.h"
 #include "src/base/quota_names.h"
 #include "src/server/backup/backup_settings.h"
+#include "src/storage/archive/restore.h"
+#include "src/storage/archive/time_search.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/rotation_model.h"
 #include "tests/sim/recovery/sim_bucket.h"

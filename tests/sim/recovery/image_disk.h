@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "src/member/disk.h"
 #include "src/storage/engine/mem_engine.h"
+#include "src/storage/member/disk.h"
 #include "tests/sim/sim_file_system.h"
 
 namespace stele::sim {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/command.pb.h"
-#include "src/member/boot_record.h"
-#include "src/member/current_store.h"
+#include "src/storage/member/boot_record.h"
+#include "src/storage/member/current_store.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {

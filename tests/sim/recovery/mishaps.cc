@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "src/member/data_dir.h"
+#include "src/storage/member/data_dir.h"
 #include "src/storage/replace_file.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/etcd_model.h"

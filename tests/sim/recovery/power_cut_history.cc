@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/member/boot_record.h"
 #include "src/raft/check.h"
+#include "src/storage/member/boot_record.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {

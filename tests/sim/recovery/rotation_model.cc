@@ -5,7 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/enrolment/rotation.h"
 #include "src/server/runtime/awaited.h"

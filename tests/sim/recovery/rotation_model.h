@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <map>
 
-#include "src/pki/authorities.h"
+#include "src/base/pki/authorities.h"
 #include "tests/sim/recovery/site.h"
 
 namespace stele::sim {

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "src/member/restore_backup.h"
+#include "src/storage/member/restore_backup.h"
 #include "src/storage/replace_file.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/etcd_model.h"

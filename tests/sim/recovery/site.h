@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "proto/command.pb.h"
-#include "src/member/import_staging.h"
+#include "src/storage/member/import_staging.h"
 #include "tests/sim/recovery/ledger.h"
 #include "tests/sim/recovery/machine.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/pki/setting_names.h"
+#include "src/base/pki/setting_names.h"
 #include "src/raft/conf_change.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/runbook.h"

@@ -236,7 +236,7 @@ def child_count(parent):
     return count
 
 
-@unittest.skipUnless(NGINX.exists(), "nginx is missing; run tools/unpack_example")
+@unittest.skipUnless(NGINX.exists(), "nginx is missing; run tools/references/unpack_example")
 class NginxTest(RenderCase):
     def register(self):
         """Starts a backend. Returns it, and the process that registers it."""

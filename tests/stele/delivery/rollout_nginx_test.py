@@ -55,7 +55,8 @@ def answer(port):
         return repr(error)
 
 
-@unittest.skipUnless(NGINX.exists() and HAPROXY.exists(), "run tools/unpack_example and _engine")
+@unittest.skipUnless(NGINX.exists() and HAPROXY.exists(),
+                     "run tools/references/unpack_example and _engine")
 class NginxRolloutTest(DeliveryCase):
     def start_replica(self, port):
         nginx, url = f"{NGINX} -p {self.directory} -e stderr", f"http://127.0.0.1:{port}/"

@@ -6,7 +6,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 KINDS = re.findall(r'{"([a-z-]+)", KindRow::k(\w+), KindRow::k(\w+)}',
-                   (ROOT / "src/status/finding.h").read_text())
+                   (ROOT / "src/base/status/finding.h").read_text())
 RULES = {rule.split()[0]: rule for rule in
          (ROOT / "contrib/prometheus/stele-alerts.yml").read_text().split("- alert:")[1:]}
 

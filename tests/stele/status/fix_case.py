@@ -21,7 +21,7 @@ DECLARED = set()  # each kind with the start of a command that some test runs fo
 
 def commands_in_the_sources():
     """Up to the first argument that is computed."""
-    for path in (ROOT / "src/status").glob("*.cc"):
+    for path in (ROOT / "src/base/status").glob("*.cc"):
         joined = re.sub(r'"\s*\n\s*"', "", path.read_text())
         for literal in re.findall(r'''//.*|'.'|"((?:[^"\\\n]|\\.)*)"''', joined):
             yield from COMMAND.findall(literal)

@@ -1,4 +1,4 @@
-#include "src/status/slow_findings.h"
+#include "src/base/status/slow_findings.h"
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/status/verdict.h"
+#include "src/base/status/verdict.h"
 
 namespace stele::status {
 namespace {

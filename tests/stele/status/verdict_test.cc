@@ -1,4 +1,4 @@
-#include "src/status/verdict.h"
+#include "src/base/status/verdict.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

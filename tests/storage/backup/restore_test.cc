@@ -2,11 +2,11 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
-#include "src/member/boot_record.h"
-#include "src/member/data_dir.h"
-#include "src/member/restore_backup.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/log_store.h"
+#include "src/storage/member/boot_record.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/member/restore_backup.h"
 #include "src/storage/posix_file_system.h"
 #include "src/storage/state_machine/state_machine.h"
 #include "tests/storage/backup/test_directory.h"

@@ -1,4 +1,4 @@
-"""The HAProxy of tools/unpack_engine, for tests that render its configuration."""
+"""The HAProxy of tools/references/unpack_engine, for tests that render its configuration."""
 
 import pathlib
 import shlex

@@ -1,0 +1,17 @@
+// Compose's variable substitution: `$NAME`, `${NAME}`, `$$`, and `${NAME-word}` with the operators
+// `-`, `+` and `?`, each with or without a colon.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "src/base/text/report.h"
+#include "src/base/text/words.h"
+
+namespace stele::text {
+
+// Values of variables are not substituted again. Problems go to `report`.
+std::string Substitute(std::string_view text, const StringMap& variables, const Location& where,
+                       Report& report);
+
+}  // namespace stele::text

@@ -1,0 +1,17 @@
+#include "src/command/checks/url_probe.h"
+
+#include "absl/strings/str_cat.h"
+#include "src/command/checks/http_call.h"
+
+namespace stele::fleet {
+
+absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration timeout) {
+  HttpCall call = {.url = url, .timeout = timeout, .connect_only = connect_only};
+  call.on_data = [](std::string_view data) { return data.empty(); };  // the body does not matter
+  const absl::StatusOr<HttpResponse> response = Perform(call);
+  if (!response.ok()) return absl::UnknownError(response.status().message());
+  if (response->code < 400) return absl::OkStatus();
+  return absl::UnknownError(absl::StrCat("status ", response->code));
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,107 @@
+#include "src/command/discovery/catalog.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "src/base/text/json_fields.h"
+#include "src/command/discovery/service.h"
+
+namespace stele::fleet {
+
+using text::Json;
+using text::JsonText;
+using text::StringMap;
+
+Catalog::Catalog(std::string domain)  // NOLINT(performance-unnecessary-value-param)
+    : domain_(NameOfPath(PathOfName(domain))) {}
+
+Words Catalog::Apply(const Changes& changes, Clock::time_point now) {
+  const std::string prefix = ServicePrefix(domain_);
+  Words problems;
+  // Decoded before the lock is taken, so that a large snapshot does not hold up queries.
+  std::vector<std::pair<decltype(records_)::key_type, std::optional<ServiceRecord>>> updates;
+  for (const Entry& entry : changes.entries) {
+    if (!entry.key.starts_with(prefix)) continue;
+    const Words path = PathOfKey(entry.key.substr(prefix.size()));
+    updates.push_back({{path, entry.key}, std::nullopt});
+    if (!entry.value) continue;
+    auto record = DecodeServiceRecord(domain_, path, *entry.value);
+    if (record.ok()) {
+      updates.back().second = *std::move(record);
+    } else {
+      problems.push_back(absl::StrCat("service record ", Quoted(entry.key), " is skipped: ",
+                                      record.status().message(), "; correct or delete it"));
+    }
+  }
+  const std::lock_guard lock(mutex_);
+  std::erase_if(departed_, [now](const auto& each) { return each.second.second <= now; });
+  decltype(records_) replaced;
+  if (changes.is_snapshot) {
+    replaced.swap(records_);
+    loaded_ = true;
+  }
+  for (auto& [key, record] : updates) {
+    if (record) {
+      records_.insert_or_assign(std::move(key), *std::move(record));
+    } else if (const auto deleted = records_.extract(key)) {
+      NoteDeparture(deleted.mapped(), now);
+    }
+  }
+  for (const auto& [key, record] : replaced) {
+    if (!records_.contains(key)) NoteDeparture(record, now);
+  }
+  return problems;
+}
+
+void Catalog::NoteDeparture(const ServiceRecord& record, Clock::time_point now) {
+  constexpr int64_t kMaxSeconds = 60;
+  if (record.port == 0 || record.path.size() == 1) return;
+  departed_[record.path] = {record, now + std::chrono::seconds(std::min(record.ttl, kMaxSeconds))};
+}
+
+std::optional<ServiceRecord> Catalog::FindDeparted(const Words& path, Clock::time_point now) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = departed_.find(path);
+  if (found == departed_.end() || found->second.second <= now) return std::nullopt;
+  return found->second.first;
+}
+
+std::shared_ptr<const Directory> Catalog::directory() const {
+  const std::lock_guard lock(mutex_);
+  return directory_;
+}
+
+void Catalog::set_directory(std::shared_ptr<const Directory> directory) {
+  const std::lock_guard lock(mutex_);
+  directory_.swap(directory);
+}
+
+bool Catalog::loaded() const {
+  const std::lock_guard lock(mutex_);
+  return loaded_;
+}
+
+std::vector<ServiceRecord> Catalog::Find(const Words& path) const {
+  std::vector<ServiceRecord> found;
+  const std::lock_guard lock(mutex_);
+  for (auto next = records_.lower_bound({path, ""}); next != records_.end(); ++next) {
+    if (std::ranges::mismatch(path, next->second.path).in1 != path.end()) break;
+    found.push_back(next->second);
+  }
+  return found;
+}
+
+std::string PrometheusTargets(const Catalog& catalog, const std::string& service) {
+  Json groups = Json::array();
+  for (const ServiceRecord& record : catalog.Find(PathOfName(service))) {
+    if (record.port == 0) continue;
+    Json group;
+    group["targets"] = Words{record.Address()};
+    group["labels"] =
+        StringMap{{"service", record.service()}, {"__meta_stele_instance", record.Instance()}};
+    groups.push_back(std::move(group));
+  }
+  return JsonText(groups);
+}
+
+}  // namespace stele::fleet

@@ -1,0 +1,63 @@
+// The service records of one domain, in memory. Records change only by Apply, so the catalog keeps
+// its contents for as long as the store is away. Thread-safe.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "src/command/discovery/service_record.h"
+#include "src/command/records/store.h"
+
+namespace stele::fleet {
+
+class Directory;
+
+class Catalog {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  explicit Catalog(std::string domain);
+
+  // In lower case, without a final dot.
+  const std::string& domain() const { return domain_; }
+
+  // Takes changes under ServicePrefix(domain). Returns a printable message for each malformed
+  // record, which then counts as absent.
+  Words Apply(const Changes& changes, Clock::time_point now = Clock::now());
+
+  // Whether a snapshot has arrived.
+  bool loaded() const;
+
+  // The records at and below `path`, in the order of their paths.
+  std::vector<ServiceRecord> Find(const Words& path) const;
+
+  // A record that was deleted, but to which an SRV answer that is still valid may point.
+  std::optional<ServiceRecord> FindDeparted(const Words& path, Clock::time_point now) const;
+
+  // The names on the container network; null if there is none.
+  std::shared_ptr<const Directory> directory() const;
+  void set_directory(std::shared_ptr<const Directory> directory);
+
+ private:
+  void NoteDeparture(const ServiceRecord& record, Clock::time_point now);
+
+  const std::string domain_;
+  mutable std::mutex mutex_;
+  bool loaded_ = false;
+  // By path and key, because different keys can have the same path.
+  std::map<std::pair<Words, std::string>, ServiceRecord> records_;
+  // With the time at which each is forgotten.
+  std::map<Words, std::pair<ServiceRecord, Clock::time_point>> departed_;
+  std::shared_ptr<const Directory> directory_;
+};
+
+// The records that have a port, as the JSON of Prometheus's http_sd. An empty `service` means all.
+std::string PrometheusTargets(const Catalog& catalog, const std::string& service);
+
+}  // namespace stele::fleet

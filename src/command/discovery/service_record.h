@@ -1,0 +1,53 @@
+// One SkyDNS record, and the DNS names that belong to it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/command/discovery/notation.h"
+#include "src/command/discovery/service.h"
+
+namespace stele::fleet {
+
+// A path is the labels of a name in lower case and in the order of a key: {"web", "i1"} for
+// `i1.web`.
+Words PathOfName(const std::string& name);
+std::string NameOfPath(const Words& path);
+
+// `text` in lower case, with `-` for each character that does not belong in a label, and cut to 63
+// characters.
+std::string DnsLabel(std::string_view text);
+
+// For domains and host names.
+absl::Status ValidateDnsName(const std::string& name);
+
+struct ServiceRecord {
+  Words path;        // below the domain; the first label is the service
+  std::string host;  // an IP address in its canonical form, or a name in lower case
+  int64_t port = 0;  // 0: the record has only an address
+  int64_t priority = 10;
+  int64_t weight = 100;
+  int64_t ttl = kServiceTtlSeconds;
+
+  const std::string& service() const { return path.front(); }
+  // The rest of the name, such as `i1`.
+  std::string Instance() const;
+  // `HOST:PORT`, or the host alone.
+  std::string Address() const;
+
+  bool operator==(const ServiceRecord&) const = default;
+};
+
+// The path of a key from which the domain's prefix has been removed.
+Words PathOfKey(const std::string& relative_key);
+
+// None for a valid record of a kind that is not served: text, or a mail exchanger.
+absl::StatusOr<std::optional<ServiceRecord>> DecodeServiceRecord(const std::string& domain,
+                                                                 Words path,
+                                                                 const std::string& value);
+
+}  // namespace stele::fleet

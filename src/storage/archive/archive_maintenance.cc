@@ -1,0 +1,139 @@
+#include "src/storage/archive/archive_maintenance.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "src/storage/archive/archive_chain.h"
+#include "src/storage/archive/audit.h"
+#include "src/storage/archive/retention.h"
+
+namespace stele::archive {
+namespace {
+
+constexpr int kLastingFailures = 5;
+constexpr std::int64_t kRemovalPauseIntervals = 6;
+
+}  // namespace
+
+std::vector<std::string> ArchiveMaintenance::Problems() const {
+  std::vector<std::string> problems;
+  if (checkpoint_failures_ >= kLastingFailures) {
+    problems.push_back("the backup makes no checkpoint: " + checkpoint_error_);
+  }
+  if (!removal_error_.empty() && !config_.tolerates_kept_objects()) {
+    problems.push_back(absl::StrCat("the archive does not expire: ", removal_error_,
+                                    "; if that is intended, run `stele backup enable` again"));
+  }
+  return problems;
+}
+
+absl::Status ArchiveMaintenance::NoteCheckpoint(absl::Status status) {
+  if (!status.ok()) {
+    ++checkpoint_failures_;
+    checkpoint_error_ = std::string(status.message());
+  }
+  return status;
+}
+
+absl::Status ArchiveMaintenance::SealSecrets(const Archive& archive) {
+  if (!archive.location().key) return absl::OkStatus();
+  if (progress_.owes_parent_key()) {
+    const auto key = std::ranges::find(process_.keys, progress_.parent_key_id(), &ArchiveKey::id);
+    const std::string bytes = key == process_.keys.end() ? "" : key->bytes();
+    if (bytes.empty() && !progress_.parent_key_id().empty()) {
+      source_.Warn("the former key is gone, so history does not reach into the former archive");
+      progress_.clear_parent_key_id();  // `backup enable` then warns too
+    } else if (absl::Status sent = archive.Write(kParentKeyName, {bytes}, false); !sent.ok()) {
+      return sent;
+    }
+    progress_.clear_owes_parent_key();
+  }
+  std::set<std::uint64_t>& indexes = catalog_.authorities;
+  if (!sealed_ && !indexes.empty()) {
+    const absl::StatusOr<std::string> read = archive.Read(AuthoritiesName(*indexes.rbegin()));
+    if (!read.ok() && !absl::IsDataLoss(read.status())) return read.status();
+    sealed_ = read.value_or("");
+  }
+  const std::string wanted = config_.includes_cas() ? source_.Authorities() : "";
+  if (!wanted.empty() && wanted != sealed_) {
+    const absl::StatusOr<UploadSource::State> state = source_.Confirm();
+    if (!state.ok()) return state.status();
+    const std::uint64_t index =
+        std::max(state->position.index, indexes.empty() ? 0 : *indexes.rbegin() + 1);
+    absl::Status status = ReadMarker(archive.location().storage.get(), /*creates=*/false).status();
+    if (status.ok()) {
+      status = archive.Write(AuthoritiesName(index), {wanted}, /*compresses=*/false);
+    }
+    if (!status.ok()) return status;
+    indexes.insert(index);
+    sealed_ = wanted;
+  }
+  while (indexes.size() > (config_.includes_cas() ? 1 : 0)) {
+    removals_.push_front(AuthoritiesName(indexes.extract(indexes.begin()).value()));
+  }
+  progress_.set_holds_cas(!wanted.empty());
+  return absl::OkStatus();
+}
+
+bool ArchiveMaintenance::NoteDamage(const ProofResult& result) {
+  bool has_lost = false;
+  for (const std::string& name : result.damaged) {
+    if (!catalog_.Remove(name)) continue;  // it has expired meanwhile
+    source_.Warn(absl::StrCat(result.archive_id, "/", name,
+                              " is damaged or has disappeared from the archive"));
+    progress_.add_damaged(name);
+    has_lost = true;
+  }
+  return has_lost;
+}
+
+absl::Status ArchiveMaintenance::DropUnreadable(const Archive& archive, Catalog* catalog) const {
+  for (const std::string& name : progress_.damaged()) catalog->Remove(name);
+  return DropBrokenCheckpoints(archive, catalog);
+}
+
+absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint64_t proven,
+                                              Catalog* listed) {
+  const std::set<std::string> damaged(progress_.damaged().begin(), progress_.damaged().end());
+  std::vector<std::string> still_damaged;
+  for (const std::string& name : damaged) {
+    if (!listed->Remove(name)) continue;
+    listed->Add(name);
+    still_damaged.push_back(name);
+  }
+  absl::StatusOr<std::vector<std::string>> expired =
+      Expire(archive, config_.keep_ms(), listed, damaged, proven);
+  if (!expired.ok() && !absl::IsDataLoss(expired.status())) return expired.status();
+  if (absl::Status read = DropUnreadable(archive, listed); !read.ok()) return read;
+  if (expired.ok()) {
+    removals_.assign(expired->begin(), expired->end());
+  } else {
+    source_.Warn(absl::StrCat("nothing expires for now: ", expired.status().message()));
+  }
+  progress_.mutable_damaged()->Assign(still_damaged.begin(), still_damaged.end());
+  return absl::OkStatus();
+}
+
+void ArchiveMaintenance::KeepChunks() {
+  std::erase_if(removals_, [](const std::string& name) { return name.starts_with("chunks/"); });
+}
+
+// After a failure, checkpoints go first. The order of the removals stays, so that a checkpoint
+// under a hold keeps its chunks.
+absl::Status ArchiveMaintenance::RemoveNext(const Archive& archive) {
+  const absl::Status removed = archive.Remove(removals_.front());
+  if (removed.ok()) {
+    removals_.pop_front();
+    removal_error_.clear();
+    removal_failures_ = 0;
+    return absl::OkStatus();
+  }
+  remove_at_ms_ = source_.ElapsedMs() + kRemovalPauseIntervals * config_.interval_ms();
+  if (!absl::IsUnavailable(removed) || ++removal_failures_ >= kLastingFailures) {
+    removal_error_ = std::string(removed.message());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace stele::archive

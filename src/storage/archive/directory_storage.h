@@ -1,0 +1,17 @@
+// Objects as files below a directory, usually a network mount.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "src/storage/archive/object_storage.h"
+
+namespace stele::archive {
+
+// `root` is never created, because it may be a mount that is missing. If it is on the file system
+// of `data_dir`, which may be empty, uploads stop while the store still has room.
+std::unique_ptr<ObjectStorage> OpenDirectoryStorage(std::string root, std::string data_dir);
+
+bool AreOnOneFileSystem(const std::string& one, const std::string& other);
+
+}  // namespace stele::archive

@@ -1,0 +1,278 @@
+#include "src/storage/archive/ownership.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/storage/archive/succession.h"
+
+namespace stele::archive {
+namespace {
+
+constexpr char kRefusedSuffix[] = "-refused";
+// An owner that has not seen the URL for longer may have been given up for lost.
+constexpr std::int64_t kAbsenceMs = 30'000;
+// A member is often stopped to copy its files, and may start again after the copy.
+constexpr std::int64_t kCopyHeadStartMs = 600'000;
+
+// Empty unless a restore has brought back a shorter retention, and nobody has chosen one since.
+std::string ShorterRetentionProblem(const Lineage& lineage, const Origin& origin,
+                                    const stelepb::BackupConfig& config) {
+  const std::int64_t last_ms = NewestSettings(lineage, PredecessorOf(lineage, origin)).keep_ms;
+  if ((origin.cause() != Origin::RESTORED && origin.cause() != Origin::FORCED) ||
+      last_ms <= config.keep_ms() || NewestSettings(lineage, origin.id()).number > 1 ||
+      config.unencrypted_cluster_id() == origin.owner()) {
+    return "";
+  }
+  return absl::StrCat(
+      "the backup keeps less than before the restore; run `stele backup enable URL` with --keep ",
+      absl::FormatDuration(absl::Milliseconds(last_ms)), ", or with --yes to leave it so");
+}
+
+}  // namespace
+
+std::int64_t ClaimPollMs(const stelepb::BackupConfig& config) {
+  return std::min<std::int64_t>(config.interval_ms() / 2, 1000);
+}
+
+std::int64_t ClaimWaitMs(const stelepb::BackupConfig& config) { return 3 * ClaimPollMs(config); }
+
+Ownership::Ownership(Surroundings around)
+    : around_(std::move(around)),
+      source_(*around_.source),
+      storage_(*around_.location->storage),
+      progress_(*around_.progress) {}
+
+bool Ownership::IsOwner() const {
+  return progress_.writer().run() == around_.process->self.run() &&
+         progress_.writer().next_token().empty();
+}
+
+std::string Ownership::ClaimName(const std::string& token) const {
+  return absl::StrCat(kClaimsFolder, progress_.archive_id(), "-", token);
+}
+
+absl::StatusOr<bool> Ownership::IsRefused(const std::string& token) const {
+  absl::Status found = storage_.Get(ClaimName(token) + kRefusedSuffix).status();
+  if (found.ok() || absl::IsNotFound(found)) return found.ok();
+  return found;
+}
+
+absl::StatusOr<Ownership::Fork> Ownership::Claim() {
+  if (claimed_ms_ && source_.ElapsedMs() - *claimed_ms_ < ClaimWaitMs(*around_.config)) {
+    return Fork();
+  }
+  const stelepb::ArchiveWriter& self = around_.process->self;
+  stelepb::ArchiveWriter& writer = *progress_.mutable_writer();
+  const absl::Status marked = ReadMarker(&storage_, /*creates=*/false).status();
+  if (!marked.ok()) return marked;
+  if (writer.member_id() == self.member_id() && writer.place() != self.place()) {
+    return Fork(Origin::MOVED);
+  }
+  // The cluster knows the claim before the storage does, so that a later leader can finish it.
+  if (writer.next_token().empty()) writer.set_next_token(source_.NewId());
+  if (absl::Status recorded = around_.record(); !recorded.ok()) return recorded;
+  const std::string token = writer.next_token();
+  const absl::StatusOr<std::string> claim = storage_.Get(ClaimName(writer.token()));
+  if (absl::IsNotFound(claim.status())) {
+    claimed_ms_.reset();
+    if (absl::Status sent = storage_.Put(ClaimName(writer.token()), token); !sent.ok()) return sent;
+  } else if (!claim.ok()) {
+    return claim.status();
+  } else if (*claim != token) {
+    return Fork(Origin::DIVERGED);
+  }
+  if (!claimed_ms_) {
+    claimed_ms_ = source_.ElapsedMs();
+    return Fork();
+  }
+  const absl::StatusOr<bool> is_refused = IsRefused(token);
+  if (!is_refused.ok()) return is_refused.status();
+  if (*is_refused) return Fork(Origin::COPIED);
+  writer = self;
+  writer.set_token(token);
+  return Fork();
+}
+
+absl::StatusOr<bool> Ownership::Defend() {
+  if (refusal_.empty()) {
+    const absl::StatusOr<std::string> claim = storage_.Get(ClaimName(progress_.writer().token()));
+    if (absl::IsNotFound(claim.status())) return false;
+    if (!claim.ok()) return claim.status();
+    refusal_ = ClaimName(IsArchiveId(*claim) ? *claim : "unknown") + kRefusedSuffix;
+    progress_.mutable_writer()->set_token(source_.NewId());
+  }
+  // This fails if the claim is that of this cluster's next leader.
+  absl::Status status = around_.record();
+  if (status.ok()) status = storage_.Put(refusal_, "\n");
+  if (!status.ok()) return status;
+  refusal_.clear();
+  source_.Warn("a copy of this cluster has claimed its archive, and was refused");
+  return true;
+}
+
+absl::StatusOr<bool> Ownership::IsUncontested() const {
+  if (!IsOwner() || !refusal_.empty()) return false;
+  const absl::StatusOr<bool> is_refused = IsRefused(progress_.writer().token());
+  if (!is_refused.ok()) return is_refused.status();
+  absl::Status claim = storage_.Get(ClaimName(progress_.writer().token())).status();
+  if (claim.ok() || absl::IsNotFound(claim)) return !claim.ok() && !*is_refused;
+  return claim;
+}
+
+absl::Status Ownership::Publish(const std::string& name, Lineage* lineage) const {
+  if (lineage->names.contains(name)) return absl::OkStatus();
+  // A deposed leader must not object to the archive that its successor began.
+  absl::Status status = source_.Confirm().status();
+  if (status.ok()) status = ReadMarker(&storage_, /*creates=*/false).status();
+  if (status.ok()) status = storage_.Put(name, "\n");
+  if (status.ok()) lineage->Add(name);
+  return status;
+}
+
+absl::Status Ownership::PublishSettings(Lineage* lineage) const {
+  const std::string& id = progress_.archive_id();
+  PublishedSettings settings = {NewestSettings(*lineage, id).number, around_.config->keep_ms(),
+                                around_.config->includes_cas()};
+  if (!lineage->names.contains(NameOf(settings, id))) ++settings.number;
+  return Publish(NameOf(settings, id), lineage);
+}
+
+absl::Status Ownership::Object(Lineage* lineage) const {
+  const std::string& own = progress_.archive_id();
+  const std::optional<std::int64_t> watched_ms = around_.process->watched_ms;
+  const bool was_present = watched_ms && source_.ElapsedMs() - *watched_ms < kAbsenceMs;
+  const std::vector<Origin> family = lineage->Family(progress_.origin().family());
+  for (auto other = family.rbegin(); other != family.rend() && other->id() != own; ++other) {
+    const std::string outlived = NameOf(Objection::kOutlived, other->id(), own);
+    const std::string disputed = NameOf(Objection::kDisputed, other->id(), own);
+    if (lineage->names.contains(outlived) || lineage->names.contains(disputed)) continue;
+    const bool is_fresh_copy = other->cause() == Origin::MOVED &&
+                               std::abs(source_.NowMs() - other->time_ms()) < kCopyHeadStartMs;
+    absl::Status status = Publish(was_present || is_fresh_copy ? outlived : disputed, lineage);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Ownership::FindAncestors(const Lineage& lineage) {
+  if (folders_ == lineage.folders) return absl::OkStatus();
+  std::int64_t oldest = 0;
+  for (const Origin& child : lineage.Ancestry(progress_.archive_id())) {
+    if (!lineage.folders.contains(child.parent())) continue;
+    const absl::StatusOr<Catalog> catalog =
+        Archive(*around_.location, child.parent()).List("checkpoints/");
+    if (!catalog.ok()) return catalog.status();
+    if (!catalog->checkpoints.empty() &&
+        catalog->checkpoints.begin()->at.index <= child.fork_index()) {
+      oldest = catalog->checkpoints.begin()->at.revision;
+    }
+  }
+  progress_.set_ancestors_revision(oldest);
+  folders_ = lineage.folders;
+  return absl::OkStatus();
+}
+
+// The member that was forced may have been behind the leader that wrote the former archive.
+absl::Status Ownership::FindAbandonedWrites() {
+  const Origin& origin = progress_.origin();
+  const std::uint64_t index = around_.process->forced_index;
+  // The cause is RESTORED if the member was restarted without the flag before its first upload.
+  if (abandoned_ || index == 0 || origin.parent().empty() ||
+      (origin.cause() != Origin::FORCED && origin.cause() != Origin::RESTORED) ||
+      around_.config->unencrypted_cluster_id() == origin.owner()) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<Catalog> catalog = Archive(*around_.location, origin.parent()).List();
+  if (!catalog.ok()) return catalog.status();
+  const Position end = catalog->Newest();
+  abandoned_ = "";
+  if (end.index <= index && end.revision <= origin.revision()) return absl::OkStatus();
+  abandoned_ = absl::StrCat("archive ", origin.parent(), " goes up to revision ", end.revision,
+                            " and has entries that the member lacked at --force-new-cluster; "
+                            "restore it with --archive-id ",
+                            origin.parent(),
+                            ", or run `stele backup enable URL --yes` to go on without them");
+  source_.Warn(*abandoned_);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Ownership::Fork> Ownership::Watch() {
+  absl::StatusOr<Lineage> lineage = Lineage::Read(*around_.location);
+  if (!lineage.ok()) return lineage.status();
+  // The refusal of a slow owner comes after the wait.
+  const absl::StatusOr<bool> is_refused = IsRefused(progress_.writer().token());
+  if (!is_refused.ok()) return is_refused.status();
+  if (*is_refused) return Fork(Origin::COPIED);
+  absl::Status status = Publish(NameOf(progress_.origin()), &*lineage);
+  if (status.ok()) status = Object(&*lineage);
+  if (status.ok()) status = PublishSettings(&*lineage);
+  if (status.ok()) status = FindAncestors(*lineage);
+  if (status.ok()) status = FindAbandonedWrites();
+  if (!status.ok()) return status;
+  around_.process->watched_ms = source_.ElapsedMs();
+  const Standing standing = lineage->Standings()[progress_.archive_id()];
+  problem_ = standing == Standing::kProduction || around_.process->is_drill
+                 ? ShorterRetentionProblem(*lineage, progress_.origin(), *around_.config)
+                 : absl::StrCat(
+                       "another copy of this cluster has used the backup's URL, so a restore does "
+                       "not take this cluster's archive (",
+                       Describe(standing),
+                       "); on production run `stele backup enable URL --take-over`, and on a copy "
+                       "`stele backup disable`");
+  if (problem_.empty()) problem_ = abandoned_.value_or("");
+  return Fork();
+}
+
+absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
+                                            const stelepb::BackupRestored& parent,
+                                            const Position& now) const {
+  const absl::StatusOr<Lineage> lineage = Lineage::Read(*around_.location);
+  if (!lineage.ok()) return lineage.status();
+  Origin origin;
+  if (const auto found = lineage->origins.find(parent.archive_id());
+      found != lineage->origins.end()) {
+    origin.set_family(found->second.family());
+    origin.set_parent(parent.archive_id());
+    origin.set_fork_index(parent.index());
+    origin.set_fork_revision(parent.revision());
+  } else {
+    origin.set_family(progress_.origin().family());
+  }
+  origin.set_id(source_.NewId());
+  if (origin.family().empty()) origin.set_family(origin.id());
+  origin.set_cause(around_.process->is_drill ? Origin::COPIED : cause);
+  origin.set_owner(around_.process->cluster_id);
+  origin.set_time_ms(std::max<std::int64_t>(now.time_ms, 0));
+  origin.set_revision(now.revision);
+  origin.set_is_encrypted(around_.location->key.has_value());
+  const std::map<std::string, Standing> standings = lineage->Standings();
+  bool was_encrypted = false;
+  for (const Origin& other : lineage->Family(origin.family())) {
+    origin.set_generation(other.generation() + 1);
+    if (standings.at(other.id()) != Standing::kCopy) was_encrypted = other.is_encrypted();
+  }
+  // An operator's own change from a key to none was confirmed at `backup enable`.
+  const bool is_confirmed = (cause == Origin::RENEWED && !progress_.key_id().empty()) ||
+                            around_.config->unencrypted_cluster_id() == origin.owner();
+  if (was_encrypted && !origin.is_encrypted() && !is_confirmed) {
+    return absl::FailedPreconditionError(
+        "this cluster has settings from before its backup was encrypted, and uploads nothing; run "
+        "`stele backup enable` with --key-file, or with --yes to go without");
+  }
+  if (cause != Origin::RENEWED && around_.config->unencrypted_cluster_id() != origin.owner()) {
+    const absl::Status current =
+        CheckSettingsAreCurrent(*around_.location, *lineage, origin, *around_.config, progress_);
+    if (!current.ok()) return current;
+  }
+  if (origin.cause() == Origin::RENEWED && origin.parent().empty()) {
+    const absl::StatusOr<bool> has_all = HasAllOfProduction(*around_.location, *lineage, progress_);
+    if (!has_all.ok()) return has_all.status();
+    if (!*has_all) origin.set_cause(Origin::DIVERGED);
+  }
+  return origin;
+}
+
+}  // namespace stele::archive

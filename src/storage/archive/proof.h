@@ -1,0 +1,39 @@
+// Tests an archive by restoring its newest state, and by reading a part of the older objects of
+// the archive and its ancestors.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/storage/archive/replay.h"
+
+namespace stele::archive {
+
+// An archive with more damaged objects is left for a new one.
+inline constexpr int kDamagedObjectsMax = 32;
+
+std::int64_t ProofPeriodMs(const stelepb::BackupConfig& config);
+
+struct ProofResult {
+  std::string archive_id;
+  stelepb::ArchiveProof proof;
+  std::vector<std::string> damaged = {};
+};
+
+struct ProofRequest {
+  stelepb::BackupProgress progress;  // what the cluster reports as restorable
+  std::uint64_t config_version = 0;
+  std::int64_t now_ms = 0;
+  server::Disk* disk = nullptr;  // null if there is no room: the objects are then only read
+  std::string dir;               // the caller removes it
+  ReplayOptions options;
+  std::int64_t keep_ms = 0;
+};
+
+// Reads one object at a time, on the calling thread. Damage is a result. An error means that the
+// test could not be made.
+absl::StatusOr<ProofResult> Prove(const Archive& archive, const ProofRequest& request);
+
+}  // namespace stele::archive

@@ -1,0 +1,27 @@
+// Brings the store of a stopped member up to date with its WAL, which is ahead after a crash.
+#pragma once
+
+#include "absl/status/status.h"
+#include "proto/boot.pb.h"
+#include "src/storage/file_system.h"
+#include "src/storage/log_store.h"
+#include "src/storage/member/data_dir.h"
+#include "src/storage/state_machine/state_machine.h"
+
+namespace stele::server {
+
+// The last entry of the WAL that the WAL or the boot record shows to be committed. A record of
+// release 0.4.0 may name entries that were never synced. The WAL then ends earlier, or still has
+// the uncommitted entries that they replaced.
+raft::Index KnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot);
+
+// Applies the entries up to that one. kDataLoss if the WAL lacks one that it had synced.
+absl::Status ReplayKnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot,
+                                  storage::StateMachine* store);
+
+// Applies the entries that are certain to be committed. Also fails if a compaction is among the
+// others, about which only the cluster can decide.
+absl::Status ApplyCommittedLog(storage::FileSystem* fs, const DataDir& dir,
+                               storage::StateMachine* store);
+
+}  // namespace stele::server

@@ -1,0 +1,288 @@
+#include "src/storage/member/etcd_dir.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <set>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "fmt/format.h"
+#include "src/base/descriptor.h"
+#include "src/base/prefix.h"
+#include "src/storage/etcd/etcd_format.h"
+#include "src/storage/etcd/etcd_members.h"
+#include "src/storage/etcd/import_etcd.h"
+#include "src/storage/wal/crc32c.h"
+
+namespace stele::server {
+namespace {
+
+struct EtcdDatabase {
+  storage::BoltFile file;
+  std::uint64_t applied_index = 0;
+  storage::EtcdFormat format = storage::EtcdFormat::kWithV2Store;
+  // Read together with the index, because a running etcd soon reuses the pages.
+  absl::StatusOr<storage::EtcdMembers> members;
+};
+
+absl::StatusOr<EtcdDatabase> OpenEtcdDatabase(storage::FileSystem* fs, const std::string& path) {
+  if (!fs->Exists(path)) return absl::DataLossError(path + " is missing");
+  absl::StatusOr<storage::BoltFile> file = storage::BoltFile::Open(fs, path);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<storage::EtcdFormat> format = storage::ReadEtcdFormat(*file);
+  if (!format.ok()) return format.status();
+  const absl::StatusOr<std::uint64_t> index = storage::ConsistentIndex(*file);
+  if (!index.ok()) return index.status();
+  absl::StatusOr<storage::EtcdMembers> members = storage::ReadMembersOfDatabase(*file);
+  return EtcdDatabase{*std::move(file), *index, *format, std::move(members)};
+}
+
+std::string SnapshotPath(const EtcdPaths& paths, raft::EntryId id) {
+  return fmt::format("{}/{:016x}-{:016x}.snap", paths.snap, id.term.value, id.index.value);
+}
+
+// The newest of the WAL's snapshots that `counts`; index 0 if there is none.
+raft::EntryId NewestSnapshot(const storage::EtcdWal& wal,
+                             absl::FunctionRef<bool(raft::EntryId)> counts) {
+  raft::EntryId newest;
+  for (const raft::EntryId id : wal.snapshots()) {
+    if (id.index > newest.index && counts(id)) newest = id;
+  }
+  return newest;
+}
+
+absl::Status CheckWalContinues(const EtcdPaths& paths, const storage::EtcdWal& wal,
+                               std::uint64_t index, const char* what) {
+  if (index + 1 >= wal.first_index() && index <= wal.last().index.value) return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("etcd's {} is at entry {}, but the WAL in {} has the entries {} to {}", what,
+                  index, paths.wal, wal.first_index(), wal.last().index.value));
+}
+
+// Applies the entries after `index`.
+absl::StatusOr<storage::EtcdMembers> AdvanceMembers(storage::EtcdMembers cluster,
+                                                    const storage::EtcdWal& wal,
+                                                    std::uint64_t index) {
+  while (index++ < wal.last().index.value) {
+    if (!wal.MayChangeV2Store(index)) continue;
+    const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
+    absl::Status status =
+        entry.ok() ? storage::ApplyToEtcdMembers(*entry, &cluster) : entry.status();
+    if (!status.ok()) return status;
+  }
+  return cluster;
+}
+
+absl::StatusOr<storage::EtcdMembers> MembersFromSnapFile(storage::FileSystem* fs,
+                                                         const EtcdPaths& paths,
+                                                         const storage::EtcdWal& wal,
+                                                         raft::EntryId snapshot) {
+  absl::Status status = CheckWalContinues(paths, wal, snapshot.index.value, "newest .snap file");
+  if (!status.ok()) return status;
+  if (snapshot.index.value == 0) return AdvanceMembers({}, wal, 0);
+  const std::string path = SnapshotPath(paths, snapshot);
+  const absl::StatusOr<std::string> file = fs->ReadAll(path);
+  if (!file.ok()) return file.status();
+  absl::StatusOr<storage::EtcdMembers> cluster = storage::ParseEtcdSnapshotFile(*file);
+  if (!cluster.ok()) return Prefix(path + " is corrupt: ", cluster.status());
+  return AdvanceMembers(*std::move(cluster), wal, snapshot.index.value);
+}
+
+// A database that etcd 3.4 or 3.5 once wrote may list a promoted learner as a learner, or a member
+// of an earlier cluster. Raft's quorum is then another than the database says. Members that an
+// entry after the snapshot tries to change are not compared.
+absl::Status CheckVoters(const storage::EtcdMembers& cluster, const storage::EtcdWal& wal,
+                         raft::EntryId snapshot) {
+  std::set<std::uint64_t> disputed = wal.VotersAt(snapshot);
+  if (disputed.empty()) return absl::OkStatus();
+  for (const auto& [id, member] : cluster.members) {
+    if (!member.is_learner() && disputed.erase(id) == 0) disputed.insert(id);
+  }
+  std::uint64_t index = std::max(snapshot.index.value, wal.first_index() - 1);
+  while (!disputed.empty() && index++ < wal.last().index.value) {
+    if (!wal.MayChangeV2Store(index)) continue;
+    const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
+    if (!entry.ok()) return entry.status();
+    etcdfilespb::ConfChange change;
+    if (entry->type() == etcdfilespb::Entry::CONF_CHANGE && change.ParseFromString(entry->data()) &&
+        change.type() != etcdfilespb::ConfChange::UPDATE) {
+      disputed.erase(change.member_id());
+    }
+  }
+  if (disputed.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format(
+      "etcd's database and its WAL disagree on whether member {:x} is a voter: in etcd, promote it "
+      "if it is listed as a learner, and otherwise remove it",
+      *disputed.begin()));
+}
+
+absl::StatusOr<storage::EtcdMembers> MembersFromDatabase(const EtcdDatabase& database,
+                                                         const storage::EtcdWal& wal,
+                                                         raft::EntryId snapshot) {
+  if (!database.members.ok()) return database.members.status();
+  if (absl::Status same = CheckVoters(*database.members, wal, snapshot); !same.ok()) return same;
+  return AdvanceMembers(*database.members, wal, database.applied_index);
+}
+
+stelepb::EtcdLog DescribeEtcdLog(const storage::EtcdWal& wal, const storage::EtcdMembers& cluster) {
+  stelepb::EtcdLog log;
+  log.set_cluster_id(wal.owner().cluster_id());
+  log.set_member_id(wal.owner().member_id());
+  log.set_last_term(wal.last().term.value);
+  log.set_last_index(wal.last().index.value);
+  log.set_term(std::max(wal.hard_state().term(), log.last_term()));
+  for (const auto& [id, member] : cluster.members) *log.add_members() = member;
+  log.mutable_removed()->Assign(cluster.removed.begin(), cluster.removed.end());
+  return log;
+}
+
+absl::StatusOr<stelepb::EtcdFingerprint> TakeFingerprint(storage::FileSystem* fs,
+                                                         const EtcdPaths& paths,
+                                                         const std::string& wal_file,
+                                                         std::uint64_t wal_end) {
+  constexpr std::uint64_t kReachBytes = 4096;
+  const absl::StatusOr<storage::BoltFile> database = storage::BoltFile::Open(fs, paths.database);
+  if (!database.ok()) return database.status();
+  stelepb::EtcdFingerprint fingerprint;
+  fingerprint.set_transaction(database->transaction());
+  fingerprint.set_database_bytes(database->size());
+  if (wal_file.empty()) return fingerprint;
+  const absl::StatusOr<std::string> bytes = fs->ReadAt(
+      paths.wal + "/" + wal_file, wal_end - std::min(wal_end, kReachBytes), 2 * kReachBytes);
+  if (!bytes.ok()) return bytes.status();
+  fingerprint.set_wal_file(wal_file);
+  fingerprint.set_wal_end(wal_end);
+  fingerprint.set_wal_crc(storage::wal::Crc32c(*bytes));
+  return fingerprint;
+}
+
+class EtcdLocks final : public storage::FileLock {
+ public:
+  // bbolt uses flock. For its WAL, etcd uses open file description locks where Linux has them.
+  absl::Status Add(const std::string& path) {
+    const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) return absl::OkStatus();
+    if (fd < 0) {
+      return absl::PermissionDeniedError(
+          fmt::format("{}: {}: the user of this process must be able to read etcd's files", path,
+                      std::generic_category().message(errno)));
+    }
+    fds_.emplace_back(fd);
+    struct flock range {};
+    range.l_type = F_RDLCK;
+    const auto is_refused = [](int result) {
+      return result != 0 && (errno == EWOULDBLOCK || errno == EACCES);
+    };
+    if (is_refused(flock(fd, LOCK_SH | LOCK_NB)) || is_refused(fcntl(fd, F_OFD_SETLK, &range))) {
+      return absl::AbortedError(
+          path + " is locked: etcd is running on it. Stop etcd, and disable its service");
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  std::vector<Descriptor> fds_;
+};
+
+}  // namespace
+
+EtcdPaths EtcdPaths::Of(const std::string& data_dir, const std::string& wal_flag) {
+  return {data_dir + "/member/snap", data_dir + "/member/snap/db",
+          wal_flag.empty() ? data_dir + "/member/wal" : wal_flag};
+}
+
+absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& paths,
+                                    bool is_running) {
+  // The database first: while etcd runs, the WAL then reaches it.
+  absl::StatusOr<EtcdDatabase> database = OpenEtcdDatabase(fs, paths.database);
+  // The WAL of a newer etcd might look corrupt.
+  if (absl::IsOutOfRange(database.status())) return database.status();
+  absl::StatusOr<storage::EtcdWal> wal = storage::EtcdWal::Open(fs, paths.wal);
+  if (!wal.ok()) return wal.status();
+  if (!database.ok()) return database.status();
+  const std::uint64_t index_max = is_running ? database->applied_index : wal->last().index.value;
+  const raft::EntryId recorded =
+      NewestSnapshot(*wal, [&](raft::EntryId id) { return id.index.value <= index_max; });
+  const raft::EntryId with_file = NewestSnapshot(*wal, [&](raft::EntryId id) {
+    return id.index.value <= index_max && fs->Exists(SnapshotPath(paths, id));
+  });
+  const std::string received = fmt::format("{}/{:016x}.snap.db", paths.snap, recorded.index.value);
+  if (database->applied_index < recorded.index.value && fs->Exists(received)) {
+    database = OpenEtcdDatabase(fs, received);
+    if (!database.ok()) return database.status();
+  }
+  const bool database_has_members = database->format == storage::EtcdFormat::kWithoutV2Store ||
+                                    (database->format == storage::EtcdFormat::kUndecided &&
+                                     with_file.index.value + 1 < wal->first_index());
+  const raft::EntryId snapshot = database_has_members ? recorded : with_file;
+  // etcd commits its database before it takes a snapshot.
+  if (database->applied_index < snapshot.index.value) {
+    return absl::DataLossError(fmt::format("{} is at entry {}, before etcd's snapshot of entry {}",
+                                           paths.database, database->applied_index,
+                                           snapshot.index.value));
+  }
+  absl::Status status = CheckWalContinues(paths, *wal, database->applied_index, "database");
+  if (!status.ok()) return status;
+  const absl::StatusOr<storage::EtcdMembers> cluster =
+      database_has_members ? MembersFromDatabase(*database, *wal, snapshot)
+                           : MembersFromSnapFile(fs, paths, *wal, snapshot);
+  if (!cluster.ok()) return cluster.status();
+  auto fingerprint = TakeFingerprint(fs, paths, wal->last_file(), wal->end_offset());
+  if (!fingerprint.ok()) return fingerprint.status();
+  const std::uint64_t commit = std::max(wal->hard_state().commit(), database->applied_index);
+  stelepb::EtcdLog log = DescribeEtcdLog(*wal, *cluster);
+  return EtcdDir{.wal = *std::move(wal),
+                 .database = std::move(database->file),
+                 .applied_index = database->applied_index,
+                 .commit_index = commit,
+                 .is_changing_members = cluster->changed_at > commit,
+                 .log = std::move(log),
+                 .fingerprint = *std::move(fingerprint),
+                 .v2_keys = cluster->v2_keys.Names()};
+}
+
+bool HasEtcdWal(storage::FileSystem* fs, const std::string& dir) {
+  return !storage::ListEtcdWalFiles(fs, dir).value_or(std::vector<std::string>()).empty();
+}
+
+bool IsUnusedEtcdDatabase(storage::FileSystem* fs, const std::string& path) {
+  if (fs->FileSize(path).value_or(1) == 0) return true;
+  const absl::StatusOr<EtcdDatabase> database = OpenEtcdDatabase(fs, path);
+  const auto stop = [](std::string_view, std::string_view) { return absl::CancelledError(); };
+  return database.ok() && database->applied_index == 0 && database->file.ForEach("key", stop).ok();
+}
+
+bool HasEtcdRunSince(storage::FileSystem* fs, const EtcdPaths& paths,
+                     const stelepb::EtcdFingerprint& then) {
+  const auto files = storage::ListEtcdWalFiles(fs, paths.wal);
+  const std::string wal_file = files.ok() && !files->empty() ? files->back() : "";
+  const auto now = TakeFingerprint(fs, paths, wal_file, then.wal_end());
+  if (!now.ok() || now->transaction() != then.transaction() ||
+      now->database_bytes() != then.database_bytes()) {
+    return true;
+  }
+  return !wal_file.empty() && (wal_file != then.wal_file() || now->wal_crc() != then.wal_crc());
+}
+
+absl::StatusOr<std::unique_ptr<storage::FileLock>> LockEtcdDir(storage::FileSystem* fs,
+                                                               const EtcdPaths& paths) {
+  auto locks = std::make_unique<EtcdLocks>();
+  if (absl::Status status = locks->Add(paths.database); !status.ok()) return status;
+  const auto files = storage::ListEtcdWalFiles(fs, paths.wal);
+  if (!files.ok()) return files.status();
+  if (!files->empty()) {
+    if (absl::Status status = locks->Add(paths.wal + "/" + files->back()); !status.ok()) {
+      return status;
+    }
+  }
+  return std::unique_ptr<storage::FileLock>(std::move(locks));
+}
+
+}  // namespace stele::server

@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# ./dev bench and ./dev fuzz. Sourced by ./dev.
+
+bench() {
+  bootstrap_with_references
+  case ${1:-} in
+    side-by-side | scale | slow-disk | bad-links | sustained | follow | follow-harm | two-builds)
+      local script=bench/comparison/${1//-/_}
+      shift
+      build steled stele stele-bench
+      if [[ $script != */scale && " $* " != *" --reference"* ]]; then
+        tools/references/unpack_bench_reference
+        set -- --reference build/bench-reference/usr/bin/etcd "$@"
+      fi
+      exec "$script" "$@"
+      ;;
+    instructions)
+      shift
+      build hot_paths
+      exec bench/paths/count_instructions "$@"
+      ;;
+  esac
+  build stele_benchmarks
+  local program found=
+  for program in build/"$preset"/bin/*_bench; do
+    [[ -x $program ]] || continue
+    found=yes
+    say "$(basename "$program")"
+    "$program" "$@"
+  done
+  [[ -n $found ]] || echo "There are no benchmarks yet."
+}
+
+# fuzz [TARGET...] [--seconds N]; `--build` alone only builds. tests/fuzz/run has the other options.
+fuzz() {
+  bootstrap
+  local word targets=()
+  for word in "$@"; do
+    [[ ! -f tests/fuzz/${word}_fuzz.cc ]] || targets+=("${word}_fuzz")
+  done
+  preset=fuzz build "${targets[@]}"
+  [[ ${1:-} == --build ]] || exec tests/fuzz/run "$@"
+}

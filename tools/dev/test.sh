@@ -1,0 +1,86 @@
+# shellcheck shell=bash
+# ./dev test: builds everything and runs ctest. Sourced by ./dev.
+
+long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core stalls asan tsan" }' tools/dev/long_parts.txt; }
+
+# long_part_options PART: ctest's options for that part, one a line.
+long_part_options() {
+  printf '%s\n' -L '^long$'
+  awk -v part="$1" '!/^#/ { if ($1 == part) print "-R\n" $2; all = all (all ? "|" : "") $2 }
+    END { if (part == "core") print "-E\n" all }' tools/dev/long_parts.txt
+}
+
+# bootstrap_long_tests [PART]
+bootstrap_long_tests() {
+  [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
+  install_listed tools/packages-long.txt
+  install_npm
+  tools/references/prepare_long_tests "$@"
+}
+
+# with_stalls COMMAND...: runs the command with tests/stalls preloaded.
+with_stalls() (
+  # Some tests run programs as other users, who may be unable to read the build directory.
+  library=$(mktemp --tmpdir stele-stalls-XXXXXX.so) || exit
+  trap 'rm -f "$library"' EXIT
+  cp "build/$preset/lib/libstele_stalls.so" "$library" && chmod 755 "$library" || exit
+  export STALLS_SEED=${STALLS_SEED:-$RANDOM}
+  say "Injecting stalls with STALLS_SEED=$STALLS_SEED"
+  LD_PRELOAD=$library "$@"
+)
+
+run_tests() {
+  local arguments=() runner=(ctest) report start code=0 tier=default excluded='' part=
+  while [[ $# -gt 0 ]]; do
+    case $1 in
+      --preset) preset=${2:-}; shift 2 || fail "--preset needs a name" ;;
+      --preset=*) preset=${1#*=}; shift ;;
+      --long)
+        tier=long
+        shift
+        [[ ${1:--} != -* ]] || continue
+        part=$1
+        shift
+        [[ " $(long_parts) " == *" $part "* ]] ||
+          fail "the long tier has no part '$part'; its parts are: $(long_parts)"
+        if [[ $part == stalls ]]; then
+          tier=default runner=(with_stalls ctest)
+        elif [[ $part != ?san ]]; then
+          mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part")
+        fi
+        ;;
+      # With two of these options, ctest would exclude only the tests that match both.
+      -LE | --label-exclude) excluded+="|${2:-}"; shift 2 || fail "$1 needs a pattern" ;;
+      *) arguments+=("$1"); shift ;;
+    esac
+  done
+  bootstrap_with_references
+  bootstrap_engine
+  if [[ $part == ?san ]]; then
+    build
+    sanitizer_part "$part" "${arguments[@]}"
+    return
+  elif [[ $tier == long ]]; then
+    bootstrap_long_tests "$part"
+    if [[ -z $part || $part == core ]]; then build all stele_benchmarks; else build; fi
+    excluded="^short\$$excluded"
+  else
+    build
+    excluded="^long\$$excluded"
+  fi
+  sanitizer_options
+  ((EUID == 0)) || export ALLOW_SKIP=1 # loop disks need root
+  report=$PWD/build/$preset/test-report.xml
+  rm -f "$report"
+  start=$SECONDS
+  say "Testing the $tier tier in build/$preset"
+  # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
+  "${runner[@]}" --test-dir "build/$preset" -j$((3 * $(tools/dev/job_count --cpus) + 2)) \
+    -LE "$excluded" --output-on-failure --output-junit "$report" --test-output-truncation middle \
+    --test-output-size-passed 1000000 "${arguments[@]}" </dev/null || code=$?
+  if [[ $preset == tsan ]]; then preset=release build && sanitizer_part tsan || code=$?; fi
+  say "Tested in $((SECONDS - start)) s"
+  [[ -s $report ]] || fail "the test tool left no report"
+  [[ $tier != default || ${CI:-} != true ]] || tier=ci
+  python3 -B tools/dev/summarize_tests.py "$report" "$code" "$tier"
+}
