@@ -9,7 +9,7 @@
 namespace stele::fleet {
 namespace {
 
-// From .2 to .254; the host has .1.
+// Containers get the addresses from .2 to .254, and the host has .1.
 constexpr int64_t kFirstAddress = 2;
 constexpr int64_t kAddressesPerHost = 253;
 
@@ -123,7 +123,7 @@ Demand Cluster::DemandOf(const std::string& job, const JobSpec& spec) const {
           needs_address};
 }
 
-// It starts at another place each time, so that an address is seldom given again soon.
+// The search starts at another place each time, so that an address is seldom reused soon.
 std::string Cluster::TakeAddress(HostLoad& load) {
   ++load.addresses;
   for (int64_t i = 0; i < kAddressesPerHost; ++i) {

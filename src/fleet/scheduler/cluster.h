@@ -44,7 +44,8 @@ struct Placed {
 
   bool IsStable() const { return status != nullptr ? status->stable : assignment->finished; }
   bool IsFailing() const { return status != nullptr && status->failures > 0; }
-  // Its host fails to start it, and another may still be tried before that counts against the job.
+  // Whether its host fails to start it, and another may be tried before that counts against the
+  // job.
   bool MayTryElsewhere() const {
     return IsFailing() && status->cannot_start && status->failures <= kStartAttempts &&
            assignment->tried.size() + 1 < kHostsToTry;
@@ -68,9 +69,9 @@ class Cluster {
  public:
   explicit Cluster(const FleetState& state);
 
-  // In the order of their names.
+  // Returns the hosts in the order of their names.
   std::vector<HostLoad>& hosts() { return hosts_; }
-  // Also has the jobs whose record is gone.
+  // Returns the instances by job, including those of jobs whose record was deleted.
   std::map<std::string, std::vector<Placed>>& instances() { return instances_; }
   const std::vector<Placed>& InstancesOf(const std::string& job) const;
 
@@ -102,11 +103,11 @@ void SetStaying(Placed& placed, bool staying);
 // Whether the address is in the host's subnet.
 bool IsAddressOf(const Host& host, const std::string& address);
 
-// Why the host is not meant for the job at all.
+// Returns why the host can never run the job, if that is so.
 MaybeRefusal Mismatch(const HostLoad& load, const Demand& demand);
-// Why an instance that is on the host must leave.
+// Returns why an instance must leave the host, if it must.
 MaybeRefusal ReasonToLeave(const HostLoad& load, const Demand& demand);
-// Why the host cannot take one more instance now.
+// Returns why the host cannot take one more instance now, if it cannot.
 MaybeRefusal Obstacle(const HostLoad& load, const Demand& demand);
 
 }  // namespace stele::fleet

@@ -54,7 +54,7 @@ std::optional<Hold> AwaitSuccessor(const Volume& copy, const std::map<std::strin
                            copy.host)};
 }
 
-// Keeps the hosts that both allow.
+// Reduces `hold` to the hosts that `other` allows too.
 void Narrow(std::optional<Hold>& hold, const std::optional<Hold>& other) {
   if (!other || (hold && hold->hosts.empty())) return;
   if (!hold || other->hosts.empty()) {
@@ -92,7 +92,8 @@ DataMap::DataMap(const FleetState& state) : state_(state) {
   }
 }
 
-// A store from before a move has the old copy in force, and then learns of the new one.
+// Releases each copy that has a later generation. A store that was restored from before a move has
+// the old copy as active, and then learns of the new one.
 void DataMap::ReleaseSuperseded(Copies& copies) {
   for (auto& [host, copy] : copies) {
     for (const auto& [other, later] : copies) {
@@ -190,7 +191,7 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
     Narrow(hold, AwaitSuccessor(*copy, CopiesOf(copy->name)));
   }
   if (hold) return hold;
-  // It has no data yet, and must make it where the jobs that will share it have theirs.
+  // The slot has no data yet, and must create it on the host of the jobs that will share it.
   for (const Job* sharer : SharersOf(data)) {
     const JobData theirs(*sharer, sharer->current.spec.container);
     for (const DataUse& use : theirs.uses) Narrow(hold, HoldOf(theirs, use, 1));
@@ -264,7 +265,7 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
   if (copy.remove || (copy.released && !revives)) return;
   if (!copy.moved_to.empty() || IsForeign(copy, data.container.project)) return;
   if ((is_new || copy.released) && !data.container.disposable) {
-    // It takes the place of the copies that an operator has released.
+    // The new copy replaces the copies that an operator has released.
     for (const auto& [other, left] : copies) {
       if (left.released) copy.generation = std::max(copy.generation, left.generation + 1);
     }

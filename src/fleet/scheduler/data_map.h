@@ -17,7 +17,7 @@ namespace stele::fleet {
 struct JobData {
   JobData(const Job& of, const ContainerSpec& spec);
 
-  // As a volume's record lists it. All instances of a global job count as slot 0.
+  // Returns the slot's name in a volume's record. All instances of a global job count as slot 0.
   std::string User(int64_t slot) const;
 
   const Job& job;
@@ -36,15 +36,15 @@ class DataMap {
  public:
   explicit DataMap(const FleetState& state);
 
-  // None if the slot may start anywhere.
+  // Returns the hosts to which the slot's data ties it, or nothing if it may start anywhere.
   std::optional<Hold> HoldOf(const JobData& data, int64_t slot) const;
-  // The other jobs that must be on the host of this one, also by way of a third.
+  // Returns the jobs that must share this job's host, directly or through a third job.
   std::vector<const Job*> SharersOf(const JobData& data) const;
   // The name of one of the job's volumes that the host is deleting; empty if there is none.
   std::string RemovalOn(const std::string& host, const JobData& data) const;
-  // The same for a copy that was left behind by a move.
+  // Like RemovalOn, for a copy that a move has left behind.
   std::string OlderCopyOn(const std::string& host, const JobData& data, int64_t slot) const;
-  // By target.
+  // Returns the volumes that the slot's image has declared, by their mount point.
   StringMap ImageVolumesOf(const JobData& data, int64_t slot, const std::string& host) const;
   // Those of the assignment's volumes that its host must still have.
   Words FilledVolumesOf(const Assignment& assignment) const;

@@ -56,7 +56,7 @@ Words MigrationsOf(const FleetState& state, const Volume& volume) {
         continue;
       }
       const JobSpec& spec = found->second.job->current.spec;
-      // One that names no dependency may use any database of its project.
+      // A task that names no dependency may use any database of its project.
       const bool may_use_any = spec.after.empty() && !KeepsData(spec.container) &&
                                spec.container.project == volume.project;
       std::set<std::string> seen;

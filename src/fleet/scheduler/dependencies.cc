@@ -20,7 +20,8 @@ bool Meets(const Placed& placed, Dependency::Condition condition) {
   return false;
 }
 
-// With the pull policy `always`, a restart may bring new code unless its image is pinned.
+// Whether the current version only restarts the previous one. With the pull policy `always`, a
+// restart may bring new code unless its image is pinned.
 bool OnlyRestarts(const Job& job) {
   return job.previous && job.previous->completed &&
          IsSameSpec(job.previous->spec, job.current.spec) &&
@@ -28,7 +29,7 @@ bool OnlyRestarts(const Job& job) {
           !job.current.images.empty());
 }
 
-// Null unless an unfinished release decides when this version starts.
+// Returns the step of an unfinished release that decides when this version starts, or null.
 const ReleaseStep* GoverningStep(const FleetState& state, const Job& job) {
   const StoredProject* project = ProjectNamed(state, job.current.spec.container.project);
   if (project == nullptr || project->release->HasEnded()) return nullptr;

@@ -15,7 +15,7 @@
 
 namespace stele::fleet {
 
-// While it is in use, hosts may only fill up: one without room is not looked at again.
+// Hosts must not gain capacity while a picker exists, because it discards each full host.
 class HostPicker {
  public:
   HostPicker(std::vector<HostLoad>& hosts, const Demand& demand);

@@ -92,14 +92,14 @@ class JobPlanner {
     if (demand_.needs_address && !host.subnet.empty() && !IsAddressOf(host, assignment.address)) {
       return true;
     }
-    // It was placed before the version was pinned, on a host that has another image for the tag.
+    // An instance that was placed before the version was pinned may have another image for the tag.
     const std::string pinned = ImageOf(job_.current, host);
     return assignment.image.empty() && assignment.version == job_.current.number &&
            assignment.image_volumes && placed.status != nullptr && !placed.status->image.empty() &&
            !pinned.empty() && placed.status->image != pinned;
   }
 
-  // For people; empty if it may stay.
+  // Returns why the instance must move, as users see it, or an empty string if it may stay.
   std::string ReasonToMove(const Placed& placed) const {
     if (placed.load == nullptr || placed.assignment->finished || job_.global) return "";
     if (!placed.load->host->problem.empty() && !placed.Is(InstanceStatus::State::kReady)) {
@@ -168,7 +168,7 @@ class JobPlanner {
     }
   }
 
-  // The new image has turned out to have a VOLUME that the old instance has too.
+  // Whether `newer` must wait, because its image declares a VOLUME that `older` also has.
   bool MustWaitFor(const Placed& older, const Placed& newer) const {
     return newer.status != nullptr && !newer.status->has_run && older.status != nullptr &&
            !older.status->image_volumes.empty() && StopsFirstIn(newer.assignment->slot);
@@ -197,7 +197,7 @@ class JobPlanner {
     if (load == nullptr) {
       slot.RemoveGone(planning_, /*also_lost=*/false);
       if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, wish);
-      // The room that it needs may be that of its predecessor.
+      // The new instance may need the capacity that its predecessor is about to free.
       progress_.is_settled = false;
       ++in_flight_;
       return;
@@ -208,8 +208,8 @@ class JobPlanner {
     planning_.plan.actions.push_back(std::move(action));
   }
 
-  // It may be this job under its former name. Agents keep the two apart on one host, but network
-  // storage is on all hosts.
+  // Whether the job must wait for an instance of a removed service, which may be this job under its
+  // former name. Agents keep the two apart on one host, but network storage is on all hosts.
   bool AwaitsRemovedService() const {
     if (spec_.container.project.empty() || !KeepsData(spec_.container)) return false;
     return std::ranges::any_of(planning_.cluster.instances(), [this](const auto& each) {
@@ -318,7 +318,7 @@ class JobPlanner {
     const bool has_new_volumes = volumes != assignment.image_volumes ||
                                  filled != assignment.filled_volumes ||
                                  sharers != assignment.sharers;
-    // So that it is not moved for balance to a host where that has just failed.
+    // Keep the hosts that failed, so that rebalancing does not move the instance to one of them.
     const bool learns = placed.IsStable() && slot.tried.size() > assignment.tried.size();
     const std::vector<Domain>& domains =
         assignment.container == spec_.container && !assignment.address.empty() ? spec_.domains

@@ -14,7 +14,7 @@ struct JobProgress {
   bool is_moving = false;
 };
 
-// `job` is null if its record was deleted.
+// Adds the job's actions to the plan. `job` is null if its record was deleted.
 JobProgress PlanJob(Planning& planning, const Job* job, std::vector<Placed>& instances);
 
 }  // namespace stele::fleet

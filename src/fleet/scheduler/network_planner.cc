@@ -9,7 +9,8 @@
 namespace stele::fleet {
 namespace {
 
-// A number that was freed is given again as late as possible, because clients may still know it.
+// Allocates a free number. A number that was freed is given again as late as possible, because
+// clients may still know it.
 int64_t TakeNumber(std::set<int64_t>& used, int64_t revision) {
   for (int64_t i = 0; i < kMaxNetworkJobs; ++i) {
     const int64_t number = (revision + i) % kMaxNetworkJobs + 1;
@@ -18,8 +19,8 @@ int64_t TakeNumber(std::set<int64_t>& used, int64_t revision) {
   return 0;
 }
 
-// Null if no new instance of the job can get an address. Until a rollout has ended, one of the
-// previous version may.
+// Returns the spec by which new instances get an address, or null if none does. Until a rollout has
+// ended, that may be the previous version's.
 const JobSpec* SpecOnNetwork(const Job& job) {
   if (!job.current.spec.container.networks.empty()) return &job.current.spec;
   const bool is_open =
@@ -42,8 +43,9 @@ bool IsServedByOther(const FleetState& state, const std::string& job, const Doma
          std::ranges::any_of(state.network_jobs, serves);
 }
 
-// Until an update has succeeded, visitors may reach the previous version. So the job keeps that
-// version's domains unless another job wants them, and takes none from another job.
+// Returns the domains that route to the job. Until an update has succeeded, traffic may reach the
+// previous version. So the job keeps that version's domains unless another job wants them, and
+// takes none from another job.
 std::vector<Domain> ServedDomains(const FleetState& state, const Job& job, const JobSpec& spec) {
   if (job.current.completed || !job.previous || !job.previous->completed ||
       (job.count == 0 && !job.global)) {

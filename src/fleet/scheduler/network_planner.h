@@ -7,7 +7,8 @@
 
 namespace stele::fleet {
 
-// An endpoint is not among these while its assignment is written or deleted, but goes with that.
+// Returns the changes to those records. An endpoint whose assignment is being written or deleted is
+// left out, because it changes together with the assignment.
 std::vector<Action> PlanNetwork(const FleetState& state);
 
 Endpoint EndpointOf(const Assignment& assignment);

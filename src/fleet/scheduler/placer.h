@@ -12,7 +12,7 @@
 
 namespace stele::fleet {
 
-// What one slot asks beyond its job.
+// What the placement of one slot must consider in addition to its job's demand.
 struct Wish {
   int64_t slot = 1;
   HostLoad* home = nullptr;  // is preferred, because it has the image
@@ -23,7 +23,7 @@ class Placer {
  public:
   Placer(Planning& planning, const Demand& demand, const JobData& data);
 
-  // Null if no host takes it.
+  // Returns the best host, or null if no host can take the instance.
   HostLoad* Choose(const Wish& wish);
   // Why Choose finds no host.
   std::string Explain(const Wish& wish) const;

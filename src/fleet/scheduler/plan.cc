@@ -44,8 +44,9 @@ struct JobToPlan {
   std::vector<Placed>* instances;
 };
 
-// Stopped jobs come first, because they free room, and jobs that follow others come last. A job
-// with a malformed record is left exactly as it is.
+// Returns the jobs in the order in which they are planned. Stopped jobs come first, because they
+// free room, and jobs that follow others come last. A job with a malformed record is left exactly
+// as it is.
 std::vector<JobToPlan> JobsInOrder(Planning& planning) {
   std::vector<JobToPlan> jobs;
   for (auto& [name, instances] : planning.cluster.instances()) {
@@ -64,8 +65,9 @@ std::vector<JobToPlan> JobsInOrder(Planning& planning) {
   return jobs;
 }
 
-// An agent that gets all its assignments in one transaction wakes up and reports once. An action
-// that frees nothing can be put off, because no other action depends on it.
+// Groups the actions by host. An agent that gets all its assignments in one transaction wakes up
+// and reports once. An action that frees nothing can be put off, because no other action depends on
+// it.
 std::vector<const Action*> GroupedByHost(const std::deque<Action>& actions) {
   std::vector<const Action*> ordered;
   for (const Action& action : actions) ordered.push_back(&action);

@@ -9,7 +9,7 @@
 namespace stele::fleet {
 namespace {
 
-// For an instance that replaces nothing: long enough to notice a program that fails at its start.
+// How long an instance that replaces nothing is watched, to notice a failure at its start.
 constexpr absl::Duration kFirstMonitor = absl::Seconds(1);
 
 std::string Base36(int64_t number) {
@@ -21,7 +21,8 @@ std::string Base36(int64_t number) {
   return digits;
 }
 
-// Some workers exit with 0 after an hour of work, and expect to be started again.
+// Returns until when an exit with 0 marks the job as a task. Some workers exit with 0 after an hour
+// of work, and expect to be started again.
 absl::Time MayFinishUntil(const Job& job, absl::Time now) {
   constexpr absl::Duration kFirstRun = absl::Minutes(10);
   const JobVersion& version = TargetOf(job);

@@ -21,7 +21,8 @@ struct Planning {
   Plan plan = {};
 };
 
-// Returning such a job to its previous version would run an old task again.
+// Whether the current or the previous version is a task. Returning such a job to its previous
+// version would run an old task again.
 bool IsOrWasTask(const Job& job);
 
 // The version that new instances get.

@@ -52,7 +52,7 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
       planning.plan.next_plan = std::min(planning.plan.next_plan, trusted_at);
       continue;
     }
-    // As crowded as the target would be after the move.
+    // This is how crowded the target would be after the move.
     std::array after = crowding(load);
     for (int64_t& count : after) ++count;
     if (GroupOf(load, demand) == GroupOf(*source->load, demand)) --after[0];

@@ -37,7 +37,7 @@ struct Refusal {
 
 using MaybeRefusal = std::optional<Refusal>;
 
-// For people; empty for none.
+// Returns the text that users see, which is empty if there is no refusal.
 std::string Describe(const MaybeRefusal& refusal);
 
 }  // namespace stele::fleet

@@ -27,7 +27,7 @@ class ReleasePass {
         cluster(fleet),
         release(*stored.release) {}
 
-  // These three are null if there is none.
+  // These return the step's job as stored, as wanted and as in the baseline, or null.
   const Job* Actual(const ReleaseStep& step) const { return JobNamed(state, step.job); }
   const Job* Target(const ReleaseStep& step) const { return project.Saved(step.target); }
   const Job* Old(const ReleaseStep& step) const { return project.InBaseline(step.job); }
@@ -37,7 +37,7 @@ class ReleasePass {
   bool RunsTask(const ReleaseStep& step) const;
   // Whether the current version can take over domains and ports, or is not meant to run.
   bool Serves(const ReleaseStep& step) const;
-  // Whether it lacks room, or has an instance that is failing or needs an operator.
+  // Whether the job lacks capacity, or has an instance that is failing or needs an operator.
   bool IsStuck(const ReleaseStep& step) const;
   // Whether the step's job cannot be placed, and a host could take it without the jobs `others`.
   bool NeedsRoomOf(const ReleaseStep& step, const Words& others) const;
@@ -45,7 +45,8 @@ class ReleasePass {
   // The names of the steps that meet the condition.
   Words Select(const std::function<bool(const ReleaseStep&)>& condition) const;
 
-  // None deletes the job. False if the write must wait for the next pass.
+  // Writes the job, or deletes it if `job` is empty. Returns false if that must wait for the next
+  // pass.
   bool Put(const ReleaseStep& step, const std::optional<Job>& job);
   bool IsWritten(const ReleaseStep& step) const { return written_.contains(step.job); }
   const Transaction& writes() const { return writes_; }

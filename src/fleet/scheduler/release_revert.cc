@@ -1,4 +1,4 @@
-// The way back: returns a project's jobs to the baseline, each before the jobs that it depends on.
+// Reverts a release: returns its jobs to the baseline, each before the jobs that it depends on.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -145,7 +145,7 @@ class ReleaseRevert {
     }
   }
 
-  // Whether nothing of the release is left of it, as far as that is intended.
+  // Whether the job has been reverted as far as it is going to be.
   bool IsBack(const ReleaseStep& step) const {
     if (IsDue(step) || pass_.IsWritten(step)) return false;
     const Job* job = pass_.Actual(step);
@@ -229,7 +229,7 @@ class ReleaseRevert {
     return true;
   }
 
-  // They go last, because others may use them without naming them as dependencies.
+  // New jobs are removed last, because others may use them without naming them as dependencies.
   void RemoveNewJobs() {
     const Words added = pass_.Select([this](const ReleaseStep& step) { return IsNew(step); });
     const bool lacks_room = Any([&](const ReleaseStep& step) {

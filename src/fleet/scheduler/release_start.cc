@@ -15,11 +15,11 @@ namespace {
 
 using StepsByJob = std::map<std::string, ReleaseStep>;
 
-// An update that has not succeeded is no version to return to.
+// Saves the job's last version that has worked, and returns its ID.
 std::string SaveProven(StoredProject& project, const Cluster& cluster, const Job& job) {
   JobVersion version =
       !IsProven(job) && job.previous && job.previous->completed ? *job.previous : job.current;
-  // Earlier programs did not mark tasks.
+  // Release 0.5.0 and earlier did not mark tasks.
   const bool has_finished =
       version.spec.schedule.empty() && version.spec.container.ports.empty() &&
       std::ranges::any_of(cluster.InstancesOf(job.name), [](const Placed& each) {

@@ -22,7 +22,8 @@ StoredProject BeginRelease(const FleetState& state, const ReleaseRequest& reques
 
 absl::StatusOr<StoredProject> BeginRollback(const FleetState& state, const std::string& name);
 
-// Only the last transaction has an effect on the fleet. It fails if the stored release has changed.
+// Returns the transactions that store the release. Only the last has an effect on the fleet, and it
+// fails if the stored release has changed.
 std::vector<Transaction> CommitOf(const std::string& name, const StoredProject& project);
 
 // Adds `part` to the last transaction, or to a new one if that is full.

@@ -1,4 +1,4 @@
-// The way forward: updates a release's jobs in the order of their dependencies, and watches them.
+// Updates a release's jobs in the order of their dependencies, and watches them.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -73,7 +73,7 @@ class ReleaseUpdate {
     });
   }
 
-  // Empty if the instance may still succeed.
+  // Returns why the instance has failed, or an empty string if it may still succeed.
   static std::string FaultOf(const ReleaseStep& step, const Placed& placed) {
     using State = InstanceStatus::State;
     if (placed.status == nullptr || placed.MayTryElsewhere()) return "";
@@ -88,7 +88,8 @@ class ReleaseUpdate {
     return placed.Is(State::kReady) && closed && closed->is_overdue ? closed->text : "";
   }
 
-  // Undoing the release would not help a job that it has not changed.
+  // Whether a failure of the job counts against the release. Undoing the release would not help a
+  // job that it has not changed.
   bool IsWatched(const ReleaseStep& step) const {
     const Job* job = pass_.Actual(step);
     return !step.target.empty() && step.state != StepState::kWaiting &&
@@ -137,7 +138,8 @@ class ReleaseUpdate {
         example.id, example.host};
   }
 
-  // A pause lasts only as long as its cause, so a migration that succeeds on a restart ends it.
+  // Pauses or reverts the release if a step has failed, and returns whether one has. A pause lasts
+  // only as long as its cause, so a migration that succeeds on a restart ends it.
   bool StopOnFailure() {
     StepFailure worst = {OnFailure::kContinue, ""};
     for (const ReleaseStep& step : release_.steps) {
@@ -172,7 +174,7 @@ class ReleaseUpdate {
     });
   }
 
-  // The first of them that is not ready for it; empty if all are.
+  // Returns the first successor that is not ready for the ingress, or an empty string.
   std::string UnreadySuccessor(const ReleaseStep& step) const {
     for (const std::string& name : SuccessorsOf(step)) {
       const ReleaseStep& other = *release_.StepOf(name);
@@ -207,7 +209,8 @@ class ReleaseUpdate {
     return MustPrecedeSuccessors(step) ? "" : UnreadySuccessor(step);
   }
 
-  // A project's first start has only Compose's conditions, as no old version has to be protected.
+  // Whether jobs that depend on this one may start. A project's first start has only Compose's
+  // conditions, as no old version has to be protected.
   bool LetsOthersStart(const ReleaseStep& step) const {
     if (pass_.IsWritten(step) || step.state == StepState::kWaiting) return false;
     const std::optional<JobVersion>& previous = pass_.Actual(step)->previous;
@@ -215,7 +218,7 @@ class ReleaseUpdate {
            (release_.baseline.jobs.empty() && !(previous && previous->completed));
   }
 
-  // A `scale` after the commit is the later wish.
+  // Returns the job with `spec` deployed. A count that `scale` has set since the commit is kept.
   Job Deployed(const ReleaseStep& step, const JobSpec& spec) const {
     const Job* job = pass_.Actual(step);
     const Job* from = pass_.project.Saved(step.from);
@@ -227,7 +230,8 @@ class ReleaseUpdate {
     return Deploy(job == nullptr ? std::nullopt : std::optional(*job), request, pass_.now);
   }
 
-  // A new job takes its names at once, and AwaitedBy holds it back. A lower count frees room.
+  // Does what need not wait for dependencies. It creates a new job, so that the job has its names
+  // while AwaitedBy holds it back, and it lowers a count to free capacity.
   void Prepare(ReleaseStep& step) {
     const Job* job = pass_.Actual(step);
     const Job* from = pass_.project.Saved(step.from);

@@ -9,8 +9,9 @@
 namespace stele::fleet {
 namespace {
 
-// A record that is newer than the release may belong to a command that is about to commit. Every
-// deletion rewrites the release, so a command whose records were deleted fails its commit.
+// Deletes the saved jobs that the release no longer needs. A record that is newer than the release
+// may belong to a command that is about to commit. Every deletion rewrites the release, so a
+// command whose records were deleted fails its commit.
 Transaction UnneededRecords(const std::string& name, const StoredProject& project) {
   const std::set<std::string> needed = project.release->SavedIds();
   Transaction removal;
@@ -54,7 +55,7 @@ std::string Contradiction(const StoredProject& project, const Release& release) 
 ReleaseProgress AdvanceRelease(const FleetState& state, const StoredProject& project,
                                const Plan& plan, absl::Time now) {
   Release release = *project.release;
-  // A job's own news, such as its failure, is recorded first.
+  // A change of a job's own record, such as its failure, is written first.
   const bool has_news = std::ranges::any_of(plan.actions, [&release](const Action& action) {
     return action.job && release.StepOf(action.job->name) != nullptr;
   });

@@ -25,7 +25,7 @@ std::optional<Action> NoticeTask(const Job& job, const std::vector<Placed>& inst
 std::optional<Action> BeginRun(const Job& job, const std::vector<Placed>& instances,
                                absl::Time now);
 
-// For a job whose instances are all up to date and stable.
+// Ends the rollout of a job whose instances are all up to date and stable.
 Action CompleteRollout(const Job& job);
 
 }  // namespace stele::fleet

@@ -74,7 +74,7 @@ bool WasChangedOutside(const FleetState& state, const StoredProject& project,
     return false;
   }
   if (target == nullptr) return true;
-  // It may still have the domains and ports that it passes on.
+  // The job may still have the domains and ports that it passes on.
   JobSpec spec = job->current.spec;
   spec.domains = target->current.spec.domains;
   spec.container.ports = target->current.spec.container.ports;

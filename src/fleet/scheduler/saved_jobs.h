@@ -11,12 +11,12 @@ namespace stele::fleet {
 // other's records.
 std::string SaveVersion(StoredProject& project, const Job& job, const JobVersion& version);
 std::string SaveRequest(StoredProject& project, const JobRequest& request);
-// Without a count.
+// Returns the request that deploys a saved version. It does not set a count.
 JobRequest RequestOf(const Job& saved);
 
 // Whether both exist, and have the same specification.
 bool Runs(const Job* job, const Job* saved);
-// The same, and the job has not been restarted with another image for its tag.
+// Like Runs, but false if the job has been restarted with another image for its tag.
 bool RunsExactly(const Job* job, const Job* saved);
 
 bool HasRevertedItself(const Job& job);

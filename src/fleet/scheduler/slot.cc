@@ -94,7 +94,7 @@ std::map<int64_t, Slot> SlotsOf(const Planning& planning, std::vector<Placed>& i
     }
   }
   for (auto& [number, slot] : slots) {
-    // Its replacement may be lost.
+    // The last live instance stays, because its replacement may have been lost.
     if (!slot.live.empty()) SetStaying(*slot.live.back(), true);
   }
   return slots;

@@ -15,20 +15,20 @@ struct Slot {
   std::vector<Placed*> live;  // the replaced one first
   std::vector<Placed*> stopping;
   std::vector<Placed*> stopped;  // confirmed by the agent; no longer in their host's load
-  // On a lost host. They stay until a successor is placed: if there is no room for one, the host
-  // that returns goes on with the container it has.
+  // The instances on lost hosts. They stay until a successor is placed, so that a returning host
+  // can keep its container if no other host had capacity.
   std::vector<Placed*> lost;
   std::vector<Placed*> abandoned;  // on a lost host, and not to be resumed
   HostLoad* home = nullptr;        // the host of its last instance, if that is up
   Words tried = {};                // the hosts that could not start it
 
   void Stop(Planning& planning, Placed& placed, const std::string& reason);
-  // Also keeps its successors from its host.
+  // Abandons an instance that failed to start, and keeps its successors away from its host.
   void GiveUp(Planning& planning, Placed& placed);
-  // Stops and removes everything.
+  // Stops and removes all instances of the slot.
   void Close(Planning& planning, const std::string& reason);
   void RemoveGone(Planning& planning, bool also_lost);
-  // Removes all that are gone in the same step as `action`.
+  // Adds the removal of the instances that have ended to `action`.
   void MoveGoneTo(Action& action);
 
   // Whether an instance with `spec` may not start before those that are stopping are gone.

@@ -13,9 +13,9 @@ Words JobsWith(const FleetState& state, const Volume& volume);
 // A host whose agent knows no labels and transfers; empty if there is none.
 std::string HostWithOldAgent(const FleetState& state);
 
-// Higher than that of every copy with this name.
+// Returns a generation that is higher than that of every copy with this name.
 int64_t NextGeneration(const FleetState& state, const std::string& name);
-// The copies in force whose place `copy` would take, including the one on its own host.
+// Returns the active copies that `copy` would replace, including the one on its own host.
 std::vector<Volume> RivalsOf(const FleetState& state, const Volume& copy);
 // Writes the record unless it has changed since `state`.
 Transaction RecordChange(const FleetState& state, const Volume& copy);

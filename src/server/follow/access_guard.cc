@@ -14,8 +14,8 @@ bool SharesDataWithSource(const stelepb::FollowPlan& plan) {
          ShipsToSource(plan);
 }
 
-// A refused handshake can look like any other broken connection, so it counts only if it repeats
-// while calls with the certificate work.
+// Whether the source requires a client certificate. A refused handshake can look like any other
+// broken connection, so it counts only if it repeats while calls with the certificate work.
 absl::StatusOr<bool> NeedsCertificate(const FollowMember& member) {
   constexpr int kHandshakes = 3;
   for (int i = 0; i < kHandshakes; ++i) {

@@ -16,11 +16,12 @@ class AccessGuard {
   // `member` outlives this object.
   AccessGuard(const FollowMember* member, bool is_open) : member_(*member), is_open_(is_open) {}
 
-  // Before clients are served. Blocks.
+  // Finds out whether the source requires a certificate. Call it before serving clients. It blocks.
   absl::Status Prepare();
-  // From then on, at intervals, because the source can be secured later. Blocks.
+  // Repeats that check, because the source can be secured later. It blocks.
   absl::Status Recheck() const;
-  // Ends the process if strangers can enter now. After each change of the users or the plan.
+  // Ends the process if it would admit a client that the source refuses. Call it after each change
+  // of the users or the plan.
   void Enforce() const;
 
  private:

@@ -17,7 +17,7 @@ constexpr absl::Duration kHashTimeout = absl::Minutes(2);
 // etcd blocks its writes while it hashes, which takes about a tenth of a second for this size.
 constexpr std::int64_t kHashedEtcdBytesMax = std::int64_t{32} << 20U;
 
-// The hashes are comparable only with the same compact revision.
+// Compacts this store as far as the source, because hashes depend on the compact revision.
 absl::Status CompactAsSource(const FollowMember& member, std::int64_t revision) {
   const Reader::View view = member.View();
   if (revision <= std::max<std::int64_t>(view->compact_revision(), 0)) return absl::OkStatus();

@@ -15,17 +15,17 @@ struct Comparison {
   std::string difference;     // empty if no member differs
   std::int64_t revision = 0;  // 0 if no member could be compared
 
-  // The copy is the one that is wrong.
+  // Whether most of the source's members differ from this copy, which is then the wrong one.
   bool is_outvoted() const { return differing_members > equal_members; }
 };
 
-// Blames the minority. Pure.
+// Combines the results of the source's members. The side in the minority counts as wrong.
 Comparison JudgeMembers(const std::vector<std::string>& endpoints, const MemberComparisons& results,
                         bool by_hashes);
 
-// On the leader; blocks. Records the result in the plan. Fails if no member could be compared,
-// with Aborted if a compaction has not reached the source yet.
-// Pauses spread a comparison of keys over up to `spread`.
+// Compares this store with each member of the source. On the leader; blocks. Records the result in
+// the plan. Fails if no member could be compared, with Aborted if a compaction has not reached the
+// source yet. Pauses spread a comparison of keys over up to `spread`.
 absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member,
                                              absl::Duration spread = absl::ZeroDuration());
 

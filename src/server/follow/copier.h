@@ -6,7 +6,8 @@
 
 namespace stele::server {
 
-// On the leader. Both block. `old` was read before the download.
+// Downloads a snapshot and stages what it adds to `old`, which was read before the download. Both
+// functions run on the leader, and block.
 absl::Status StageSnapshot(const FollowMember& member, const storage::ReadView& old,
                            const SourceCopy& copy, const CopyHead& head);
 // Finishes a load that has begun. That does not need the source.

@@ -13,7 +13,8 @@
 namespace stele::server {
 namespace {
 
-// Longer than an election, and shorter than anyone needs to move clients.
+// The absence after which clients may have returned to etcd. It is longer than an election, and
+// shorter than an operator needs to move clients.
 constexpr absl::Duration kAwayAfter = absl::Seconds(5);
 
 absl::Status EndWayBack(const FollowMember& member, const stelepb::FollowPlan& plan,
@@ -135,7 +136,7 @@ absl::Status Fallback::Run() {
       status.message()));
 }
 
-// This cluster's own streams are short, so only those count that several looks have seen.
+// This cluster's own streams are short, so a stream counts only if several checks have seen it.
 bool Fallback::HasClientStreams() const {
   constexpr int kLooks = 3;
   SourceClients clients;

@@ -14,7 +14,7 @@ namespace stele::server {
 
 inline constexpr char kFallbackTask[] = "cannot look at the former source";
 
-// etcd's history is no longer this cluster's.
+// The error for an etcd whose history has diverged from this cluster's.
 absl::Status OwnWriteError(std::int64_t revision);
 
 class Fallback {
@@ -22,18 +22,18 @@ class Fallback {
   // `member` outlives this object.
   explicit Fallback(const FollowMember* member) : member_(*member) {}
 
-  // Whether this member must look at the kept etcd before it serves or writes to it.
+  // Whether this member must check the kept etcd before it serves clients or writes to that etcd.
   bool IsInDoubt() const;
   // Whether the cluster was down or cut off from etcd, and has had no put since.
   bool WasAway() const;
 
-  // A few times a second. Returns at once.
+  // Call this a few times a second. It does not block.
   void Tick();
   void NotePut(std::int64_t revision) { put_revision_ = revision; }
-  // A member that cannot look at etcd asks whether another one is serving.
+  // Records the request of a member that cannot check etcd, and asks whether another is serving.
   void NoteQuestion(std::uint64_t id);
   void NoteAnswer(std::uint64_t id);
-  // A few times a second; settles if there is a reason. Blocks.
+  // Calls Settle if there is a reason to. Call this a few times a second. It blocks.
   absl::Status Run();
   // Returns etcd's revision if it can be kept current. Otherwise the leader changes the plan, and
   // the error is Cancelled. Blocks.

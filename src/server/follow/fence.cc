@@ -44,7 +44,8 @@ absl::Status SetAlarm(const FollowMember& member, etcdserverpb::AlarmRequest::Al
       .status();
 }
 
-// `text` is like "memberID:123 alarm:CORRUPT ". Listing the alarms would write to etcd's log.
+// Returns the member ID of an alarm. `text` is like "memberID:123 alarm:CORRUPT ". Listing the
+// alarms would write to etcd's log.
 std::uint64_t MemberOfAlarm(const std::string& text) {
   const std::size_t begin = text.find_first_of("0123456789");
   std::uint64_t id = 0;

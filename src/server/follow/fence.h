@@ -10,7 +10,7 @@
 namespace stele::server {
 
 struct SourceState {
-  // It knows Stele.Follow. An earlier release is treated as etcd.
+  // Whether the source implements Stele.Follow. An earlier release is treated as etcd.
   bool is_stele = false;
   std::vector<std::uint64_t> fences;  // whoever has raised them
   bool is_out_of_space = false;

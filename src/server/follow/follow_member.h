@@ -68,14 +68,14 @@ struct FollowMember {
   absl::StatusOr<Response> Call(SourceCall call) const {
     return Parsed<Response>(CallAll({std::move(call)}).front());
   }
-  // The source's revision, and who has answered.
+  // Makes a linearizable read. The header has the source's revision and the responding member.
   absl::StatusOr<etcdserverpb::ResponseHeader> Barrier(absl::Duration timeout = kSourceTimeout,
                                                        int endpoint = kAnyEndpoint) const;
   absl::StatusOr<etcdserverpb::StatusResponse> SourceStatus(
       absl::Duration timeout = kSourceTimeout) const {
     return Call<etcdserverpb::StatusResponse>({"/etcdserverpb.Maintenance/Status", "", timeout});
   }
-  // A snapshot, with its progress on the board. Without a `limit` on its time, only for the leader.
+  // Downloads a snapshot, and reports the progress to `board`. Only the leader may omit `limit`.
   absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadCopy(
       const std::string& activity, std::optional<absl::Duration> limit = std::nullopt) const;
 };

@@ -5,7 +5,7 @@
 
 namespace stele::server {
 
-// Any thread; returns at once. Both pointers outlive `done`.
+// Any thread may call this, and it does not block. Both pointers outlive `done`.
 void AnswerFollowRequest(Reader* reader, Proposer* proposer, const stelepb::FollowRequest& request,
                          FollowDone done);
 

@@ -34,9 +34,9 @@ class FollowStatus {
 
   // Forgets the revisions, because the direction or the leader has changed.
   void ResetLag();
-  // The cluster that takes the writes has this revision now.
+  // Records the current revision of the cluster that takes the writes.
   void NoteWritten(std::int64_t revision);
-  // The other one has reached this one.
+  // Records the revision that the other cluster has reached.
   void NoteArrived(std::int64_t revision);
   std::int64_t written() const;
   std::int64_t arrived() const;
@@ -47,7 +47,7 @@ class FollowStatus {
   std::int64_t confirmed_ms() const { return confirmed_ms_; }
   void set_confirmed_ms(std::int64_t time_ms) { confirmed_ms_ = time_ms; }
 
-  // ApplyOutput's lists, and the revision after them.
+  // Records the lists of an ApplyOutput, and the revision after them.
   void NoteWrites(const std::vector<std::int64_t>& copied,
                   const std::vector<std::int64_t>& forwarded, std::int64_t revision);
   // The time since the last write to the source that no member has forwarded.
@@ -75,7 +75,7 @@ class FollowStatus {
   void set_locked_out(bool is_locked_out) { is_locked_out_ = is_locked_out; }
   const std::atomic<bool>* locked_out() const { return &is_locked_out_; }
 
-  // An empty text ends it.
+  // Sets the work in progress that the report shows. An empty text clears it.
   void SetActivity(std::string activity, std::uint64_t done = 0, std::uint64_t total = 0);
   void SetSourceClients(std::vector<std::string> signs);
   // An error counts as a problem once the task has failed for a few seconds.

@@ -234,7 +234,7 @@ void Follower::ReportSourceLoss() {
                     plan.is_source_silent() || board_.IsFailing(kReachTask)));
 }
 
-// It needs no thread, so that the source cannot delay it.
+// This does not run on a task's thread, so that a slow source cannot delay it.
 void Follower::Tick() {
   waits_.Check();
   fallback_.Tick();
@@ -315,7 +315,8 @@ absl::Status Follower::KeepUsers() {
     return status;
   }
   if (state.plan().has_request()) return absl::CancelledError();
-  // Before the users, or a reused name would have its new rights with the old certificates.
+  // Revocations are copied before the users. Otherwise the old certificates of a reused name would
+  // get its new permissions.
   status.Update(CopyRevocations(member_));
   status.Update(users_.Run(member_));
   return status;
@@ -332,7 +333,7 @@ absl::Status Follower::Compare() {
   // A new copy has cleared the last result.
   const bool is_unproven = was_decided_ && storage::TakesCopies(before) &&
                            before.equal_revision() == 0 && before.difference().empty();
-  // The look at a kept etcd takes only samples, so all data is compared when contact returns.
+  // The check of a kept etcd takes only samples, so all data is compared when contact returns.
   if (before.keeps_source() && (fallback_.IsInDoubt() || before.is_source_silent())) {
     comparison_due_ = absl::ZeroDuration();
     return absl::CancelledError();

@@ -38,9 +38,9 @@ class Follower {
     std::int64_t quota_bytes;
     HandOver hand_over;
     bool has_root_password;  // --initial-root-password-file
-    // Told whether changes have stopped arriving from the cluster that takes the writes.
+    // Is called with true when changes stop arriving from the cluster that takes the writes.
     std::function<void(bool)> set_source_lost;
-    // Told whether requests wait for a look at the kept etcd.
+    // Is called with true when requests must wait for a check of the kept etcd.
     std::function<void(bool)> set_in_doubt;
     std::atomic<std::int64_t>* confirmed_ms;  // see FollowStatus
     bool is_read_only;
@@ -56,10 +56,10 @@ class Follower {
   // An error is worth another attempt, unless it IsFinal.
   absl::Status Prepare();
   static bool IsFinal(const absl::Status& status);
-  // Before the member stops. Joins the threads.
+  // Joins the threads. Call it before the member stops.
   void Stop();
 
-  // On the apply thread.
+  // The apply thread calls these.
   void OnApplied(const storage::ApplyOutput& output);
   void OnPlanChanged();
 

@@ -19,7 +19,7 @@ storage::CommandResult ResultOfCall(const stelepb::Command& command, const std::
 // Whether the command has put or deleted a key, other than by revoking a lease.
 bool HasWritten(const storage::CommandResult& result);
 
-// What the copy needs of a forwarded command that the source's watch does not deliver.
+// Returns the part of a forwarded command that the source's watch will not deliver.
 std::optional<stelepb::Command> CopiedPartOf(const stelepb::Command& command,
                                              const storage::CommandResult& result);
 

@@ -19,14 +19,14 @@ namespace stele::server {
 namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(20);
-// For calls that can be repeated, so that another member of the source gets its turn.
+// Calls that can be repeated have a short timeout, so that another member of the source is tried.
 constexpr absl::Duration kRepeatableTimeout = absl::Seconds(2);
 // A compaction waits so long for a source that is kept current. That covers the time in which a new
 // leader writes nothing to it.
 constexpr absl::Duration kCompactionDelayMax = absl::Seconds(20);
 constexpr absl::Duration kCompactionPause = absl::Milliseconds(100);
 
-// The call had no effect, and the cause will probably pass.
+// Whether the call had no effect, and the cause is probably temporary.
 bool IsPassingRefusal(const absl::Status& status) {
   return status == storage::CorruptError() || status == storage::NotServingError() ||
          status == NoLeaderError();
@@ -131,7 +131,7 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
 
   const absl::Duration began_;
   Backoff retries_{kRetryPause, absl::Milliseconds(200)};
-  // Of the view by which it was routed.
+  // These describe the view by which the request was routed.
   std::uint64_t version_ = 0;
   std::uint64_t promotions_ = 0;
   std::int64_t revision_ = 0;
@@ -348,7 +348,7 @@ void Forwarder::ProposeIf(Conditions&& conditions, stelepb::Command* command, Pr
   }
   const auto write =
       std::make_shared<Write>(this, std::move(conditions), *command, std::move(done));
-  // Apply refuses it if the phase has changed.
+  // Apply refuses the command if the phase has changed meanwhile.
   const bool stays_here =
       ServesHere(*Serializable()) && !command->has_auth() && !command->has_compact();
   stays_here ? write->ProposeHere() : write->Route();

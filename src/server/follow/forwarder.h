@@ -41,9 +41,9 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
 
   explicit Forwarder(Surroundings around);
 
-  // After the plan has changed.
+  // Call this after the plan has changed.
   void OnPlan(const stelepb::FollowPlan& plan);
-  // What was done through this member since the last call.
+  // Returns what this member has forwarded since the last call.
   stelepb::FollowCommand::Forwarded TakeForwarded();
 
   void Propose(stelepb::Command* command, Proposer::Done done) override {

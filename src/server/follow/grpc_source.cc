@@ -28,7 +28,7 @@ constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
 constexpr std::size_t kStreamQueueBytes = std::size_t{8} << 20U;
 constexpr std::size_t kMetricsBytesMax = std::size_t{16} << 20U;
 
-// It has a connection and a thread of its own, which waits while the queue is full.
+// A stream with its own connection and thread. The thread waits while the queue is full.
 class LinkStream final : public SourceStream {
  public:
   // `on_failure` is called on that thread.
@@ -99,7 +99,7 @@ class LinkStream final : public SourceStream {
   SourceLink link_;
 };
 
-// Fails if it is dropped, as by a loop that has stopped.
+// A queued call. It fails if it is destroyed unsent, for example by a loop that has stopped.
 struct UnsentCall {
   UnsentCall(SourceCall call_in, Source::Done done_in)
       : call(std::make_shared<const SourceCall>(std::move(call_in))), done(std::move(done_in)) {}

@@ -22,7 +22,7 @@ etcdserverpb::RangeRequest KeyAt(const std::string& key, std::int64_t revision) 
   return request;
 }
 
-// Empty if the key does not exist.
+// Returns the source's version of the key, or an empty string if the key does not exist.
 absl::StatusOr<std::string> VersionAtSource(const FollowMember& member, const std::string& key,
                                             std::int64_t revision) {
   const auto found = member.Call<etcdserverpb::TxnResponse>(RangeCall(KeyAt(key, revision)));
@@ -56,8 +56,9 @@ absl::StatusOr<Shared> SharesRevision(const FollowMember& member, const storage:
   return *version == kv.SerializeAsString() ? Shared::kYes : Shared::kCompacted;
 }
 
-// Both sides expire the same leases, so histories that have parted can end alike. Hence this also
-// compares the revisions before `last`, back to a put. Of many deletions, it takes only the newest.
+// Whether both clusters have the same history up to `last`. Both sides expire the same leases, so
+// histories that have parted can end alike. Hence this also compares the revisions before `last`,
+// back to a put. Of many deletions, it takes only the newest.
 absl::StatusOr<Shared> SharesHistory(const FollowMember& member, const storage::ReadView& view,
                                      std::int64_t last) {
   constexpr std::int64_t kDeletionsCompared = 4;
@@ -98,7 +99,7 @@ class ClientWriteFinder {
   std::optional<std::int64_t> last_shared_;
 };
 
-// Reads no more revisions than etcd sends in one response.
+// Whether clients have written to etcd. It reads only as many revisions as one response holds.
 absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::ReadView& view,
                                      std::int64_t last, absl::Duration end) {
   const std::int64_t known = std::max(

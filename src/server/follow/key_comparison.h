@@ -14,7 +14,7 @@ struct MemberComparison {
   bool is_equal = false;
 };
 
-// By endpoint.
+// One result for each endpoint of the source.
 using MemberComparisons = std::vector<absl::StatusOr<MemberComparison>>;
 
 // Compares keys, values, revisions, versions and leases, but no history. Blocks. During `spread`,
@@ -24,7 +24,7 @@ absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member, absl::
 // The source's compact revision if it is later than this cluster's, or else 0. Blocks.
 absl::StatusOr<std::int64_t> FindLaterCompaction(const FollowMember& member);
 
-// This cluster's store, once it has the source's revision.
+// Waits until this cluster has the source's revision, and returns a view of its store.
 absl::StatusOr<Reader::View> CatchUpWith(const FollowMember& member, std::int64_t revision);
 
 }  // namespace stele::server

@@ -34,8 +34,8 @@ class Mirror {
         first_(start->current_revision()),
         start_(std::move(start)) {}
 
-  // RevisionDoesNotFitError if the source's history is another one. Ends without an error when
-  // `is_too_far` holds for the number of revisions that are missing.
+  // Copies revisions from a watch. Returns RevisionDoesNotFitError if the source has another
+  // history, and OK when `is_too_far` holds for the number of missing revisions.
   absl::Status Watch(const std::function<bool(std::int64_t)>& is_too_far) {
     // The first revision is one that the copy has, to show that the history continues it.
     SourceWatch watch(member_, first_);
@@ -56,7 +56,7 @@ class Mirror {
     return Finish(status);
   }
 
-  // The same from a snapshot in which no missing revision is compacted.
+  // Copies revisions from a snapshot in which none of the missing ones is compacted.
   absl::Status Replay(const SourceCopy& copy, const CopyHead& head) {
     LeaseTtls ttls;
     for (const stelepb::CopiedLease& lease : head.leases) ttls[lease.id()] = lease.ttl_seconds();
@@ -123,7 +123,7 @@ class Mirror {
     return stager_->Add(event);
   }
 
-  // So that no key has a lease that is unknown here, in whatever state the copy is left.
+  // Reads the leases that the events use, so that no copied key ever has an unknown lease.
   absl::Status ReadNewLeases(const etcdserverpb::WatchResponse& response) {
     LeaseIds unknown;
     for (const mvccpb::Event& event : response.events()) {
@@ -182,7 +182,8 @@ absl::Status NoteCompacted(const FollowMember& member) {
   return status.ok() ? OpenSpanIfLate(member) : status;
 }
 
-// Watchers and readers here notice it only if the source has compacted what is missing.
+// Catches up from a snapshot. Watchers and readers here notice it only if the source has compacted
+// what is missing.
 absl::Status CopyFromSnapshot(const FollowMember& member) {
   absl::StatusOr<Reader::View> old = member.replica.Read();
   if (!old.ok()) return old.status();

@@ -42,7 +42,7 @@ class Stager {
   // `window` outlives this object.
   Stager(ProposalWindow* window, std::uint64_t stage_id) : window_(*window), stage_id_(stage_id) {}
 
-  // Takes the event apart. `sub` is for copies only.
+  // Adds a change, and may move data out of `event`. Only a snapshot's changes have a `sub`.
   absl::Status Add(mvccpb::Event* event, std::optional<std::uint32_t> sub = std::nullopt);
   absl::Status Add(const stelepb::CopiedLease& lease);
   // Stages what is left, as a piece that may be empty.

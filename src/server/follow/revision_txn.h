@@ -13,7 +13,7 @@
 namespace stele::server {
 
 struct RevisionTxn {
-  // Its compare fails once the revision is made.
+  // The transaction's compare fails once etcd has the revision, so it can be sent again.
   etcdserverpb::TxnRequest txn;
   // If not 0, the revision is made by revoking this lease instead.
   std::int64_t revoked_lease = 0;
@@ -22,7 +22,8 @@ struct RevisionTxn {
   std::optional<etcdserverpb::Compare> is_made;
 };
 
-// `batch` is from view.ReadEvents. OutOfRange if etcd's default limits allow no such request.
+// Returns the request that makes the revision of `batch`. `batch` is from view.ReadEvents.
+// OutOfRange if etcd's default limits allow no such request.
 absl::StatusOr<RevisionTxn> TxnOfRevision(const storage::ReadView& view,
                                           const storage::EventBatch& batch);
 

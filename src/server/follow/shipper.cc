@@ -13,8 +13,9 @@
 namespace stele::server {
 namespace {
 
-// Longer than a request can be under way: one that a member forwarded before the promotion, or one
-// of an earlier leader, must not reach the source after it is unfrozen or has moved on.
+// The pause before writing to the source, which is longer than a request can be in flight. A
+// request that was forwarded before the promotion, or sent by an earlier leader, must not reach the
+// source after it is unfrozen or has later revisions.
 constexpr absl::Duration kQuietTime = absl::Seconds(8);
 constexpr absl::Duration kLeasesInterval = absl::Seconds(1);
 constexpr absl::Duration kShipWait = absl::Milliseconds(100);

@@ -12,7 +12,7 @@
 
 namespace stele::server {
 
-// For one thread.
+// Only one thread may use this class.
 class Shipper {
  public:
   // Both outlive this object.
@@ -26,7 +26,7 @@ class Shipper {
   bool GoesOn() const;
   absl::Status Unfreeze() const;
   absl::Status FindPosition();
-  // DataLoss from these: the source will never be equal again.
+  // These return kDataLoss if the source has diverged permanently.
   absl::Status ShipWhileLeading();
   absl::Status ShipUpTo(const storage::ReadView& view);
   absl::Status ShipSome(const storage::ReadView& view);

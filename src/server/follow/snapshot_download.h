@@ -9,7 +9,8 @@
 
 namespace stele::server {
 
-// `dir` is made, and removed with the copy or after a failure. `fs` outlives the copy. Blocks.
+// Creates `dir`, and removes it with the copy or after a failure. `fs` outlives the copy. It
+// blocks.
 absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadSnapshot(SourceStream* stream,
                                                              storage::FileSystem* fs,
                                                              const std::string& dir,

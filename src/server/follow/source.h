@@ -43,7 +43,7 @@ inline bool IsAboutData(const std::string& path) {
 
 inline bool FollowsEtcd(const stelepb::FollowPlan& plan) { return plan.has_source_surplus(); }
 
-// The call was not sent.
+// The error for a call that was not sent.
 inline absl::Status UnreachableError(const std::string& why) {
   absl::Status status = absl::UnavailableError(why);
   status.SetPayload("stele.not-sent", absl::Cord());
@@ -53,7 +53,7 @@ inline bool IsUnreachable(const absl::Status& status) {
   return status.GetPayload("stele.not-sent").has_value();
 }
 
-// The source is running, but does not accept this member's password or certificate.
+// Marks the error of a source that is running, but refuses this member's password or certificate.
 inline absl::Status AsRefusal(absl::Status status) {
   status.SetPayload("stele.refused", absl::Cord());
   return status;
@@ -62,7 +62,7 @@ inline bool IsRefusal(const absl::Status& status) {
   return status.GetPayload("stele.refused").has_value();
 }
 
-// Some releases of etcd send these with another code.
+// Whether the source has refused the token. The status code differs between releases of etcd.
 inline bool IsRefusedToken(const absl::Status& status) {
   return status.message() == storage::InvalidAuthTokenError().message() ||
          status.message() == storage::AuthOldRevisionError().message() ||
@@ -76,31 +76,31 @@ inline absl::Status NeedsRootError() {
       "it needs a user with the root role: set --follow-user, or --follow-cert"));
 }
 
-// The responses of one stream. The source waits while they are not taken.
+// The responses of one stream. Flow control stops the source while they are not read.
 class SourceStream {
  public:
   virtual ~SourceStream() = default;
-  // Blocks; nothing if no message came within `patience`. OutOfRange after the last one.
+  // Returns the next message, nothing after the timeout `patience`, or kOutOfRange at the end.
   virtual absl::StatusOr<std::optional<std::string>> Next(absl::Duration patience) = 0;
 };
 
-// As whom a member calls the source.
+// The credentials with which a member calls the source.
 struct SourceLogin {
   std::string user;                     // empty: as nobody
   std::optional<std::string> password;  // nothing if a certificate names the user
 };
 
-// Any thread. Only members of the expected cluster are called.
+// Any thread may use this class. It calls only members of the expected cluster.
 class Source {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
-  // An error ends the work.
+  // Reports the progress of a download. Returning an error ends the download.
   using Progress = std::function<absl::Status(std::uint64_t done, std::uint64_t total)>;
 
   virtual ~Source() = default;
 
   virtual const std::vector<std::string>& endpoints() const = 0;
-  // Reads the files of the flags.
+  // Returns the credentials from the files that the flags name.
   virtual SourceLogin Login() const { return {}; }
   // `done` is called once, maybe at once, and must not block.
   virtual void Call(SourceCall call, Done done) = 0;

@@ -14,8 +14,9 @@ constexpr std::size_t kStreamSamples = 3;
 constexpr absl::Duration kLookTimeout = absl::Seconds(2);
 constexpr char kWatchStreamsMetric[] = "etcd_debugging_mvcc_watch_stream_total";
 
-// A frozen etcd goes on renewing leases, so their holders would not learn of a promotion. They may
-// be silent for most of a TTL, so each lease must show that its last use came through this cluster.
+// Returns the leases that clients may be renewing at the source itself. A frozen etcd goes on
+// renewing leases, so their holders would not learn of a promotion. They may be silent for most of
+// a TTL, so each lease must show that its last use came through this cluster.
 std::vector<std::int64_t> LeasesUsedDirectly(const FollowMember& member) {
   constexpr absl::Duration kTtlPrecision = absl::Seconds(3);
   const Reader::View view = member.View();

@@ -25,14 +25,14 @@ struct CopyHead {
 
 class SourceCopy {
  public:
-  // May take the event apart. An error ends the walk.
+  // The callback may move data out of the event. Returning an error ends the iteration.
   using Visit = absl::FunctionRef<absl::Status(storage::Revision, mvccpb::Event*)>;
 
   virtual ~SourceCopy() = default;
   virtual absl::StatusOr<CopyHead> Head() const = 0;
   // Visits the changes that the snapshot keeps, oldest first. Returns the last revision in it.
   virtual absl::StatusOr<std::int64_t> ForEachChange(Visit visit) const = 0;
-  // After ForEachChange; see FollowPlan.
+  // Is valid after ForEachChange. FollowPlan explains the field of this name.
   virtual std::int64_t blank_revision() const { return 0; }
 };
 

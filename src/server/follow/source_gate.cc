@@ -26,7 +26,7 @@ void SourceGate::Call(SourceCall call, Done done) {
 }
 
 absl::StatusOr<std::unique_ptr<SourceCopy>> SourceGate::Copy(const Progress& progress) {
-  // An operator waits for a switch.
+  // A snapshot for a switch is urgent, because an operator is waiting for it.
   const bool is_urgent = reader_.Serializable()->follow().plan().has_request();
   std::unique_lock lock(mutex_);
   if (!is_urgent && budget_.Delay(clock_.Now()) > absl::ZeroDuration()) {

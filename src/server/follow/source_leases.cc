@@ -8,7 +8,7 @@
 namespace stele::server {
 namespace {
 
-// `harmless` counts as a success.
+// Returns the first error other than `harmless`.
 absl::Status FirstFailure(const std::vector<absl::StatusOr<std::string>>& results,
                           const absl::Status& harmless) {
   for (const absl::StatusOr<std::string>& result : results) {

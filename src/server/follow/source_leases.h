@@ -13,7 +13,7 @@ namespace stele::server {
 using LeaseIds = std::set<std::int64_t>;
 using LeaseTtls = std::map<std::int64_t, std::int64_t>;  // in seconds, by ID
 
-// For a lease that is gone, while keys that it had are still to be copied.
+// The TTL given to a lease that has ended at the source, while its keys are still being copied.
 inline constexpr std::int64_t kGoneLeaseTtlSeconds = 60;
 
 SourceCall RenewalCall(std::int64_t lease, absl::Duration timeout);
@@ -21,23 +21,24 @@ SourceCall TimeToLiveCall(std::int64_t lease, absl::Duration timeout);
 SourceCall GrantCall(std::int64_t lease, std::int64_t ttl_seconds, absl::Duration timeout);
 SourceCall RevokeCall(std::int64_t lease, absl::Duration timeout);
 
-// Includes every lease whose grant was acknowledged before the call.
+// Lists the source's leases, including each one whose grant was acknowledged before the call.
 absl::StatusOr<LeaseIds> ListSourceLeases(const FollowMember& member, absl::Duration timeout);
-// Leaves out those that are gone.
+// Returns the TTLs of these leases, and omits the leases that have ended.
 absl::StatusOr<LeaseTtls> ReadSourceTtls(const FollowMember& member, const LeaseIds& leases,
                                          absl::Duration timeout);
 // Lists the leases with their TTLs. It asks only for those that `known` lacks.
 absl::StatusOr<LeaseTtls> ListSourceTtls(const FollowMember& member, LeaseTtls known,
                                          absl::Duration timeout);
 
-// Makes the leases here those of `source`, which was read after `before` was taken.
+// Replaces this cluster's leases with `source`, which was read after the view `before`.
 absl::Status TakeLeases(const FollowMember& member, const storage::ReadView& before,
                         const LeaseTtls& source);
-// The same with a new list. Without `rereads_ttls`, it asks only for new and doubted TTLs.
+// Lists the source's leases and calls TakeLeases. Without `rereads_ttls`, it reads only the TTLs
+// that are new or may have changed.
 absl::Status CopySourceLeases(const FollowMember& member, bool rereads_ttls,
                               absl::Duration timeout);
 
-// Those that exist already stay as they are.
+// Grants the leases at the source, and leaves existing ones unchanged.
 absl::Status GrantAtSource(const FollowMember& member, const LeaseTtls& leases,
                            absl::Duration timeout);
 // Grants the `wanted` leases, and keeps `at_source` current. An earlier grant of the same ID with

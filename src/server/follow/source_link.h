@@ -42,12 +42,12 @@ class SourceLink final : private ConnectionOwner {
   // Does nothing while connected, or during the pause after a failure.
   void Connect();
   bool is_connecting() const { return is_connecting_; }
-  // Ok, or why calls cannot be made.
+  // Returns why calls cannot be made, or OK.
   absl::Status Usable() const;
 
-  // Logs in again if the token has ended.
+  // Makes a unary call, and logs in again if the token has expired.
   void Call(const std::shared_ptr<const SourceCall>& call, Source::Done done, int attempts = 8);
-  // `is_last`: no request follows this one.
+  // Opens a stream. `is_last` means that no request follows the first.
   void Open(const SourceCall& call, bool is_last, Listener listener);
 
  private:

@@ -14,8 +14,8 @@ struct ForeignCalls {
   double ranges = 0;
   double streams = 0;
   double unary = 0;
-  // Without those that only ask for the status, members or users. A call that begins while the page
-  // is written can make this count too high for a moment.
+  // Counts unary calls other than those for the status, members or users. A call that begins while
+  // the page is written can make this count too high for a moment.
   double unary_on_data = 0;
   // False if the member counts its callers, but has never seen this follower.
   bool is_direct = true;

@@ -17,10 +17,10 @@ namespace {
 
 using stelepb::FollowPlan;
 
-// Short, so that another member is asked soon.
+// The timeout is short, so that another member of the source is tried soon.
 constexpr absl::Duration kPollTimeout = absl::Seconds(2);
 constexpr char kWritesTask[] = "writes fail";
-// Exists while the source refuses the leader, so that a restart does not forget it.
+// This setting exists while the source refuses the leader, so that a restart does not forget it.
 constexpr char kLockedOutSetting[] = "follow/locked-out";
 
 absl::Status WatchFollowed(const FollowMember& member, const SourceState& source) {
@@ -36,7 +36,8 @@ absl::Status WatchFollowed(const FollowMember& member, const SourceState& source
   return status.ok() && may_ask ? VerifySource(member) : status;
 }
 
-// `alarm disarm` lifts etcd's fence, and after --force the source has never had one.
+// Keeps the former source frozen. `alarm disarm` lifts etcd's fence, and after --force the source
+// has never had one.
 absl::Status GuardFormerSource(const FollowMember& member, const SourceState& source) {
   // The plan must be later than what was seen, or the source may have been promoted since.
   const absl::StatusOr<Reader::View> view = member.replica.Read();
@@ -98,7 +99,7 @@ absl::StatusOr<bool> HasNewLog(const FollowMember& member, const FollowPlan& pla
          (plan.has_source_surplus() && surplus < plan.source_surplus());
 }
 
-// Every member forwards requests, so each one tests its own way to the source.
+// Every member forwards requests, so each one tests its own connection to the source.
 absl::Status PollAsOther(const FollowMember& member, const FollowPlan& plan) {
   member.board->SetOutcome(kWritesTask, absl::OkStatus());
   const bool follows = plan.phase() == FollowPlan::FOLLOWING;
@@ -249,7 +250,7 @@ absl::Status PollSource(const FollowMember& member, const HandOver& hand_over) {
       member.Leads() ? PollAsLeader(member, plan, hand_over) : PollAsOther(member, plan);
   if (member.Leads()) status.Update(CloseSpanIfCurrent(member));
   if (LacksRootRole(status)) status = NeedsRootError();
-  // A source that falls silent has not taken its refusal back.
+  // A refusal stays in effect if the source then stops responding.
   if (status.ok() || IsRefusal(status)) member.board->set_is_refused(!status.ok());
   if (member.Leads()) status.Update(RecordLockOut(member, status));
   return status;

@@ -1,4 +1,4 @@
-// Looks at the source twice a second: whether it is still the same, and frozen if it should be.
+// Checks twice a second that the source is still the same cluster, and is frozen if it should be.
 #pragma once
 
 #include "src/server/follow/follow_member.h"
@@ -8,16 +8,17 @@ namespace stele::server {
 // Transfers leadership to the member with this ID.
 using HandOver = std::function<void(std::uint64_t)>;
 
-// One round, on any member. Blocks.
+// Polls the source once. Every member calls it, and it blocks.
 absl::Status PollSource(const FollowMember& member, const HandOver& hand_over);
 
-// For the leader of a following cluster. Halts, and fails, if the source has gone back in time.
+// Halts following and fails if the source has an older state than before. The leader calls it.
 absl::Status VerifySource(const FollowMember& member);
 
-// Before revisions are copied: records it if their time of arrival is not that of their write.
+// Records that the next revisions arrive long after they were written, if that is so. Call it
+// before they are copied.
 absl::Status OpenSpanIfLate(const FollowMember& member);
 
-// How far the source's log has come at least. A restore begins a new log, so these then fall.
+// A lower bound of the source's Raft position. A restore begins a new log, with a lower one.
 struct SourcePosition {
   std::uint64_t cluster_id = 0;
   std::uint64_t index = 0;

@@ -19,11 +19,11 @@ struct UsersVersion {
   }
 };
 
-// etcd's revision comes from its metrics. AuthStatus would add an entry to its Raft log, at which
-// members of 3.4 crash.
+// Returns the version of the source's users. etcd's revision comes from its metrics. AuthStatus
+// would add an entry to its Raft log, at which members of 3.4 crash.
 absl::StatusOr<UsersVersion> ReadUsersVersion(const FollowMember& member, absl::Duration timeout);
 
-// Finds that out by a login without a name.
+// Whether the source has authentication enabled. The error of a login without a name shows that.
 absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member,
                                     absl::Duration timeout = kSourceTimeout);
 
@@ -31,11 +31,11 @@ absl::StatusOr<bool> IsSourceAuthOn(const FollowMember& member,
 absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& before,
                        const stelepb::CopiedUsers& users);
 
-// The same for users whose hashes may be old. The plan then awaits those of a snapshot.
+// Like TakeUsers, for users whose hashes may be outdated. The plan then awaits a snapshot's hashes.
 absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::ReadView& before,
                                     const stelepb::CopiedUsers& users);
 
-// Takes them from a new snapshot, unless neither side has any. See DownloadCopy for `limit`.
+// Takes the users from a new snapshot, unless neither side has any. See DownloadCopy for `limit`.
 absl::Status RefreshUsers(const FollowMember& member,
                           std::optional<absl::Duration> limit = std::nullopt);
 

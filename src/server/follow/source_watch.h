@@ -16,7 +16,7 @@ class SourceWatch {
  public:
   SourceWatch(const FollowMember& member, std::int64_t from);
 
-  // Nothing if no events came within `patience`. CompactedError if they cannot come any more.
+  // Returns the next events, nothing after the timeout `patience`, or CompactedError.
   absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> Next(absl::Duration patience);
 
  private:

@@ -11,7 +11,7 @@
 
 namespace stele::server {
 
-// Requests are held for so long at most. Then the switch is given up.
+// The longest time for which requests are held. After that, the switch is abandoned.
 inline constexpr absl::Duration kHoldMax = absl::Seconds(2);
 // What a forced promotion adds to the revision, so that clients notice what is lost.
 inline constexpr std::int64_t kForcedJump = 1'000'000'000;
@@ -60,10 +60,10 @@ stelepb::FollowPlan PlanAfter(SwitchStep step, stelepb::FollowPlan plan,
                               const SwitchAttempt& attempt, absl::Duration now,
                               std::uint64_t fence);
 
-// What a look at the etcd that is kept current has shown.
+// The result of checking the etcd that is kept current.
 struct KeptSigns {
   bool has_own_revisions = false;
-  // They have written there, or have open streams. The expiry of a lease shows no client.
+  // Whether clients have written to etcd or have streams open. A lease's expiry does not count.
   bool has_clients = false;
   bool lacks_nothing = false;  // it has every revision of this cluster
 };
@@ -75,10 +75,11 @@ enum class KeptVerdict : std::uint8_t {
   kStop,    // the same, but this cluster may have writes that etcd lacks
 };
 
-// `was_away`: this cluster was down or cut off from etcd, and has had no put since.
+// Decides which of the two clusters continues. `was_away`: this cluster was down or cut off from
+// etcd, and has had no put since.
 KeptVerdict JudgeKeptSource(const KeptSigns& signs, bool was_away);
 
-// For kFollow and kStop. It refuses a request that is in progress.
+// Changes the plan for the verdicts kFollow and kStop, and refuses a request that is in progress.
 void FallBack(KeptVerdict verdict, stelepb::FollowPlan* plan);
 
 }  // namespace stele::server

@@ -73,7 +73,7 @@ absl::Status Switchover::Run() {
   return absl::OkStatus();
 }
 
-// On this thread, so that it cannot overtake the next promotion.
+// This runs on the switch's own thread, so that it cannot overtake the next promotion.
 absl::Status Switchover::RemoveKeeperMark(const stelepb::FollowPlan& plan) const {
   const std::int64_t mark = KeeperMarkOf(member_);
   if (plan.keeps_source() || !member_.View()->Lease(mark)) return absl::OkStatus();
@@ -174,7 +174,7 @@ absl::StatusOr<double> Switchover::AwaitUnusedSource(bool ignores_clients) const
   for (int looks = 1;; ++looks) {
     SourceClients::Signs signs = clients_.Look(member_);
     if (ignores_clients) return signs.quota_bytes;
-    // The first looks may see this cluster's own streams.
+    // The first checks may see this cluster's own streams.
     const bool is_settled = looks >= 3;
     if (is_settled && signs.lasting.empty() && signs.recent.empty() && signs.is_complete) {
       return signs.quota_bytes;

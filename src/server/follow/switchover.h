@@ -10,7 +10,7 @@
 
 namespace stele::server {
 
-// For one thread.
+// Only one thread may use this class.
 class Switchover {
  public:
   // The pointers outlive this object. A negative quota is none.
@@ -23,7 +23,7 @@ class Switchover {
  private:
   absl::Status RemoveKeeperMark(const stelepb::FollowPlan& plan) const;
   absl::Status CommitStep(SwitchStep step, const stelepb::FollowPlan& plan);
-  // An error of these is the reason for the refusal.
+  // If one of these fails, the request is refused with its error.
   absl::Status Prepare(const stelepb::FollowPlan& plan);
   absl::Status PreparePromotion(const stelepb::FollowPlan& plan);
   absl::Status RequireLostForAll(const stelepb::FollowPlan& plan) const;

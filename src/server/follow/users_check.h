@@ -25,7 +25,7 @@ class UsersCheck {
   // `member` outlives this object.
   explicit UsersCheck(const FollowMember* member);
 
-  // False while authentication is off, unless this member has a password for the day it is on.
+  // Whether users must be confirmed: authentication is on, or this member has a password for it.
   bool IsNeeded(const storage::ReadView& view) const {
     return has_password_ || view.auth().enabled();
   }
@@ -33,7 +33,7 @@ class UsersCheck {
   // hashes of new passwords. `done` must not block.
   void Confirm(Done done);
   absl::Status AwaitConfirmed();
-  // The same for the changes that preceded this revision of the source, if that is needed.
+  // Like Confirm, for the changes that preceded this revision of the source. It blocks.
   absl::Status AwaitConfirmedFor(std::int64_t revision);
   // Fails all callers, now and later. REQUIRES: the source is stopped
   void Stop();

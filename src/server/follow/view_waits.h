@@ -21,7 +21,7 @@ class ViewWaits {
   // Once the condition has held, `done` gets that view or a later one, on the thread that serves
   // reads. After the deadline it gets a timeout.
   void Await(Condition condition, absl::Duration deadline, Reader::Done done);
-  // After each apply, and a few times a second.
+  // Completes the waits that are due. Call it after each apply, and a few times a second.
   void Check();
   // Fails all waits, now and later.
   void Stop();

@@ -128,7 +128,7 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
       ReportWaiting(admission);
       if (now >= began + kReportInterval) spdlog::warn("{}", storage_.advice().NoQuorum());
     }
-    // Who says so may be nobody whom this member could ask.
+    // The member that reported the removal may not be in our list, so its response may never come.
     if (lifecycle_.removed()) removed_until = std::min(removed_until, now + kRemovedPatience);
     return now >= removed_until || give_up();
   };
@@ -172,7 +172,7 @@ absl::Status ClusterJoin::Conclude(Admission::Verdict verdict, const Admission& 
     case Admission::Verdict::kForeign:
       return OtherLifeError();
     case Admission::Verdict::kDamaged:
-      // Who can help may be known to nobody but those who answered.
+      // Keep the peers' member list, because ours may be outdated.
       if (HasMember(admission.config().members, identity_.self)) {
         boot_.set_members(admission.config().members);
       }

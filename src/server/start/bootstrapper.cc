@@ -19,7 +19,8 @@ constexpr absl::Duration kSearchInterval = absl::Milliseconds(200);
 constexpr absl::Duration kFirstSearchReport = absl::Seconds(2);
 constexpr absl::Duration kSearchReportInterval = absl::Seconds(30);
 
-// The peer URLs identify the member, so a repeated start adds no second one.
+// Returns the member with this host's peer URLs, or null. The peer URLs identify the member, so a
+// repeated start adds no second one.
 const stelepb::MemberRecord* EntryAtOwnUrls(const Options& options, const auto& members) {
   const auto own = std::ranges::find_if(members, [&](const stelepb::MemberRecord& member) {
     return std::ranges::is_permutation(CurrentUrls(options, member),
@@ -96,7 +97,7 @@ Survey Bootstrapper::Ask(const std::string& url) const {
     return AskListedMember(options_, url, context_.network);
   }
   Survey survey = FindLeader({url}, context_.network);
-  // A member tells its name when it first runs.
+  // A member publishes its name when it first runs, so an entry with a name once had data.
   const stelepb::MemberRecord* const own = EntryAtOwnUrls(options_, survey.cluster.members());
   if (own != nullptr && !own->name().empty()) {
     survey.answer = PeerAnswer::kKnowsSelf;

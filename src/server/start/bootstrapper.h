@@ -1,4 +1,4 @@
-// Carries out PlanStart for a member without data. Its methods block the thread that starts it.
+// Carries out PlanBootstrapOrJoin for a member without data. The methods block.
 #pragma once
 
 #include <functional>
@@ -17,19 +17,21 @@ class Bootstrapper {
   explicit Bootstrapper(const StartContext* context)
       : context_(*context), options_(context->options) {}
 
-  // Waits until the member can found or join a cluster. kDataLoss, here and below: the cluster has
-  // a member with these URLs, whose data is gone. The boot record then names that member.
+  // Waits until the member can bootstrap or join a cluster. This and the methods below return
+  // kDataLoss if the cluster has a member with these URLs whose data is gone. The boot record then
+  // names that member.
   absl::StatusOr<BootstrapPlan> Begin(const std::function<bool()>& give_up);
-  // Whether the flags made this member a founder of its cluster.
+  // Whether the flags made this member an initial member of its cluster.
   bool IsFounder(const PeerIdentity& identity) const;
-  // For a founder that has heard of nobody yet: the others may all have been away during Begin.
+  // Repeats the decision for an initial member that has reached no peer yet, because all peers may
+  // have been down during Begin.
   absl::Status CheckIsFirstStart();
-  // For the same founder after a restart: waits while a refusal of that check still stands.
+  // Waits after a restart for as long as a recorded refusal of CheckIsFirstStart applies.
   absl::Status AwaitRefusalLifted(const std::function<bool()>& give_up);
   absl::Status FindLostSelf(const std::vector<stelepb::MemberRecord>& members);
 
  private:
-  // Unavailable: the member waits, for that reason.
+  // Asks the peers and decides once. Returns kUnavailable with the reason if the member must wait.
   absl::StatusOr<BootstrapPlan> Attempt(const std::function<bool()>& give_up);
   absl::StatusOr<BootstrapPlan> Repeat(const std::function<bool()>& give_up,
                                        const std::function<absl::Status()>& before_pause);

@@ -106,7 +106,7 @@ absl::Status DataGuard::CheckHosts(const std::vector<std::string>& urls, Quorum 
   const Surveyor self = Self(quorum);
   for (const std::string& url : urls) {
     const Survey survey = SurveyPeers(self, {url}, context_.network);
-    // After an exchange of addresses, the member reaches itself.
+    // If two members have exchanged their addresses, this one finds itself as the original.
     if (survey.answer < PeerAnswer::kOtherCluster || survey.answer == PeerAnswer::kOriginal) {
       continue;
     }

@@ -1,4 +1,4 @@
-// Carries out PlanStart for a member with data: keeps it from running as a copy, or beside the
+// Carries out PlanResume for a member with data: keeps it from running as a copy, or beside the
 // cluster that has replaced its own. The methods block; an error ends the member.
 #pragma once
 
@@ -20,12 +20,13 @@ class DataGuard {
 
   // Whether --force-new-cluster acts at this start.
   bool Forces() const;
-  // After recovery, and before the peer port opens.
+  // Fails if the data is another member's, is a copy, or has a recorded refusal. Call it after
+  // recovery, and before the peer port opens.
   absl::Status CheckOwnData() const;
-  // While the member seeks admission. Its peer port is open, so of two that start at once, one
-  // finds the other.
+  // Fails if a peer's cluster has replaced this one. Call it during admission. The peer port is
+  // open then, so of two members that start together, one finds the other.
   absl::Status CheckOthers(Quorum quorum) const;
-  // The same for these hosts. Any thread.
+  // Like CheckOthers, but asks only these hosts. Any thread may call it.
   absl::Status CheckHosts(const std::vector<std::string>& urls, Quorum quorum) const;
 
  private:

@@ -1,4 +1,4 @@
-// What a member that waits or refuses tells the operator, and its next start.
+// The message of a member that waits or refuses to start, and the record for its next start.
 #pragma once
 
 #include <string>
@@ -9,20 +9,20 @@
 
 namespace stele::server {
 
-// The cause and the way out. `record` is the path of the RefusalRecord. Pure.
+// Returns a message with the cause and the remedy. `record` is the path of the RefusalRecord.
 std::string Explain(StartObstacle obstacle, const std::string& details, const Options& options,
                     const Advice& advice = {}, const std::string& record = "");
 
-// A file in member/ for an answer that ended a start, because its sender may be away at the next.
-// The name has an ID, so the record does not apply once the directory has other data.
+// A file in member/ that keeps the response which ended a start, because its sender may be down at
+// the next start. The name has an ID, so the record does not apply to other data.
 class RefusalRecord {
  public:
   RefusalRecord(storage::FileSystem* fs, std::string member_dir, PeerAnswer answer,
                 const PeerIdentity& identity);
 
-  // kEmpty if there is none.
+  // Returns the recorded answer, or kEmpty if there is no record.
   Survey Read() const;
-  // Does nothing for another answer than this record's.
+  // Records the survey if it has the answer that this record is for.
   void Write(const Survey& survey) const;
   std::string path() const { return directory_ + "/" + name_; }
 

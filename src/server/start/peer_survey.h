@@ -18,7 +18,7 @@ inline constexpr char kHostIsEmpty[] = "this host has no data, and waits for a t
 struct Survey {
   PeerAnswer answer = PeerAnswer::kEmpty;
   std::string details = {};  // for the log
-  // Of the host whose answer counts.
+  // The URL and the member list of the host that gave `answer`.
   std::string url = {};
   stelepb::MemberList cluster = {};
 
@@ -34,10 +34,11 @@ struct Surveyor {
   bool is_restored_alone = false;  // and has not served since
 };
 
-// Pure.
+// Returns what another host's member list means for the member that asked.
 PeerAnswer Classify(const Surveyor& self, const stelepb::MemberList& other, bool other_has_leader);
 
-// Both block for a few seconds for each URL at most. The second ends at the first kLeader.
+// Both functions ask the hosts in turn, and block for a few seconds per URL at most. FindLeader
+// stops at the first cluster with a leader.
 Survey SurveyPeers(const Surveyor& self, const std::vector<std::string>& urls,
                    PeerNetwork* network);
 Survey FindLeader(const std::vector<std::string>& urls, PeerNetwork* network);
